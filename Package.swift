@@ -82,7 +82,10 @@ let package = Package(
         // What intervals, policies, and topologies cost and give, before anything is deployed.
         .target(
             name: "Planning",
-            dependencies: ["Charts", "CMath", "Evaluation", "HeartbeatProtocol", "PhiAccrual", "Simulation", "Traces"],
+            dependencies: [
+                "Charts", "CMath", "Evaluation", "Gossip", "GossipSimulation", "HeartbeatProtocol", "PhiAccrual",
+                "Simulation", "Traces",
+            ],
             swiftSettings: computing),
 
         // Heartbeat counters that agents spread without a coordinator, and a cluster of them in virtual time.
@@ -218,7 +221,8 @@ let package = Package(
                 "ChildProcesses", "Comparison", "ComparisonReport", "DetectorService", "Evaluation", "EventLoop",
                 "Gossip", "GossipService", "GossipSimulation",
                 "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
-                "PhiAccrual", "PhiClient", "Planning", "Platform", "Prober", "Probes", "ProfileFitting", "Recordings",
+                "PhiAccrual", "PhiClient", "Planning", "Platform", "Prober", "Probes", "ProfileFitting",
+                "ReceivingService", "Recordings",
                 "Simulation",
                 "Configuration", "Traces", "ZeroMQ",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),

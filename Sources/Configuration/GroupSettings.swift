@@ -42,6 +42,7 @@ extension ServiceConfiguration {
         var all = NodeRules()
         (all.retention, all.interval) = (retention.nanoseconds, interval?.nanoseconds)
         (all.recovery, all.hold, all.onClose) = (recovery, hold, onClose)
+        all.confirmations = confirmations
         return RuleTable(
             all,
             groups: groups.mapValues { group in

@@ -38,6 +38,8 @@ package struct ServiceConfiguration: Hashable, Sendable {
     /// connection has no consequences.
     package var onClose = TimeoutBound.intervals(2)
     package var recovery = RecoveryRule()
+    /// How many other agents must agree with a suspicion. It has no key: only `phi gossip` has agents to ask.
+    package var confirmations = 0
     /// What groups have instead of the settings above, by name.
     package var groups: [String: GroupSettings] = [:]
     /// The folder of the state store; nil persists nothing.

@@ -103,7 +103,7 @@ extension DetectorLoop {
             ),
             malformed: Dictionary(uniqueKeysWithValues: malformed.counts.map { ($0.rawValue, $1) }),
             timestampUncertaintySeconds: detector.detector.timestampUncertainty.seconds,
-            policies: detector.detector.policies)
+            policies: detector.detector.policies, gossip: gossip)
     }
 
     func status(of identity: NodeIdentity, at now: Instant) throws(ControlError) -> NodeStatus {

@@ -33,6 +33,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     var loop: EventLoop
     private let requests: Mailbox<DetectorLoopInput>
     private let requestSlot: Int
+    private let agentSlot: Int?
     /// Drained from the mailbox, and not answered yet.
     private var pendingRequests: Deque<DetectorLoopInput> = []
     private var answersFrom = MonotonicClock.now
@@ -71,8 +72,10 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     var conclusions: [SelfObservation.Conclusion] = []
     var pauseLog = RateLimitedLog<String>()
     private var refusalLog = RateLimitedLog<Int32>()
-    /// Of a thread that hears nodes for this loop.
-    private let source: SourceProgress?
+    /// A thread that hears nodes for this loop.
+    let source: LocalSource?
+    /// What that thread last reported, if it is an agent.
+    var gossip: GossipStatus?
     let limits: LimitLedger
     /// The highest number of nodes so far.
     var mostNodes = 0
@@ -97,7 +100,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         publisher: Mailbox<EventPublisherInput>, report: LoopReport, limits: LimitLedger,
         newNodes: ServiceConfiguration.NewNodeRate?, delivered: DeliveredBytes,
         labels: NodeLabels, selectionPauses: [SelectionPause], maintenance: MaintenancePlan,
-        source: SourceProgress?, clocks: ServiceClocks,
+        source: LocalSource?, clocks: ServiceClocks,
         logger: Logger,
         stop: WakeUp
     ) throws {
@@ -106,6 +109,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         loop = EventLoop(until: stop, timer: try DeadlineTimer())
         requestSlot = loop.add(requests)
         sockets.add(to: &loop)
+        agentSlot = if let agent = source?.agent { loop.add(agent.reports) } else { nil }
         self.sockets = sockets
         self.shard = shard
         let now = MonotonicClock.now
@@ -141,7 +145,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             try loop.wait(until: wakeUp)
             awake = MonotonicClock.now
             selfObservation.polled(from: asleep, to: awake, wakeUp: wakeUp, into: &conclusions)
-            if let source { selfObservation.heardThrough(source.instant, at: awake, into: &conclusions) }
+            if let source { selfObservation.heardThrough(source.progress.instant, at: awake, into: &conclusions) }
             applyConclusions()
             if let reading = clocks.reading {
                 selfObservation.read(reading, at: awake, into: &conclusions)
@@ -155,6 +159,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 LoopReport.Turn(
                     at: awake, listening: selfObservation.listening(at: awake), heldGroups: detector.detector.heldGroups
                 ))
+            if let agentSlot, loop.isReadable(agentSlot) { receiveAgentReports() }
             if loop.isReadable(requestSlot) { receiveRequests() }
             if !pendingRequests.isEmpty, awake >= answersFrom { answerRequests() }
             continueLongRequest(at: awake)

@@ -38,7 +38,7 @@ package final class DetectorService: Service {
     ) throws {
         // Before any socket is bound: of two services on one folder, only one may receive heartbeats.
         let recovered = try RecoveredState(of: configuration, logger: logger)
-        let (context, delivered) = (try source?.context ?? Context(), DeliveredBytes())
+        let (context, delivered) = (try source?.context ?? Context(), source?.agent?.delivered ?? DeliveredBytes())
         let eventSockets = try EventSockets(
             events: configuration.events, control: configuration.control, replies: configuration.limits.replies,
             delivered: delivered, in: context)
@@ -66,7 +66,7 @@ package final class DetectorService: Service {
         self.endpoints = endpoints
         do {
             connectionWatch = try ConnectionWatch(
-                of: endpoints, limits, delivered, detectorLoop: requests, publisher: inputs)
+                of: endpoints, limits, delivered, agent: source?.agent, detectorLoop: requests, publisher: inputs)
             publisher = try SocketThread(
                 name: "phi-feed",
                 owning: EventPublisher(
@@ -156,7 +156,7 @@ private struct DetectorLoopStart: ModelVisitor {
             recording: recording, requests: requests, publisher: publisher, report: report, limits: limits,
             newNodes: configuration.limits.newNodes, delivered: delivered, labels: labels,
             selectionPauses: recovered.selectionPauses(civilOffset: clocks.civilOffset),
-            maintenance: MaintenancePlan(configuration.maintenance), source: source?.progress, clocks: clocks,
+            maintenance: MaintenancePlan(configuration.maintenance), source: source, clocks: clocks,
             logger: logger,
             stop: stop)
         try detectorLoop.startRecording(at: MonotonicClock.now)

@@ -415,6 +415,6 @@ struct EventPublisher: ~Copyable {
                 StatusAnswer.StateStoreStatus(folder: $0.folder, events: $0.eventCount, lost: $0.loss.map { "\($0)" })
             }, limits: limits.status(at: MonotonicClock.now),
             holds: report.turn(at: MonotonicClock.now).heldGroups.map { $0 ?? "all" },
-            overrides: status.policies.overrides)
+            overrides: status.policies.overrides, gossip: status.gossip)
     }
 }

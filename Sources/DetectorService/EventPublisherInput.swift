@@ -35,6 +35,7 @@ struct DetectorStatus: Sendable {
     var malformed: [String: Int64]
     var timestampUncertaintySeconds: Double
     var policies: PolicyTable
+    var gossip: GossipStatus?
 }
 
 extension PolicyTable {

@@ -122,13 +122,14 @@ final class LimitLedger: Sendable {
 extension ConnectionWatch {
     /// Watches the connections of a detector service.
     convenience init(
-        of endpoints: ServiceEndpoints, _ limits: LimitLedger, _ delivered: DeliveredBytes,
+        of endpoints: ServiceEndpoints, _ limits: LimitLedger, _ delivered: DeliveredBytes, agent: AgentLink?,
         detectorLoop: Mailbox<DetectorLoopInput>, publisher: Mailbox<EventPublisherInput>
     ) throws(ZeroMQError) {
         var ports = Ports()
         ports.add(bound: endpoints.heartbeats, as: .heartbeats)
         ports.add(bound: endpoints.events, as: .events)
         ports.add(bound: endpoints.control, as: .control)
+        ports.add(bound: agent?.bound ?? [], as: .gossip)
         ports.add(connected: endpoints.connect)
         try self.init(
             ports,
@@ -138,6 +139,9 @@ extension ConnectionWatch {
             limits.note(report, at: now)
             switch report.reset {
             case .heartbeats: detectorLoop.put(.reset)
+            case .gossip:
+                agent?.resets.put(())
+                publisher.put(.notice(.socketReset(ConnectionGuard.Port.gossip.rawValue), at: now))
             case let port?: publisher.put(.reset(port))
             case nil: break
             }

@@ -28,6 +28,7 @@ extension GossipAgent {
         message.wantsAnswer = true
         var room = min(budget.available(at: now), GossipMessage.maximumSize) - message.size
         addMyself(to: &message, at: now, room: &room)
+        addQuestions(to: &message, at: now, room: &room)
         addChanges(to: &message, except: nil, room: &room)
         addOverdue(to: &message, at: now, room: &room)
         send(message, to: peer, into: &effects)
@@ -70,19 +71,26 @@ extension GossipAgent {
     /// Adds old counters of nodes whose next one is overdue. A peer that has a newer one answers with it, so that no agent lacks a change
     /// that passed it by. Goodbyes and the counters of silent nodes reach all agents this way, too.
     private mutating func addOverdue(to message: inout GossipMessage, at now: Instant, room: inout Int) {
-        let pushes = max(1, interval * Int64(configuration.fanout) / (configuration.round * Self.turnsPerInterval))
         var left = max(Self.minOverdue, message.entries.count / 2)
-        for _ in 0..<min(records.count, records.count / Int(pushes) + 1) {
+        for _ in 0..<recordsPerPush(forPasses: Self.turnsPerInterval) {
             guard left > 0, room >= GossipMessage.Entry.size, message.entries.count < GossipMessage.maxEntries else {
                 return
             }
             turn = turn + 1 < records.count ? turn + 1 : 0
-            guard records[turn].isKnown, records[turn].changed.time(until: Tick(now)) > interval / 4 * 5 else {
-                continue
-            }
+            guard isOverdue(turn, at: now) else { continue }
             message.entries.append(.init(key: directory.key(of: turn), counter: records[turn].counter))
             (left, room) = (left - 1, room - GossipMessage.Entry.size)
         }
+    }
+
+    /// How many nodes each push looks at, so that it passes through all of them this often within an interval.
+    func recordsPerPush(forPasses passes: Int64) -> Int {
+        let pushes = max(1, interval * Int64(configuration.fanout) / (configuration.round * passes))
+        return min(records.count, records.count / Int(pushes) + 1)
+    }
+
+    func isOverdue(_ number: Int, at now: Instant) -> Bool {
+        records[number].isKnown && records[number].changed.time(until: Tick(now)) > interval / 4 * 5
     }
 
     // MARK: Peers

@@ -24,8 +24,9 @@ extension GossipAgent {
         var room = max(
             0, min(budget.available(at: now) - configuration.maxBytes / 4, GossipMessage.maximumSize) - answer.size)
         var covered = NumberSet(upTo: message.wantsAnswer ? records.count : 0)
-        for entry in message.entries {
-            guard let number = directory.number(of: entry.key), number < records.count, records[number].isKnown else {
+        noteSilences(in: message, into: &effects)
+        for entry in message.silences.isEmpty ? message.entries : message.entries + message.silences.map(\.entry) {
+            guard let number = knownNumber(of: entry.key) else {
                 if entry.key == key {
                     defendName(against: entry.counter, at: now, into: &effects)
                 } else if knownCount >= configuration.maxNodes {
@@ -53,6 +54,7 @@ extension GossipAgent {
                 room -= GossipMessage.Entry.size
             }
         }
+        self.answer(message.questions, in: &answer, at: now, room: &room)
         for key in message.requests.prefix(GossipMessage.maxRequests) {
             guard let new = newPeer(key) else { continue }
             room -= new.size
@@ -64,11 +66,16 @@ extension GossipAgent {
             addMyself(to: &answer, at: now, room: &room)
             addChanges(to: &answer, except: covered, room: &room)
         }
-        guard let sender = directory.number(of: message.sender), number(isKnown: sender) else { return }
+        guard let sender = knownNumber(of: message.sender) else { return }
         send(answer, to: .node(sender), into: &effects)
     }
 
-    private func number(isKnown number: Int) -> Bool { number < records.count && records[number].isKnown }
+    @inline(__always) func knownNumber(of key: NodeKey) -> Int? {
+        guard let number = directory.number(of: key), number < records.count, records[number].isKnown else {
+            return nil
+        }
+        return number
+    }
 
     private func isPossible(_ counter: HeartbeatCounter, at now: Instant) -> Bool {
         let latest = unixTime(at: now).addingSaturated(Self.clockTolerance)
@@ -78,9 +85,7 @@ extension GossipAgent {
 
     private func newPeer(_ key: NodeKey) -> GossipMessage.NewPeer? {
         if key == self.key { return .init(peer: me, counter: counter) }
-        guard let number = directory.number(of: key), number < records.count, records[number].isKnown,
-            let peer = directory[number]
-        else { return nil }
+        guard let number = knownNumber(of: key), let peer = directory[number] else { return nil }
         return .init(peer: peer, counter: records[number].counter)
     }
 
@@ -110,7 +115,7 @@ extension GossipAgent {
         guard newKey != key else { return defendName(against: new, at: now, into: &effects) }
         guard new.peer.address != me.address else { return refusals.count(.ownAddress) }
         guard isPossible(new.counter, at: now) else { return refusals.count(.future) }
-        if let number = directory.number(of: newKey), self.number(isKnown: number) {
+        if let number = knownNumber(of: newKey) {
             guard new.counter > records[number].counter else {
                 return report(records[number].counter, to: new, at: now, into: &effects)
             }

@@ -10,7 +10,7 @@ import PhiAccrual
 /// Dumitriu, Gough and Thomas, “Efficient reconciliation and flow control for anti-entropy protocols”, LADIS 2008, for the exchange.
 package struct GossipAgent: Sendable {
     package struct Configuration: Hashable, Sendable {
-        /// How often the agent raises its counter, unless `maxBytes` requires more time; at least 100 ms.
+        /// How often the agent raises its counter, unless `maxBytes` requires more time.
         package var every: Int64 = 1_000_000_000  // ns
         /// To how many random peers it sends each change.
         package var fanout = 3
@@ -23,6 +23,9 @@ package struct GossipAgent: Sendable {
         /// Addresses of agents to join through.
         package var seeds: [String] = []
         package init() {}
+
+        /// The range of `every`: 100 ms to an hour.
+        package static let intervals: ClosedRange<Int64> = 100_000_000...3_600_000_000_000
 
         /// In this time an agent exchanges counters with `fanout` peers: a quarter of the period, so that a counter reaches all agents
         /// within a period, and the detector's timeouts can be short.
@@ -74,6 +77,10 @@ package struct GossipAgent: Sendable {
     private var nextSurvey: Instant
     /// Where the next message continues with the counters that did not change lately.
     var turn = 0
+    /// The same for questions.
+    var questionTurn = 0
+    /// The interval when the counter was last raised.
+    private var formerInterval: Int64
     private var hasLeft = false
 
     /// - Parameters:
@@ -86,7 +93,7 @@ package struct GossipAgent: Sendable {
         (self.configuration, self.me, self.directory) = (configuration, me, directory)
         (start, civilTime, lastMessage) = (now, (unixTime, now), now)
         counter = HeartbeatCounter(generation: UInt32(clamping: max(1, unixTime)), version: 1)
-        interval = configuration.every
+        (interval, formerInterval) = (configuration.every, configuration.every)
         budget = SendingBudget(rate: configuration.maxBytes, at: now)
         names = NameDefence()
         random = SplitMix64(seed: seed)
@@ -120,7 +127,9 @@ package struct GossipAgent: Sendable {
         guard !hasLeft else { return }
         if now >= nextVersion {
             raise()
-            nextVersion = Self.next(after: nextVersion, every: interval, now: now)
+            // Agents spread over a longer interval. Otherwise all counters would change at its beginning, and exceed the limit on bytes.
+            let gap = interval > formerInterval ? Int64.random(in: formerInterval...interval, using: &random) : interval
+            (nextVersion, formerInterval) = (Self.next(after: nextVersion, every: gap, now: now), interval)
         }
         if now >= nextSurvey {
             survey(at: now)
@@ -204,13 +213,23 @@ package struct GossipEffects: Sendable {
         package var key: NodeKey
         package var counter: HeartbeatCounter
     }
+    /// A peer has the same counter of a silent node.
+    package struct Answer: Hashable, Sendable {
+        var peer: NodeKey
+        /// In the agent's directory.
+        var node: Int
+        var silence: GossipMessage.Silence
+    }
     package var messages: [Envelope] = []
+    /// They precede the arrivals of the same step.
+    package var answers: [Answer] = []
     package var arrivals: [Arrival] = []
     package var findings: [GossipFinding] = []
     package init() {}
 
     package mutating func removeAll() {
         messages.removeAll(keepingCapacity: true)
+        answers.removeAll(keepingCapacity: true)
         arrivals.removeAll(keepingCapacity: true)
         findings.removeAll(keepingCapacity: true)
     }

@@ -17,6 +17,16 @@ package struct GossipHeartbeats: Sendable {
 
     package init() {}
 
+    /// The answer in the numbers that the detector knows; nil if it has no heartbeat of the node.
+    package func peerAnswer(for answer: GossipEffects.Answer) -> PeerAnswer? {
+        guard answer.node < last.count else { return nil }
+        let entry = answer.silence.entry
+        return PeerAnswer(
+            peer: answer.peer, node: entry.key, incarnation: entry.counter.generation,
+            sequence: last[answer.node].sequence,
+            silence: Int64(answer.silence.milliseconds) * 1_000_000)
+    }
+
     /// - Parameter interval: How often agents raise their counters, in nanoseconds.
     package mutating func heartbeat(for arrival: GossipEffects.Arrival, every interval: Int64) -> Heartbeat {
         if arrival.node >= last.count { last += Array(repeating: Last(), count: arrival.node + 1 - last.count) }

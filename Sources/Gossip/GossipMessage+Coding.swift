@@ -5,7 +5,8 @@ import PhiAccrual
 // Version 1 of the bytes. Numbers are little-endian, lists begin with their count.
 //
 //     "PG", version, flags, length and name of the cluster, key of the sender,
-//     entries (key, generation, version), requested keys, new peers (generation, version, key, address, announcement)
+//     entries (key, generation, version), requested keys, new peers (generation, version, key, address, announcement),
+//     keys of questions, silences (key, generation, version, milliseconds)
 
 extension GossipMessage {
     package static let magic: [UInt8] = [UInt8(ascii: "P"), UInt8(ascii: "G")]
@@ -14,13 +15,16 @@ extension GossipMessage {
     package static let maximumSize = 65_536
     package static let maxEntries = 2048
     package static let maxRequests = 256
+    static let maxQuestions: UInt8 = 16
     package static let maxAddressSize = 255
     static let requestSize = 8
     private static let wantsAnswer: UInt8 = 1
 
     /// The size of the message in bytes, with a cluster's name of ten bytes.
     package var size: Int {
-        35 + entries.count * Entry.size + requests.count * Self.requestSize + newPeers.reduce(0) { $0 + $1.size }
+        let keys = (requests.count + questions.count) * Self.requestSize
+        return 37 + entries.count * Entry.size + keys + silences.count * Silence.size
+            + newPeers.reduce(0) { $0 + $1.size }
     }
 
     package func encoded(cluster: String) -> [UInt8] {
@@ -33,10 +37,7 @@ extension GossipMessage {
         for byte in name { writer.write(byte) }
         writer.write(sender.rawValue)
         writer.write(UInt32(clamping: entries.count))
-        for entry in entries {
-            writer.write(entry.key.rawValue)
-            entry.counter.write(to: &writer)
-        }
+        for entry in entries { writer.write(entry) }
         writer.write(UInt32(clamping: requests.count))
         for key in requests { writer.write(key.rawValue) }
         writer.write(UInt32(clamping: newPeers.count))
@@ -45,6 +46,13 @@ extension GossipMessage {
             writer.write(new.peer.announcement.key.rawValue)
             writer.write(new.peer.address)
             writer.write(bytes: new.peer.announcement.bytes)
+        }
+        writer.write(UInt8(clamping: questions.count))
+        for key in questions { writer.write(key.rawValue) }
+        writer.write(UInt8(clamping: silences.count))
+        for silence in silences {
+            writer.write(silence.entry)
+            writer.write(silence.milliseconds)
         }
         return writer.bytes
     }
@@ -65,14 +73,19 @@ extension GossipMessage {
             self.init(sender: NodeKey(rawValue: try reader.integer()))
             wantsAnswer = flags == Self.wantsAnswer
             for _ in 0..<(try Self.count(&reader, ofBytes: Entry.size, upTo: Self.maxEntries)) {
-                entries.append(
-                    Entry(key: NodeKey(rawValue: try reader.integer()), counter: try HeartbeatCounter(from: &reader)))
+                entries.append(try Entry(from: &reader))
             }
             for _ in 0..<(try Self.count(&reader, ofBytes: Self.requestSize, upTo: Self.maxRequests)) {
                 requests.append(NodeKey(rawValue: try reader.integer()))
             }
             for _ in 0..<(try Self.count(&reader, ofBytes: NewPeer.minSize, upTo: Self.maxEntries)) {
                 newPeers.append(try NewPeer(from: &reader))
+            }
+            for _ in 0..<(try reader.integer(in: 0...Self.maxQuestions)) {
+                questions.append(NodeKey(rawValue: try reader.integer()))
+            }
+            for _ in 0..<(try reader.integer(in: 0...Self.maxQuestions)) {
+                silences.append(Silence(entry: try Entry(from: &reader), milliseconds: try reader.integer()))
             }
             guard reader.isAtEnd else { throw GossipRefusals.Reason.malformed }
         } catch let reason as GossipRefusals.Reason {
@@ -89,8 +102,20 @@ extension GossipMessage {
     }
 }
 
-extension GossipMessage.Entry {
+extension GossipMessage.Entry: BinaryCodable {
     package static let size = 16
+
+    package func write(to writer: inout BinaryWriter) {
+        writer.write(key.rawValue)
+        counter.write(to: &writer)
+    }
+    package init(from reader: inout BinaryReader) throws(CorruptData) {
+        self.init(key: NodeKey(rawValue: try reader.integer()), counter: try HeartbeatCounter(from: &reader))
+    }
+}
+
+extension GossipMessage.Silence {
+    static let size = GossipMessage.Entry.size + 4
 }
 
 extension GossipMessage.NewPeer {

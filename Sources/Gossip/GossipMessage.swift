@@ -17,6 +17,14 @@ package struct GossipMessage: Hashable, Sendable {
 
         package init(peer: GossipPeer, counter: HeartbeatCounter) { (self.peer, self.counter) = (peer, counter) }
     }
+    /// The answer to a question about a node.
+    package struct Silence: Hashable, Sendable {
+        package var entry: Entry
+        /// How long ago the sender received that counter.
+        package var milliseconds: UInt32
+
+        package init(entry: Entry, milliseconds: UInt32) { (self.entry, self.milliseconds) = (entry, milliseconds) }
+    }
     package var sender: NodeKey
     /// Whether the receiver answers with what it has newer.
     package var wantsAnswer = false
@@ -24,8 +32,13 @@ package struct GossipMessage: Hashable, Sendable {
     /// Nodes whose names the sender lacks.
     package var requests: [NodeKey] = []
     package var newPeers: [NewPeer] = []
+    /// Nodes that the sender has not heard for unusually long.
+    package var questions: [NodeKey] = []
+    package var silences: [Silence] = []
 
     package init(sender: NodeKey) { self.sender = sender }
 
-    package var isEmpty: Bool { entries.isEmpty && requests.isEmpty && newPeers.isEmpty }
+    package var isEmpty: Bool {
+        entries.isEmpty && requests.isEmpty && newPeers.isEmpty && questions.isEmpty && silences.isEmpty
+    }
 }

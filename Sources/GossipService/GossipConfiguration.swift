@@ -16,6 +16,8 @@ package struct GossipConfiguration: Hashable, Sendable {
     package var join: [Endpoint] = []
     /// Whether agents on other machines may connect, although nothing is authenticated.
     package var isInsecure = false
+    /// How many other agents must agree with a suspicion.
+    package var confirmations = 0
     /// The seeds are taken from `join`.
     package var settings = GossipAgent.Configuration()
 
@@ -40,7 +42,7 @@ package struct GossipConfiguration: Hashable, Sendable {
         if bind.hasAnyHost, advertise == nil {
             return "--bind \(bind) does not say how other agents reach this one: add --advertise tcp://HOST:PORT"
         }
-        if settings.every < Self.minInterval.nanoseconds || settings.every > Self.maxInterval.nanoseconds {
+        if !GossipAgent.Configuration.intervals.contains(settings.every) {
             let interval = Duration.nanoseconds(settings.every).notation
             return "--every \(interval) is out of range: give a time from 100ms to 1h"
         }
@@ -53,8 +55,6 @@ package struct GossipConfiguration: Hashable, Sendable {
         return nil
     }
 
-    private static let minInterval: Duration = .milliseconds(100)
-    private static let maxInterval: Duration = .seconds(3600)
     private static let fanouts = 1...16
     private static let byteRates = 1000...1_000_000_000
 }

@@ -14,8 +14,18 @@ struct GossipRun: ~Copyable {
 
     private var agent: GossipAgent
     private let cluster: String
+    private let confirmations: Int
     private var loop: EventLoop
-    private let receiver: Socket
+    private var receiver: ListeningSocket
+    private var message = Message()
+    /// Whether the next frame continues a message that was refused.
+    private var isSkipping = false
+    private let link: AgentLink
+    /// Maximum number of reports that wait for the detector.
+    private static let maxReports = 10_000
+    private var nextStatus = MonotonicClock.now
+    /// When to check that the cluster is large enough for `confirmations`; nil after the warning.
+    private var sizeCheck: Instant?
     private var peers: GossipConnections
     private var sender: HeartbeatSender
     private let progress: SourceProgress
@@ -31,13 +41,16 @@ struct GossipRun: ~Copyable {
     private var unusable = RateLimitedLog<Int32>()
 
     init(
-        agent: GossipAgent, cluster: String, receiver: consuming Socket, peers: consuming GossipConnections,
-        sender: consuming HeartbeatSender, progress: SourceProgress, logger: Logger, stop: WakeUp
+        agent: GossipAgent, configuration: GossipConfiguration, receiver: consuming ListeningSocket,
+        peers: consuming GossipConnections,
+        sender: consuming HeartbeatSender, progress: SourceProgress, link: AgentLink, logger: Logger, stop: WakeUp
     ) {
-        (self.agent, self.cluster, self.logger, interval) = (agent, cluster, logger, agent.interval)
-        self.progress = progress
+        (self.agent, cluster, self.logger, interval) = (agent, configuration.cluster, logger, agent.interval)
+        (self.progress, self.link, confirmations) = (progress, link, configuration.confirmations)
+        // By then an agent knows all others.
+        sizeCheck = MonotonicClock.now + .nanoseconds(10 * agent.interval)
         loop = EventLoop(until: stop)
-        loop.add(receiver)
+        loop.add(receiver.socket)
         self.receiver = receiver
         self.peers = peers
         self.sender = sender
@@ -51,7 +64,8 @@ struct GossipRun: ~Copyable {
             agent.note(unixTime: WallClock.now / 1_000_000_000, at: now)
             agent.advance(to: now, into: &effects)
             try apply(at: now)
-            logInterval()
+            renewSocket(at: now)
+            if now >= nextStatus { reportStatus(at: now) }
             progress.note(until: now)
             try loop.wait(until: min(agent.nextStep, now + Self.tick))
         }
@@ -61,20 +75,38 @@ struct GossipRun: ~Copyable {
     }
 
     private mutating func receive() throws(ZeroMQError) {
+        var received: [Int32: Int]? = link.delivered.isCounting ? [:] : nil
+        defer { if let received { link.delivered.add(received) } }
         for _ in 0..<Self.messagesPerTurn {
-            // The address of the connection, and the message.
-            guard let frames = try receiver.receiveMultipart(maximumFrames: 2) else { return }
+            guard try receiver.socket.receive(into: &message) else { return }
+            message.count(in: &received)
+            let isFirstFrame = !isSkipping
+            isSkipping = message.hasMore
+            guard isFirstFrame else { continue }
             let now = MonotonicClock.now
             let before = agent.refusals
             do throws(GossipRefusals.Reason) {
-                guard frames.count == 2 else { throw .malformed }
-                agent.receive(try GossipMessage(decoding: frames[1][...], cluster: cluster), at: now, into: &effects)
+                guard !message.hasMore else { throw .malformed }
+                agent.receive(
+                    try GossipMessage(decoding: message.bytes[...], cluster: cluster), at: now, into: &effects)
             } catch {
                 agent.refuse(error)
             }
             if agent.refusals != before { logRefusals(since: before, at: now) }
             try apply(at: now)
         }
+    }
+
+    /// Closes the socket if its peers filled the memory, and binds it again.
+    private mutating func renewSocket(at now: Instant) {
+        _ = receiver.bindAgain(at: now)
+        guard !link.resets.isEmpty else { return }
+        _ = link.resets.drain()
+        // Without a file descriptor for another socket, this one stays.
+        guard let socket = try? receiver.makeSocket() else { return }
+        receiver.reset(to: socket, at: now)
+        isSkipping = false
+        loop.add(receiver.socket)
     }
 
     // MARK: Effects
@@ -94,9 +126,11 @@ struct GossipRun: ~Copyable {
                 logUnusable(address, error, at: now)
             }
         }
+        for answer in effects.answers.compactMap(heartbeats.peerAnswer) { report(.answer(answer)) }
         let announces = try sender.hasNewSubscribers(at: now.nanoseconds)
         for arrival in effects.arrivals { try publish(arrival, announces: announces) }
         for case .duplicateName(let generation) in effects.findings {
+            report(.duplicate(agent.me.announcement.identity))
             logger.warning(
                 "another agent is up under the name of this one: give each agent its own --node",
                 metadata: ["node": "\(agent.me.announcement.identity)", "generation": "\(generation)"])
@@ -115,7 +149,34 @@ struct GossipRun: ~Copyable {
             announcing: needsName ? agent.directory[arrival.node]?.announcement : nil)
     }
 
+    private func report(_ report: AgentLink.Report) {
+        if link.reports.count < Self.maxReports { link.reports.put(report) }
+    }
+
+    private mutating func reportStatus(at now: Instant) {
+        nextStatus = now + .seconds(1)
+        let refused = Dictionary(uniqueKeysWithValues: refusals.counts.map { ($0.rawValue, $1) })
+        report(
+            .status(
+                GossipStatus(
+                    cluster: cluster, agents: agent.nodeCount,
+                    configuredIntervalSeconds: agent.configuration.every.seconds,
+                    intervalSeconds: agent.interval.seconds, refused: refused)))
+        logInterval()
+        logSmallCluster(at: now)
+    }
+
     // MARK: Log
+
+    private mutating func logSmallCluster(at now: Instant) {
+        // One of the others is the suspected one.
+        let (agents, confirmations) = (agent.nodeCount, confirmations)
+        guard let due = sizeCheck, now >= due, agents > 0, agents <= confirmations else { return }
+        sizeCheck = nil
+        logger.warning(
+            "too few agents for --confirm: each suspicion comes one timeout late; lower it, or add agents",
+            metadata: ["confirm": "\(confirmations)", "other_agents": "\(agents)"])
+    }
 
     private mutating func logInterval() {
         guard agent.interval != interval else { return }

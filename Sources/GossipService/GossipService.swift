@@ -27,13 +27,16 @@ package final class GossipService: Service {
         if let reason = configuration.mistake { throw InvalidGossip(reason: reason) }
         // Apart from that of the detector: libzmq looks up the hosts of peers in the thread that serves all sockets of a context.
         let (context, peers) = (try Context(), try Context())
-        let receiver = try Socket.gossipReceiver(in: peers)
-        try receiver.bind(to: configuration.bind)
-        let bound = try receiver.lastEndpoint()
+        var receiver = try ListeningSocket { () throws(ZeroMQError) in
+            // A short queue: counters that waited for long are worth little.
+            try Socket.receiver(.dealer, queue: 64, maximumSize: GossipMessage.maximumSize, in: peers)
+        }
+        try receiver.bind(to: [configuration.bind])
+        let (bound, link) = (try receiver.socket.lastEndpoint(), try AgentLink(bound: receiver.bound))
         // Many nodes share this connection, and all of them may be heard at once.
         let sender = try HeartbeatSender(connect: [], bind: ["inproc://gossip"], queue: 65_536, in: context)
         let progress = SourceProgress(at: MonotonicClock.now)
-        source = LocalSource(context: context, endpoint: "inproc://gossip", progress: progress)
+        source = LocalSource(context: context, endpoint: "inproc://gossip", progress: progress, agent: link)
         let address = configuration.advertise?.address ?? bound.address
         (self.bound, self.address) = (bound, address)
 
@@ -50,8 +53,8 @@ package final class GossipService: Service {
             at: MonotonicClock.now, seed: .random(in: .min ... .max))
         let stopping = try WakeUp()
         let run = GossipRun(
-            agent: agent, cluster: configuration.cluster, receiver: receiver, peers: GossipConnections(in: peers),
-            sender: sender, progress: progress, logger: logger, stop: stopping)
+            agent: agent, configuration: configuration, receiver: receiver, peers: GossipConnections(in: peers),
+            sender: sender, progress: progress, link: link, logger: logger, stop: stopping)
         thread = try ServiceThread(name: "phi-gossip", owning: run, until: stopping) { try $0.run() }
     }
 
@@ -64,22 +67,5 @@ package final class GossipService: Service {
     /// Says goodbye, and returns when the thread has ended.
     package func stop() {
         thread.stop()
-    }
-}
-
-extension Socket {
-    /// A socket that other agents connect to.
-    fileprivate static func gossipReceiver(in context: Context) throws(ZeroMQError) -> Socket {
-        let socket = try Socket(.router, in: context)
-        // Counters that waited for long are worth little.
-        try socket.set(.receiveHighWaterMark, to: 64)
-        try socket.setMaximumMessageSize(Int64(GossipMessage.maximumSize))
-        try socket.set(.backlog, to: 4096)
-        try socket.set(.linger, to: 0)
-        try socket.set(.tcpKeepalive, to: 1)
-        try socket.set(.tcpKeepaliveIdle, to: 30)
-        try socket.set(.tcpKeepaliveInterval, to: 10)
-        try socket.set(.tcpKeepaliveCount, to: 3)
-        return socket
     }
 }

@@ -199,7 +199,7 @@ package struct GossipCluster {
         if let onArrival { for arrival in effects.arrivals { onArrival(number, arrival, now) } }
         if number < observers.count {
             observers[number].receive(
-                effects.arrivals, from: peers, every: agents[number].interval, paused: states[number].paused,
+                effects, from: peers, every: agents[number].interval, paused: states[number].paused,
                 at: Instant(nanoseconds: now))
         }
         effects.removeAll()

@@ -82,16 +82,17 @@ package struct GossipMeasurements {
 
     // MARK: Traffic
 
-    /// What an agent sends, in bytes per second, and how often it learns of each other one, in nanoseconds.
-    package func traffic(agents: Int) throws -> (bytes: Double, interval: Double) {
+    /// What an agent sends per second, and how often it learns of each other one, in nanoseconds.
+    package func traffic(agents: Int) throws -> (messages: Double, bytes: Double, interval: Double) {
         var cluster = try cluster(of: agents, detectors: 0)
         cluster.start(0..<agents)
         cluster.run(until: 10 * configuration.every)
         cluster.run(until: cluster.now + 2 * cluster.agents[0].interval)
-        let (start, bytes, arrivals) = (cluster.now, cluster.bytes, cluster.arrivals)
+        let (start, messages, bytes, arrivals) = (cluster.now, cluster.messages, cluster.bytes, cluster.arrivals)
         cluster.run(until: cluster.now + 10 * cluster.agents[0].interval)
         let time = Double(cluster.now - start)
         return (
+            Double(cluster.messages - messages) / Double(agents) / (time / 1e9),
             Double(cluster.bytes - bytes) / Double(agents) / (time / 1e9),
             time * Double(agents * (agents - 1)) / Double(max(1, cluster.arrivals - arrivals))
         )

@@ -23,14 +23,17 @@ package struct GossipObserver {
 
     /// - Parameter paused: The agent's latest pause.
     mutating func receive(
-        _ arrivals: [GossipEffects.Arrival], from peers: [GossipPeer], every interval: Int64, paused: Range<Int64>,
+        _ effects: GossipEffects, from peers: [GossipPeer], every interval: Int64, paused: Range<Int64>,
         at now: Instant
     ) {
         if paused.upperBound > pausedUntil { resume(after: paused) }
         // Deadlines that passed since the last call, but not those of this instant: an arrival at the deadline is in time.
         advance(to: now - .nanoseconds(1))
-        guard !arrivals.isEmpty else { return }
-        for arrival in arrivals {
+        for answer in effects.answers.compactMap(heartbeats.peerAnswer) {
+            detector.apply(.peerAnswer(answer, at: now), into: &events)
+        }
+        guard !effects.arrivals.isEmpty else { return }
+        for arrival in effects.arrivals {
             name(arrival, peers, at: now)
             batch.append(heartbeats.heartbeat(for: arrival, every: interval))
         }

@@ -307,6 +307,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var holds: [String]?
     /// Numbers of groups and of nodes that have their own policies.
     public var overrides: Overrides?
+    /// Nil unless the detector is that of an agent of `phi gossip`.
+    public var gossip: GossipStatus?
     /// How many scopes have their own policies.
     public struct Overrides: Codable, Hashable, Sendable {
         /// Number of groups.
@@ -320,16 +322,16 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         epoch: UInt64, sequence: UInt64, uptimeSeconds: Double, levels: [LevelPolicy], nodes: Int,
         heartbeats: [String: Int64], malformed: [String: Int64], timestampUncertaintySeconds: Double,
         endpoints: [String: [String]], stateStore: StateStoreStatus? = nil, limits: [LimitStatus]? = nil,
-        holds: [String]? = nil, overrides: Overrides? = nil
+        holds: [String]? = nil, overrides: Overrides? = nil, gossip: GossipStatus? = nil
     ) {
         (self.holds, self.overrides) = (holds, overrides)
-        self.limits = limits
+        (self.limits, self.gossip) = (limits, gossip)
         (self.epoch, self.sequence, self.uptimeSeconds, self.levels) = (epoch, sequence, uptimeSeconds, levels)
         (self.nodes, self.heartbeats, self.malformed, self.endpoints) = (nodes, heartbeats, malformed, endpoints)
         (self.timestampUncertaintySeconds, self.stateStore) = (timestampUncertaintySeconds, stateStore)
     }
     private enum CodingKeys: String, CodingKey {
-        case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides
+        case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
         case stateStore = "state_store"
         case uptimeSeconds = "uptime_seconds"
         case timestampUncertaintySeconds = "timestamp_uncertainty_seconds"

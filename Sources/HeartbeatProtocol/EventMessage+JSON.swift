@@ -35,6 +35,7 @@ extension TransitionMessage: JSONObject {
         try fields.field("missing", &missing)
         try fields.field("node", &node)
         try fields.field("own_late_seconds", &ownLateSeconds)
+        try fields.field("peers", &peers)
         try fields.field("phi", &phi)
         try fields.field("prev", &place.previous)
         try fields.field("published_late_seconds", &publishedLateSeconds)
@@ -68,6 +69,16 @@ extension TransitionMessage.Discarded: JSONObject {
     mutating func visit<Fields: JSONFields>(_ fields: inout Fields) throws(Fields.Failure) {
         try fields.field("count", &count)
         try fields.field("reason", &reason)
+    }
+}
+
+extension TransitionMessage.Peers: JSONObject {
+    mutating func visit<Fields: JSONFields>(_ fields: inout Fields) throws(Fields.Failure) {
+        try fields.field("agreed", &agreed)
+        try fields.field("answered", &answered)
+        try fields.field("delay_seconds", &delaySeconds)
+        try fields.field("later", &later)
+        try fields.field("required", &required)
     }
 }
 

@@ -139,6 +139,19 @@ public struct TransitionMessage: Hashable, Sendable {
         /// Why the last of them was: the name of a `HeartbeatOutcome`, such as `stale-incarnation`.
         public var reason = ""
     }
+    /// What other agents of `phi gossip` said of the silence. None of them had a newer heartbeat.
+    public struct Peers: Hashable, Sendable {
+        /// Number of agents that answered, at most 16.
+        public var answered = 0
+        /// How many of them received the last heartbeat later than this agent.
+        public var later = 0
+        /// How many of them had received nothing for the timeout of the first level when they answered.
+        public var agreed = 0
+        /// How many had to agree (`--confirm`).
+        public var required = 0
+        /// For how many seconds the first level's suspicion waited for them.
+        public var delaySeconds = 0.0
+    }
     /// Where the event stands in the log.
     public var place = EventPosition.unknown
     /// The node’s group.
@@ -187,6 +200,8 @@ public struct TransitionMessage: Hashable, Sendable {
     public var hold: Hold?
     /// Heartbeats that arrived in the silence and were discarded; nil without any.
     public var discarded: Discarded?
+    /// What other agents said of the silence; nil if none was asked.
+    public var peers: Peers?
     /// The reasons in sentences, for people.
     public var explanation = ""
 
@@ -225,6 +240,11 @@ extension TransitionMessage {
                 reason: held.reason.rawValue, heldSeconds: held.held.seconds)
         }
         discarded = evidence.discarded.map(Discarded.init)
+        peers = evidence.peers.map {
+            Peers(
+                answered: $0.answered, later: $0.later, agreed: $0.agreed, required: $0.required,
+                delaySeconds: $0.delay.seconds)
+        }
         explanation = Explanation.of(transition)
     }
 }

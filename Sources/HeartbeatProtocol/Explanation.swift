@@ -36,7 +36,7 @@ enum Explanation {
         case .suspected:
             return joined(
                 overdue(evidence, silence), discarded(evidence), missing(evidence), violation(transition),
-                evidence.hold.map(held),
+                evidence.hold.map(held), evidence.peers.map(answers), evidence.peers.flatMap(confirmation),
                 evidence.provisionalBudget.flatMap { transition.effectivePolicy.policy.schedule(of: $0) },
                 evidence.disconnected.map { "The node's connection closed \(formatted($0)) earlier." })
         }
@@ -96,6 +96,20 @@ enum Explanation {
         case .all: return "The suspicion was delayed by \(time), because many nodes fell silent at once."
         case .undecided: return "The suspicion was delayed by \(time), until other nodes were heard."
         }
+    }
+
+    private static func answers(_ peers: PeerEvidence) -> String {
+        guard peers.answered > 0 else { return "No other agent answered." }
+        return
+            "\(counted(peers.answered, "other agent")) had no newer heartbeat; \(peers.later) received the last one later than this agent."
+    }
+
+    private static func confirmation(_ peers: PeerEvidence) -> String? {
+        guard peers.required > 0 else { return nil }
+        let time = formatted(peers.delay)
+        return peers.agreed >= peers.required
+            ? "Confirmed by \(counted(peers.agreed, "agent")) after \(time)."
+            : "Not confirmed within \(time): \(peers.agreed) of the required \(peers.required) agreed."
     }
 
     private static func closing(_ evidence: Evidence) -> String {

@@ -30,6 +30,8 @@ package enum ServiceNotice: Hashable, Sendable {
     case tuned(level: String, scope: PolicyScope, Policy?, effectivePolicy: PolicyTable.EffectivePolicy)
     /// The configuration was reloaded.
     case reloaded(String)
+    /// Another agent of the cluster is up under the name of this one.
+    case duplicateAgent(NodeIdentity)
 
     /// A hold for one group, or for all groups, was active when the service ended.
     case holdReleased(group: String?)
@@ -50,6 +52,7 @@ package enum ServiceNotice: Hashable, Sendable {
         switch self {
         case .tuned(_, let scope, _, _): scope
         case .holdReleased(let group?): .group(group)
+        case .duplicateAgent(let identity): .node(identity)
         default: .everyone
         }
     }
@@ -128,6 +131,9 @@ extension NoticeMessage {
             explanation =
                 "Suspicions in \(scope) are no longer held: the detector restarted, "
                 + "and all nodes get time to reconnect."
+        case .duplicateAgent(let identity):
+            (code, group, node) = (Notice.Code.duplicateNode.rawValue, identity.group, identity.name)
+            explanation = "Another agent is up under the name of this one. Give each agent its own --node."
         case .reloaded(let what):
             code = "reloaded"
             explanation = "Configuration reloaded: \(what)"

@@ -38,7 +38,7 @@ package struct HeartbeatSize: Hashable, Sendable {
     }
 
     /// A flag byte and the size, in one byte or in eight: ZMTP 3.0 (rfc.zeromq.org/spec/23), “Framing”.
-    private static func framed(_ body: Int) -> Double { Double(body + (body <= 255 ? 2 : 9)) }
+    static func framed(_ body: Int) -> Double { Double(body + (body <= 255 ? 2 : 9)) }
 
     /// Bytes per second of heartbeats that come one by one, each in its own packet, which is acknowledged at once.
     /// - Parameter rate: Heartbeats per second over all connections.

@@ -11,6 +11,15 @@ package struct Plan: Sendable {
         case computed
         /// With the clock of this machine. It differs from run to run.
         case measured
+        /// Simulated or measured with fewer nodes, and scaled.
+        case extrapolated
+    }
+
+    /// Processor time per second, in seconds.
+    package struct Cost: Hashable, Sendable {
+        package var cores: Double
+        package var source: Source
+        package init(cores: Double, source: Source) { (self.cores, self.source) = (cores, source) }
     }
 
     /// One level at one interval.
@@ -24,8 +33,8 @@ package struct Plan: Sendable {
     package struct Load: Hashable, Sendable {
         package var topology: String
         package var traffic: Topology.Traffic
-        /// Processor time per second of all detectors together, in seconds; nil if it was not measured.
-        package var cores: Double?
+        /// Of all detectors together; nil if it was not measured.
+        package var cost: Cost?
     }
 
     /// The network, as the user named it.
@@ -38,23 +47,21 @@ package struct Plan: Sendable {
     /// - Parameters:
     ///   - forecasts: In the order of their intervals.
     ///   - size: Gives the bytes of heartbeats with an interval.
-    ///   - cost: Measures detectors; nil: leave it out.
+    ///   - cost: Measures one detector, or returns nil.
     package init(
         network: String, fleet: PlannedFleet, sample: ForecastSample, forecasts: [PolicyForecast],
-        size: (Int64) throws -> HeartbeatSize, cost: HeartbeatCost?
+        size: (Int64) throws -> HeartbeatSize, cost: (Topology.Workload) throws -> Cost?
     ) throws {
         (self.network, self.fleet, self.sample) = (network, fleet, sample)
         rows = try forecasts.map { forecast in
             let perSecond = try size(forecast.interval).alone(1e9 / Double(forecast.interval), connections: 1)
             return Row(forecast: forecast, bytesPerDay: 86_400 * perSecond)
         }
-        var cost = cost
         loads = try Topology.all.map { topology in
-            let watched = topology.detectors(Double(fleet.nodes)).watched
-            let nanoseconds = watched > 0 ? try cost?.nanoseconds(watching: watched) : 0
-            return Load(
-                topology: topology.name, traffic: topology.traffic(of: fleet),
-                cores: cost == nil ? nil : nanoseconds.map { $0 / 1e9 * topology.received(from: fleet) })
+            let (count, each) = topology.detectors(fleet)
+            var cost = count > 0 ? try cost(each) : nil
+            cost?.cores *= Double(count)
+            return Load(topology: topology.name, traffic: try topology.traffic(of: fleet), cost: cost)
         }
     }
 

@@ -15,6 +15,8 @@ package struct PlannedFleet: Hashable, Sendable {
         (self.relays, self.gather) = (relays, gather)
     }
 
+    /// Number of nodes that watch others. A single node has none to watch.
+    fileprivate var peers: Int { nodes > 1 ? nodes : 0 }
     /// Heartbeats per second, if each node sends one per interval.
     fileprivate var rate: Double { Double(nodes) * 1e9 / Double(interval) }
 }
@@ -24,31 +26,38 @@ package struct Topology: Sendable {
     package struct Traffic: Hashable, Sendable {
         /// Per second, in the whole fleet.
         package var messages, bytes: Double
+        package var source = Plan.Source.computed
+    }
+    /// The work of one detector.
+    package enum Workload: Hashable, Sendable {
+        /// It receives the heartbeats of `nodes` nodes.
+        case heartbeats(nodes: Int, connections: Int)
+        /// It belongs to one agent of a cluster.
+        case gossip(agents: Int)
     }
     package let name: String
-    /// How many detectors there are, and how many nodes each of them watches.
-    package let detectors: @Sendable (_ nodes: Double) -> (count: Double, watched: Double)
-    private let traffic: @Sendable (PlannedFleet) -> Traffic
+    /// How many detectors there are, and the work of each.
+    let detectors: @Sendable (PlannedFleet) -> (count: Int, each: Workload)
+    private let traffic: @Sendable (PlannedFleet) throws -> Traffic
 
-    package func traffic(of fleet: PlannedFleet) -> Traffic { traffic(fleet) }
+    package func traffic(of fleet: PlannedFleet) throws -> Traffic { try traffic(fleet) }
 
-    /// Heartbeats per second that all detectors receive.
-    package func received(from fleet: PlannedFleet) -> Double {
-        let detectors = detectors(Double(fleet.nodes))
-        return detectors.count * detectors.watched * 1e9 / Double(fleet.interval)
-    }
-
-    /// All topologies, from the most traffic to the least.
+    /// All topologies, from the most traffic in a large fleet to the least.
     package static let all = [
         Topology(
-            name: "all-to-all", detectors: { ($0, $0 - 1) },
+            name: "all-to-all", detectors: { ($0.peers, .heartbeats(nodes: $0.nodes - 1, connections: $0.nodes - 1)) },
             traffic: { direct($0, Double($0.nodes) * (Double($0.nodes) - 1)) }),
-        Topology(name: "hub with relays", detectors: { (1, $0) }, traffic: relayed),
-        Topology(name: "hub", detectors: { (1, $0) }, traffic: { direct($0, Double($0.nodes)) }),
-        // Each node watches the one before it. A single node has none.
+        Topology(name: "gossip", detectors: { ($0.peers, .gossip(agents: $0.nodes)) }, traffic: GossipTraffic.of),
         Topology(
-            name: "ring", detectors: { $0 > 1 ? ($0, 1) : (0, 0) },
-            traffic: { direct($0, $0.nodes > 1 ? Double($0.nodes) : 0) }),
+            name: "hub with relays", detectors: { (1, .heartbeats(nodes: $0.nodes, connections: $0.relays)) },
+            traffic: relayed),
+        Topology(
+            name: "hub", detectors: { (1, .heartbeats(nodes: $0.nodes, connections: $0.nodes)) },
+            traffic: { direct($0, Double($0.nodes)) }),
+        // Each node watches the one before it.
+        Topology(
+            name: "ring", detectors: { ($0.peers, .heartbeats(nodes: 1, connections: 1)) },
+            traffic: { direct($0, Double($0.peers)) }),
     ]
 
     /// Each connection carries the heartbeats of one node.

@@ -6,6 +6,7 @@ import Logging
 import PhiAccrual
 import Platform
 import Probes
+import ReceivingService
 import ZeroMQ
 
 /// The prober's thread: it begins each probe at its instant, whatever becomes of the others, and sends what follows from the results.

@@ -7,7 +7,12 @@ import Platform
 /// counted of each connection. It owns no clock, socket, or thread: equal inputs give equal decisions.
 package struct ConnectionGuard: Sendable {
     /// What a port is for.
-    package enum Port: String, Hashable, Sendable { case heartbeats, events, control }
+    package enum Port: String, Hashable, Sendable {
+        case heartbeats, gossip, events, control
+
+        /// Whether its peers are watched nodes, and not subscribers or clients.
+        var isForNodes: Bool { self == .heartbeats || self == .gossip }
+    }
     package struct Observation: Sendable {
         package var connection: TCPConnection
         package var port: Port
@@ -155,7 +160,7 @@ package struct ConnectionGuard: Sendable {
         }
         let most = max(senders.map(\.bytes).max() ?? 0, Self.tolerated)
         let unread = observations.compactMap { observation -> (connection: TCPConnection, since: Instant)? in
-            guard observation.port != .heartbeats,
+            guard !observation.port.isForNodes,
                 let since = history(of: observation.connection, at: now).unreadSince, now - since >= Self.readingTime
             else { return nil }
             return (observation.connection, since)
@@ -172,7 +177,7 @@ package struct ConnectionGuard: Sendable {
         isAccepting = observations.count < maxConnections - maxConnections / (isAccepting ? 20 : 10)
         guard !isAccepting else { return [] }
         let idle = observations.filter { observation in
-            observation.port == .heartbeats && observation.connection.bytesReceived < Self.handshakeSize
+            observation.port.isForNodes && observation.connection.bytesReceived < Self.handshakeSize
                 && now - history(of: observation.connection, at: now).began > Self.handshakeTime
         }.map(\.connection)
         let excess = observations.count - idle.count - maxConnections

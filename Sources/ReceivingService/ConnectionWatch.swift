@@ -24,7 +24,7 @@ package final class ConnectionWatch: Sendable {
         func port(of connection: TCPConnection) -> ConnectionGuard.Port? {
             bound[connection.localPort] ?? (remote.contains(connection.peerPort) ? .heartbeats : nil)
         }
-        func isForNodes(_ listener: TCPListener) -> Bool { bound[listener.port] == .heartbeats }
+        func isForNodes(_ listener: TCPListener) -> Bool { bound[listener.port]?.isForNodes ?? false }
     }
     /// What happened since the last report.
     package struct Report: Sendable {
@@ -78,7 +78,7 @@ package final class ConnectionWatch: Sendable {
                 let observations = all.compactMap { connection in
                     ports.port(of: connection).map { ConnectionGuard.Observation(connection, at: $0) }
                 }
-                connections = observations.count { $0.port == .heartbeats }
+                connections = observations.count { $0.port.isForNodes }
                 let memory = ConnectionGuard.Memory(
                     resident: bytes, limit: memoryLimit(connections), delivered: delivered.removeAll())
                 let wasAccepting = guardian.isAccepting

@@ -41,6 +41,12 @@ extension BinaryWriter {
             write(connection.isShared)
             write(connection.peer) { $0.write($1) }
             for key in connection.nodes { write(key) }
+        case .peerAnswer(let answer, let now):
+            begin(.peerAnswer, now, answer.peer)
+            write(answer.node)
+            write(answer.incarnation)
+            write(answer.sequence)
+            write(answer.silence)
         case .rules(let rules, let now):
             begin(.rules, now)
             write(rules)
@@ -113,6 +119,12 @@ extension DetectorInput {
             connection.peer = try reader.optional { reader throws(CorruptData) in try reader.integer() }
             while !reader.isAtEnd { connection.nodes.append(try reader.state()) }
             self = .closing(connection, at: now)
+        case .peerAnswer:
+            let now = try reader.instant()
+            let answer = PeerAnswer(
+                peer: try reader.state(), node: try reader.state(), incarnation: try reader.integer(),
+                sequence: try reader.integer(), silence: try reader.integer(in: 0...(.max)))
+            self = .peerAnswer(answer, at: now)
         case .rules:
             let now = try reader.instant()
             self = .rules(try reader.state(), at: now)

@@ -60,6 +60,7 @@ enum RecordKind: UInt8, CaseIterable {
     case rules = 31
     case pauseUntilHeard = 32
     case gradualPolicies = 33
+    case peerAnswer = 34
 
     case clock = 64
 }

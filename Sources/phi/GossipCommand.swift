@@ -57,6 +57,7 @@ struct GossipCommand: AsyncParsableCommand {
             "How much this agent sends at most, in bytes per second. In a large cluster, heartbeats become rarer instead.",
             valueName: "bytes"))
     var maxBytes = GossipAgent.Configuration().maxBytes
+    @OptionGroup var confirmation: ConfirmOption
     @Flag(help: "Let agents on other machines connect, although nothing authenticates them.")
     var insecure = false
     @OptionGroup var options: ServiceOptions
@@ -76,6 +77,7 @@ struct GossipCommand: AsyncParsableCommand {
             (configuration.advertise, configuration.join, configuration.isInsecure) = (advertise, join, insecure)
             configuration.settings.every = every.nanoseconds
             (configuration.settings.fanout, configuration.settings.maxBytes) = (fanout, maxBytes)
+            configuration.confirmations = confirmation.confirm
             return configuration
         }
     }
@@ -86,7 +88,8 @@ struct GossipCommand: AsyncParsableCommand {
             for problem in error.problems { Console.note("phi: \(problem)") }
             throw ExitCode(2)
         }
-        let configuration = effective.configuration
+        var configuration = effective.configuration
+        configuration.confirmations = confirmation.confirm
         let logger = configuration.log.logger(
             label: "phi.gossip", level: Logger.Level(rawValue: configuration.logLevel.rawValue) ?? .info)
         for warning in effective.warnings { logger.warning("\(warning)") }

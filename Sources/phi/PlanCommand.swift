@@ -6,7 +6,6 @@ import HeartbeatRelay
 import NetworkProfiles
 import PhiAccrual
 import Planning
-import Platform
 import Recordings
 import Traces
 import ZeroMQ
@@ -71,7 +70,7 @@ struct PlanCommand: AsyncParsableCommand {
     var heartbeats = 20_000
     @Option(help: ArgumentHelp("Seed for random choices: equal seeds give equal results.", valueName: "number"))
     var seed: UInt64 = 1
-    @Flag(inversion: .prefixedNo, help: "Measure the processor time of detectors, which differs from run to run.")
+    @Flag(inversion: .prefixedNo, help: "Run detectors on loopback for half a minute, to measure their processor time.")
     var timing = true
     @Flag(help: "Print one JSON object.")
     var json = false
@@ -125,10 +124,12 @@ struct PlanCommand: AsyncParsableCommand {
             nodes: nodes, interval: interval, size: try size(interval),
             relays: relays ?? (nodes - 1) / Self.nodesPerRelay + 1,
             gather: HeartbeatRelay.Configuration().gather.nanoseconds)
+        let cost = timing ? DetectorCost(detectors[0], every: interval) : nil
+        if timing { Console.note("phi: measuring detectors for half a minute; --no-timing skips this") }
         let plan = try Plan(
             network: trace ?? "profile \(known?.name ?? "none")", fleet: fleet, sample: sample, forecasts: forecasts,
             size: size,
-            cost: timing ? HeartbeatCost(detectors[0], every: interval) { SystemClock.threadTime } : nil)
+            cost: { try cost?.measure($0) })
         try file?.write(PlanPage(plan).html)
         try file?.finish()
         if json {

@@ -36,19 +36,11 @@ struct PlanReport: Encodable {
         case mistakes = "mistakes_per_heartbeat"
         case within = "possible_within_seconds"
     }
-    private enum LoadKeys: String, CodingKey, CaseIterable {
-        case topology
+    private enum LoadKeys: String, CodingKey {
+        case topology, sources
         case messages = "messages_per_second"
         case bytes = "bytes_per_second"
         case cores = "detector_cpu_seconds_per_second"
-
-        var source: Plan.Source? {
-            switch self {
-            case .topology: nil
-            case .messages, .bytes: .computed
-            case .cores: .measured
-            }
-        }
     }
 
     func encode(to encoder: any Encoder) throws {
@@ -88,15 +80,18 @@ struct PlanReport: Encodable {
             try fields.encode(load.topology, forKey: .topology)
             try fields.encode(load.traffic.messages, forKey: .messages)
             try fields.encode(load.traffic.bytes, forKey: .bytes)
-            if let cores = load.cores { try fields.encode(cores, forKey: .cores) }
+            try fields.encodeIfPresent(load.cost?.cores, forKey: .cores)
+            var sources = fields.nestedContainer(keyedBy: LoadKeys.self, forKey: .sources)
+            try sources.encode(load.traffic.source.rawValue, forKey: .messages)
+            try sources.encode(load.traffic.source.rawValue, forKey: .bytes)
+            try sources.encodeIfPresent(load.cost?.source.rawValue, forKey: .cores)
         }
         let rowSources = RowKeys.allCases.map { ($0.rawValue, $0.source) }
-        let loadSources = LoadKeys.allCases.filter { isTimed || $0 != .cores }.map { ($0.rawValue, $0.source) }
-        let sources = Dictionary(uniqueKeysWithValues: rowSources + loadSources).compactMapValues { $0?.rawValue }
+        let sources = Dictionary(uniqueKeysWithValues: rowSources).compactMapValues { $0?.rawValue }
         try object.encode(sources, forKey: .sources)
     }
 
-    private var isTimed: Bool { plan.loads.contains { $0.cores != nil } }
+    private var isTimed: Bool { plan.loads.contains { $0.cost != nil } }
 
     // MARK: Tables
 
@@ -113,8 +108,11 @@ struct PlanReport: Encodable {
             ]
         }
         let loads = plan.loads.map { load in
-            [load.topology, load.traffic.messages.grouped, load.traffic.bytes.formattedBytes]
-                + (load.cores.map { [$0.cores] } ?? [])
+            [
+                load.topology, load.traffic.messages.grouped, load.traffic.bytes.formattedBytes,
+                load.traffic.source.rawValue,
+            ]
+                + (isTimed ? [load.cost?.cores.cores ?? "-", load.cost?.source.rawValue ?? ""] : [])
         }
         let (simulated, computed) = (Plan.Source.simulated.rawValue, Plan.Source.computed.rawValue)
         let sample = plan.sample
@@ -130,11 +128,7 @@ struct PlanReport: Encodable {
             + plan.shortfalls.map { "! \($0)" }
             + ["", "\(counted(plan.fleet.nodes, "node")), one heartbeat every \(interval(plan.fleet.interval)):", ""]
             + aligned(
-                [
-                    ["TOPOLOGY", "MESSAGES/S", "BYTES/S"] + (isTimed ? ["DETECTOR CPU"] : []),
-                    ["", computed, computed] + (isTimed ? [Plan.Source.measured.rawValue] : []),
-                ] + loads)
-            + (isTimed ? ["", "Detector CPU is the arithmetic. Receiving from sockets takes more."] : [])
+                [["TOPOLOGY", "MESSAGES/S", "BYTES/S", "SOURCE"] + (isTimed ? ["DETECTOR CPU", "SOURCE"] : [])] + loads)
     }
 
     private func interval(_ interval: Int64) -> String { (Double(interval) / 1e9).formattedDuration }

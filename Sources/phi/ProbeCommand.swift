@@ -1,12 +1,12 @@
 import ArgumentParser
 import Configuration
-import EventLoop
 import Logging
 import PhiAccrual
 import Platform
 import Prober
 import Probes
 import ProfileFitting
+import ReceivingService
 import ServiceLifecycle
 import ZeroMQ
 

@@ -23,6 +23,7 @@ struct SimulateGossipCommand: ParsableCommand {
     var detectors: Int?
     @Option(help: ArgumentHelp("How much each agent sends at most, in bytes per second.", valueName: "bytes"))
     var maxBytes = GossipAgent.Configuration().maxBytes
+    @OptionGroup var confirmation: ConfirmOption
     @Option(help: ArgumentHelp("Seed for random choices: equal seeds give equal results.", valueName: "number"))
     var seed: UInt64 = 1
 
@@ -48,6 +49,7 @@ struct SimulateGossipCommand: ParsableCommand {
         guard let parameters = standard.model.parameters as? AdaptiveModel.Parameters else { return }
         var detector = Detector<AdaptiveModel>.Configuration(levels: standard.levels, model: parameters, seed: seed)
         detector.rules.all.hold = standard.hold
+        detector.rules.all.confirmations = confirmation.confirm
         var measurements = GossipMeasurements(watching: detector)
         (measurements.seed, measurements.configuration.maxBytes) = (seed, maxBytes)
         try table.run(measurements, agents: agents, detectors: detectors) { Console.print($0) }

@@ -102,6 +102,18 @@ struct StatusCommand: AsyncParsableCommand {
         return Self.lines(report.service) + table.lines(report.nodes)
     }
 
+    private static func lines(_ gossip: GossipStatus) -> [String] {
+        let (cluster, interval) = (gossip.cluster.escapingControls, gossip.intervalSeconds.formattedDuration)
+        var lines = ["cluster \(cluster): \(counted(gossip.agents, "other agent")), a heartbeat every \(interval)"]
+        if gossip.intervalSeconds > gossip.configuredIntervalSeconds {
+            lines[0] +=
+                " instead of \(gossip.configuredIntervalSeconds.formattedDuration), because --max-bytes is reached"
+        }
+        let refused = gossip.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
+        if !refused.isEmpty { lines.append("refused messages of agents: \(refused.joined(separator: ", "))") }
+        return lines
+    }
+
     private static func lines(_ service: StatusAnswer) -> [String] {
         let levels = service.levels.map { "\($0.name) at \($0.policy)" }.joined(separator: ", ")
         var lines = [
@@ -111,6 +123,7 @@ struct StatusCommand: AsyncParsableCommand {
             lines[0] +=
                 "; other policies for \(counted(overrides.groups, "group")) and \(counted(overrides.nodes, "single node"))"
         }
+        if let gossip = service.gossip { lines += Self.lines(gossip) }
         for scope in service.holds ?? [] {
             let nodes = scope == "all" ? "all groups" : "group \(scope.escapingControls)"
             lines.append("suspicions in \(nodes) are held: many nodes fell silent at once")

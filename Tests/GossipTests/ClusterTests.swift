@@ -8,13 +8,14 @@ import Testing
     private static let second: Int64 = 1_000_000_000
 
     private static func cluster(
-        of size: Int, detectors: Int = 0, maxBytes: Int = 20_000, seed: UInt64 = 1
+        of size: Int, detectors: Int = 0, maxBytes: Int = 20_000, confirmations: Int = 0, seed: UInt64 = 1
     ) throws -> GossipCluster {
         var configuration = GossipAgent.Configuration()
         configuration.maxBytes = maxBytes
         var watching = Detector<AdaptiveModel>.Configuration(
             levels: Level.standard, model: .init(profile: NetworkProfile.any?.lateness))
         watching.rules.all.hold = HoldRule()
+        watching.rules.all.confirmations = confirmations
         return try GossipCluster(of: size, configuration, detectors: detectors, watching: watching, seed: seed)
     }
 
@@ -45,6 +46,37 @@ import Testing
         // Each agent may send the bytes of one second at once.
         #expect(cluster.bytes <= 100 * 2000 * 31)
         #expect(cluster.agents.allSatisfy { $0.interval > 2 * Self.second })
+    }
+
+    @Test(arguments: [0, 3, 16]) func `asks other agents about a crash`(confirmations: Int) throws {
+        var cluster = try Self.cluster(of: 12, detectors: 1, confirmations: confirmations)
+        cluster.start(0..<12)
+        cluster.run(until: 60 * Self.second)
+        cluster.crash(11)
+        cluster.run(until: 75 * Self.second)
+        var suspicions: [Evidence] = []
+        for case .transition(let change) in cluster.observers[0].events where change.to == .suspected {
+            suspicions.append(change.evidence)
+        }
+        try #require(suspicions.count == 1)
+        let (peers, timeout) = (try #require(suspicions[0].peers), try #require(suspicions[0].timeout))
+        #expect(peers.answered >= 5)
+        switch confirmations {
+        case 0: #expect(peers.delay == 0)
+        case 3: #expect(peers.agreed == 3 && peers.delay < timeout / 3)
+        default: #expect(peers.agreed <= 10 && peers.delay == timeout)
+        }
+    }
+
+    @Test func `spreads its counters over an interval that has grown`() throws {
+        var cluster = try Self.cluster(of: 100, maxBytes: 1000)
+        cluster.start(0..<100)
+        cluster.run(until: 20 * Self.second)
+        for _ in 0..<10 {
+            let before = cluster.agents.map(\.counter)
+            cluster.run(until: cluster.now + Self.second)
+            #expect(zip(before, cluster.agents).count { $0 != $1.counter } < 35)
+        }
     }
 
     @Test func `holds suspicions in an agent that is cut off`() throws {

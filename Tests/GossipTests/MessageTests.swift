@@ -11,6 +11,8 @@ import Testing
         message.entries = [.init(key: NodeKey(rawValue: 7), counter: HeartbeatCounter(generation: 3, version: 4))]
         message.requests = [NodeKey(rawValue: 8)]
         message.newPeers = [.init(peer: peer, counter: .goodbye(of: 3))]
+        message.questions = [NodeKey(rawValue: 9)]
+        message.silences = [.init(entry: message.entries[0], milliseconds: 1500)]
         return message
     }
 

@@ -46,7 +46,7 @@ import Testing
                 "explanation":"No heartbeat for 1.56 s, expected after 1 s. Missing by sequence number so far: 3 heartbeats. \
                 Timeout 1.56 s exceeded: phi=8 (default), estimated from 1000 gaps.",\
                 "from":"trusted","group":"edge","hold":null,"incarnation":1767000000,"kind":"transition","labels":{},"level":"suspect",\
-                "life":2,"missing":3,"node":"edge-1","own_late_seconds":0.000125,"phi":8.25,"prev":7,\
+                "life":2,"missing":3,"node":"edge-1","own_late_seconds":0.000125,"peers":null,"phi":8.25,"prev":7,\
                 "published_late_seconds":0,"samples":1000,\
                 "sender_late_seconds":-0.0025,"sequence":42,"silence_seconds":1.561,\
                 "threshold":{"origin":"default","phi":8,"policy":"phi=8","seconds":1.561},"to":"suspected"}
@@ -83,7 +83,7 @@ import Testing
                 {"at":"2026-01-01T00:01:00.000000005Z","budget_in_force":null,"cause":null,"discarded":null,"disconnected_seconds":null,"epoch":1767225600000,"expected_seconds":null,\
                 "explanation":"First heartbeat received.",\
                 "from":"new","group":"edge","hold":null,"incarnation":0,"kind":"transition","labels":{},"level":"suspect",\
-                "life":2,"missing":0,"node":"edge-1","own_late_seconds":0,"phi":null,"prev":7,\
+                "life":2,"missing":0,"node":"edge-1","own_late_seconds":0,"peers":null,"phi":null,"prev":7,\
                 "published_late_seconds":0,"samples":0,\
                 "sender_late_seconds":null,"sequence":42,"silence_seconds":0,\
                 "threshold":{"origin":"default","phi":0.5,"policy":"phi=0.5","seconds":null},"to":"learning"}

@@ -55,13 +55,13 @@ import Testing
             .feedBehind(.zero), .feedCaughtUp(.zero), .stateStoreLost(""), .recordingStopped(""),
             .tuned(level: "suspect", scope: .everyone, .phi(8), effectivePolicy: policy),
             .tuned(level: "suspect", scope: .everyone, nil, effectivePolicy: policy), .reloaded(""),
-            .holdReleased(group: nil),
+            .holdReleased(group: nil), .duplicateAgent(try NodeIdentity(group: "a", name: "b")),
         ]
         for notice in notices {
             switch notice {  // A new case does not compile here: add it to the list above, too.
             case .started, .stopped, .observed, .pausedRepeatedly, .restarted, .unnamed, .limitReached, .socketReset,
                 .feedBehind,
-                .feedCaughtUp, .stateStoreLost, .recordingStopped, .tuned, .reloaded, .holdReleased:
+                .feedCaughtUp, .stateStoreLost, .recordingStopped, .tuned, .reloaded, .duplicateAgent, .holdReleased:
                 break
             }
         }

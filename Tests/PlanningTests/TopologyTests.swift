@@ -34,10 +34,19 @@ import Testing
         #expect(try traffic("hub", fleet).messages == 1)
     }
 
+    @Test func `an agent sends as many messages in any cluster, and no more bytes than it may`() throws {
+        let (small, large) = (try traffic("gossip", fleet(10)), try traffic("gossip", fleet(10_000)))
+        // Twelve pushes a second, and their answers.
+        #expect(abs(small.messages / 10 - 24) < 0.5 && abs(large.messages / 10_000 - 24) < 0.5)
+        #expect(small.source == .simulated && large.source == .extrapolated)
+        #expect((20_000...23_000).contains(large.bytes / 10_000))
+        #expect(try traffic("gossip", fleet(1)).bytes == 0)
+    }
+
     @Test func `a billion nodes have finite numbers`() throws {
         for topology in Topology.all {
-            let traffic = topology.traffic(of: try fleet(1_000_000_000, every: .milliseconds(1), relays: 100_000))
-            #expect(traffic.messages >= 1e12 && traffic.bytes > traffic.messages && traffic.bytes.isFinite)
+            let traffic = try topology.traffic(of: try fleet(1_000_000_000, every: .milliseconds(1), relays: 100_000))
+            #expect(traffic.messages >= 1e11 && traffic.bytes > traffic.messages && traffic.bytes.isFinite)
         }
     }
 

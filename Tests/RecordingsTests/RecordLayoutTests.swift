@@ -46,6 +46,7 @@ extension DetectorInput {
         case .closing: .closing
         case .noExpectation: .noExpectation
         case .rules: .rules
+        case .peerAnswer: .peerAnswer
         case .formerRules: .formerRules
         }
     }

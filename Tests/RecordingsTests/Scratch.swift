@@ -82,7 +82,11 @@ extension DetectorInput {
             .closing(ClosedConnection(nodes: [], peer: .max, isReliable: false), at: instant(6_009)),
             .pause(key, until: instant(9_000), reason: "", endsWhenHeard: true, at: instant(6_010)),
             .rules(RuleTable(), at: instant(6_011)),
-            .rules(RuleTable(rules, groups: ["g": rules, "ü": NodeRules()]), at: instant(6_012)), .backlog(false),
+            .rules(RuleTable(rules, groups: ["g": rules, "ü": NodeRules()]), at: instant(6_012)),
+            .peerAnswer(
+                PeerAnswer(peer: NodeKey(rawValue: 7), node: key, incarnation: 2, sequence: 3, silence: 4),
+                at: instant(6_013)),
+            .backlog(false),
         ]
     }
 }

@@ -14,10 +14,28 @@ extension SystemTests {
                 for name in ["a", "c", "d"] { try await watch.transition(of: name, to: .trusted) }
 
                 others[1].program.crash()
-                try await watch.transition(of: "c", to: .suspected)
+                let suspicion = try await watch.transition(of: "c", to: .suspected)
+                #expect(suspicion.peers?.required == 1 && suspicion.explanation.contains("other agent"))
+                try await bed.phi("status", "--control", first.control).line("the cluster") {
+                    $0 == "cluster test: 3 other agents, a heartbeat every 200 ms"
+                }
                 first.program.terminate()
                 #expect(try await first.program.exit() == 0)
                 try await watch.transition(of: "a", to: .left)
+            }
+        }
+
+        @Test func `publish that two of them have one name, and log that too few can confirm`() async throws {
+            try await TestBed.run { bed in
+                let first = try await bed.agent("a")
+                let older = try await bed.watch(try await bed.agent("b", joining: "a"))
+                _ = try await first.program.note("the warning") { $0.contains("too few agents for --confirm") }
+                let newer = try await bed.watch(try await bed.agent("twin", named: "b", joining: "a"))
+                try await eventually("one of the two reports the other") {
+                    (older.events + newer.events).contains {
+                        $0.notice?.code == "duplicate-node" && $0.notice?.node == "b"
+                    }
+                }
             }
         }
 
@@ -27,7 +45,8 @@ extension SystemTests {
                     (["--bind", "tcp://*:7713"], "--insecure"),
                     (["--bind", "tcp://*:7713", "--insecure"], "--advertise"),
                     (["--join", "inproc://x"], "not an address"), (["--every", "1ms"], "100ms to 1h"),
-                    (["--fanout", "0"], "1 to 16"), (["--max-bytes", "10"], "1000 to"),
+                    (["--fanout", "0"], "1 to 16"), (["--confirm", "17"], "0 to 16"),
+                    (["--max-bytes", "10"], "1000 to"),
                 ] {
                     let agent = try bed.phi(["gossip", "--cluster", "test", "--group", "web", "--node", "a"] + options)
                     #expect(try await agent.exit() == 64)
@@ -41,11 +60,14 @@ extension SystemTests {
 extension TestBed {
     /// Starts an agent and waits until it is ready.
     /// - Parameter other: The name of a running agent.
-    fileprivate func agent(_ name: String, joining other: String? = nil) async throws -> RunningDetector {
+    fileprivate func agent(_ name: String, named node: String? = nil, joining other: String? = nil) async throws
+        -> RunningDetector
+    {
         func endpoint(_ kind: String, of name: String = name) -> String { "ipc://\(path("\(name)-\(kind)"))" }
         let program = try phi(
             [
-                "gossip", "--cluster", "test", "--group", "web", "--node", name, "--every", "200ms",
+                "gossip", "--cluster", "test", "--group", "web", "--node", node ?? name, "--every", "200ms",
+                "--confirm", "1",
                 "--bind", endpoint("gossip"), "--heartbeats", endpoint("heartbeats"), "--events", endpoint("events"),
                 "--control", endpoint("control"), "--detector", Self.tolerantModel,
             ] + (other.map { ["--join", endpoint("gossip", of: $0)] } ?? []))

@@ -222,7 +222,7 @@ private func expectComplete(_ line: String) throws {
         "kind", "epoch", "sequence", "prev", "at", "group", "node", "incarnation", "life", "level", "from", "to",
         "cause",
         "phi", "silence_seconds", "expected_seconds", "threshold", "budget_in_force", "missing", "hold", "discarded",
-        "sender_late_seconds", "own_late_seconds", "disconnected_seconds", "samples", "explanation",
+        "sender_late_seconds", "own_late_seconds", "peers", "disconnected_seconds", "samples", "explanation",
     ]
     #expect(Set(keys).subtracting(object.keys) == [], "\(line)")
     let threshold = try #require(object["threshold"] as? [String: Any])

@@ -37,8 +37,10 @@ extension SystemTests {
                 #expect(abs(late - 0.6) < 0.01)
                 let sources = try #require(answer["sources"] as? [String: String])
                 #expect(sources["detection_time_p99_seconds"] == "simulated")
-                #expect(sources["messages_per_second"] == "computed")
-                #expect(sources["detector_cpu_seconds_per_second"] == nil)
+                let loads = try #require(answer["topologies"] as? [[String: Any]])
+                let ofLoads = loads.compactMap { $0["sources"] as? [String: String] }
+                #expect(ofLoads.prefix(2).map { $0["messages_per_second"] } == ["computed", "simulated"])
+                #expect(ofLoads.allSatisfy { $0["detector_cpu_seconds_per_second"] == nil })
             }
         }
 

@@ -16,6 +16,9 @@ extension Detector {
             return
         }
         checkMassSilence(of: slot, at: due.nanoseconds, into: &events)
+        if rules(slot).confirmations > 0, suspicionInstant(slot, 0) <= due.nanoseconds {
+            delayUnlessConfirmed(slot, at: due.nanoseconds)
+        }
         let before = nodes[slot].state
         for level in 0..<levelCount where suspicionInstant(slot, level) <= due.nanoseconds {
             nodes[slot].state.suspect(atLevel: level)
@@ -44,12 +47,15 @@ extension Detector {
     }
 
     /// When a level that does not suspect the node yet will suspect it: at its deadline, but not before the arrival
-    /// that set the deadline, and not while a hold covers the node. `.max`: never.
+    /// that set the deadline, and not while a hold covers the node or other observers are to agree. `.max`: never.
     @inline(__always) private func suspicionInstant(_ slot: Int, _ level: Int) -> Int64 {
         guard !nodes[slot].state.isSuspected(atLevel: level) else { return .max }
         let deadline = effectiveDeadline(slot, level)
         guard deadline != DeadlineSchedule.none else { return .max }
-        let instant = max(deadline, nodes[slot].lastArrival)
+        var instant = max(deadline, nodes[slot].lastArrival)
+        if !confirmations.isEmpty, let delay = confirmations[nodes[slot]].delay {
+            instant = max(instant, delay.upperBound)
+        }
         return nodes[slot].flags.contains(.held) ? max(instant, holds.heldUntil(nodes[slot])) : instant
     }
 

@@ -48,6 +48,7 @@ extension Detector {
         {
             evidence.hold = held
         }
+        if to == .suspected { evidence.peers = peerEvidence(slot) }
         evidence.timeoutBasis = nodes.models[slot].timeoutBasis(in: nodes[slot, level])
         evidence.provisionalBudget = nodes.models[slot].provisionalBudget(
             of: threshold(slot, level), in: nodes[slot, level])

@@ -30,6 +30,7 @@ extension Detector {
         case .resumption(let key, let now): resume(key, at: now, into: &events)
         case .forgetting(let key, let now): forget(key, at: now, into: &events)
         case .closing(let connection, let now): close(connection, at: now)
+        case .peerAnswer(let answer, let now): apply(answer, at: now)
         }
     }
 

@@ -117,6 +117,7 @@ extension Detector {
             events.append(.notice(notice))
         }
         highestFormerLife = max(highestFormerLife, nodes.coldStates[slot].life)
+        confirmations.forget(nodes[slot])
         schedule.clear(slot)
         plans.add(-1, to: nodes[slot].plan)
         nodes.free(slot)

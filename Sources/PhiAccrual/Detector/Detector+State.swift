@@ -24,6 +24,7 @@ extension Detector {
         writer.write(highestFormerLife)
         writer.write(displacement)
         writer.write(retentionChangedAt)
+        writer.write(confirmations)
         writer.write(UInt32(nodes.slots.count))
         for slot in nodes.slots {
             writer.write(nodes.isInUse(slot))
@@ -97,6 +98,7 @@ extension Detector {
             highestFormerLife = try reader.integer()
             displacement = try reader.state()
             retentionChangedAt = try reader.integer()
+            confirmations = try reader.state()
         }
         updateRulesOfGroups()
         // A vacant slot has one byte here and four in the list below; in memory it is as large as another.

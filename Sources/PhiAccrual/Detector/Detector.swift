@@ -62,6 +62,7 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     var retentionChangedAt = Int64.min  // ns
     var infeasibleBudgets = InfeasibleBudgets()
     var closings = RecentClosings()
+    var confirmations = Confirmations()
     var displacement = Displacement()
     /// The highest life of a node that was forgotten. New nodes begin above it, so that the life of a name never decreases.
     var highestFormerLife: UInt32 = 0
@@ -206,6 +207,7 @@ package struct Detector<Model: ArrivalModel>: Sendable {
         suspendLearning(from: start.nanoseconds, to: end.nanoseconds)
         ignoredPeriods.note(from: start.nanoseconds, to: end.nanoseconds)
         holds.lengthen(by: time)
+        confirmations.lengthen(from: start.nanoseconds, by: time)
         // Only the deadlines move. Their entries in the wheel then fire too early and are scheduled again. Suspected
         // levels have deadlines too: the next heartbeat must arrive by then to count towards recovery.
         schedule.postponeAll(from: start.nanoseconds, by: time)

@@ -25,13 +25,15 @@ package enum DetectorInput: Hashable, Sendable {
     case resumption(NodeKey, at: Instant)
     case forgetting(NodeKey, at: Instant)
     case closing(ClosedConnection, at: Instant)
+    case peerAnswer(PeerAnswer, at: Instant)
 
     /// When the input was applied; nil if that makes no difference.
     package var instant: Instant? {
         switch self {
         case .announcement(_, _, let now), .expectation(_, _, _, let now), .noExpectation(_, let now),
             .heartbeats(_, let now), .advance(let now), .policies(_, _, let now), .pause(_, _, _, _, let now),
-            .resumption(_, let now), .forgetting(_, let now), .closing(_, let now), .rules(_, let now):
+            .resumption(_, let now), .forgetting(_, let now), .closing(_, let now), .rules(_, let now),
+            .peerAnswer(_, let now):
             now
         case .ignoredSilence(let start, _): start
         case .timestampUncertainty, .backlog, .formerRules: nil

@@ -72,6 +72,8 @@ package struct Evidence: Hashable, Sendable {
     package var hold: HeldSilence?
     /// Heartbeats that arrived in the silence and were discarded; nil if there were none.
     package var discarded: DiscardedHeartbeats?
+    /// What other observers said of the silence; nil if none was asked.
+    package var peers: PeerEvidence?
 
     package enum Cause: String, Hashable, Sendable {
         /// The node was silent for longer than its timeout.

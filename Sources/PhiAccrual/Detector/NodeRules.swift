@@ -13,6 +13,8 @@ package struct NodeRules: Hashable, Sendable {
     package var onClose = TimeoutBound.never
     /// The interval of nodes that announce none, in nanoseconds; nil if unknown.
     package var interval: Int64?
+    /// How many other observers must agree with a suspicion, up to `PeerEvidence.maxPeers`. It waits for them for at most one timeout.
+    package var confirmations = 0
 
     package init() {}
 }
@@ -24,6 +26,7 @@ extension NodeRules: BinaryCodable {
         writer.write(hold) { $0.write($1) }
         writer.write(onClose)
         writer.write(interval)
+        writer.write(UInt8(clamping: confirmations))
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         func time(_ reader: inout BinaryReader) throws(CorruptData) -> Int64? {
@@ -34,6 +37,7 @@ extension NodeRules: BinaryCodable {
         hold = try reader.optional { reader throws(CorruptData) in try reader.state() }
         onClose = try reader.state()
         interval = try time(&reader)
+        confirmations = Int(try reader.integer(in: 0...UInt8(PeerEvidence.maxPeers)))
     }
 }
 

@@ -12,8 +12,8 @@ package enum SystemClock {
         #endif
     }
 
-    /// Processor time of the calling thread.
-    package static var threadTime: Int64 { read(CLOCK_THREAD_CPUTIME_ID) }
+    /// Processor time of all threads of this process.
+    package static var processTime: Int64 { read(CLOCK_PROCESS_CPUTIME_ID) }
 
     /// Unix time. It can be set forward and back.
     package static var wall: Int64 { read(CLOCK_REALTIME) }

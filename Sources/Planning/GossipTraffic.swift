@@ -1,0 +1,26 @@
+import Gossip
+import GossipSimulation
+import PhiAccrual
+
+/// What the agents of `phi gossip` send, with its default settings.
+enum GossipTraffic {
+    /// Larger clusters take seconds to simulate.
+    static let maxSimulated = 100
+
+    /// Simulates the cluster. In a larger one, each agent sends as many messages, with more counters, until it reaches its limit.
+    @Sendable static func of(_ fleet: PlannedFleet) throws -> Topology.Traffic {
+        guard fleet.nodes > 1 else { return Topology.Traffic(messages: 0, bytes: 0) }
+        var measurements = GossipMeasurements(watching: .init(levels: Level.standard, model: .init()))
+        measurements.configuration.every = max(fleet.interval, GossipAgent.Configuration.intervals.lowerBound)
+        let agents = min(fleet.nodes, maxSimulated)
+        let (messages, simulated, _) = try measurements.traffic(agents: agents)
+        // Each message has a header and the counter of its sender.
+        let fixed = messages * Double(GossipMessage(sender: NodeKey(rawValue: 0)).size + GossipMessage.Entry.size)
+        let counters = max(0, simulated - fixed) * Double(fleet.nodes - 1) / Double(agents - 1)
+        let bytes = min(fixed + counters, Double(measurements.configuration.maxBytes))
+        let packet = HeartbeatSize.framed(Int(bytes / messages)) + HeartbeatSize.perSegment
+        return Topology.Traffic(
+            messages: messages * Double(fleet.nodes), bytes: messages * packet * Double(fleet.nodes),
+            source: agents == fleet.nodes ? .simulated : .extrapolated)
+    }
+}
