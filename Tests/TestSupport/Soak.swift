@@ -11,11 +11,13 @@ package enum Soak: String, CaseIterable, Sendable {
     case corruption  // damages files of a state folder after a crash: 60 or 1,000 times
     case faults  // simulates random mixtures of all faults: the same 2,000 each time, or 20,000 new ones
     case frames  // sends mutated frames to all ports: 100,000 or ten million
+    case gossip  // stops and kills agents: 6, or 60 beside those of Serf; simulates 30, or 1,000 and 10,000
     case groups  // freezes 20 groups of nodes that beat at very different intervals
     case hooks  // stops and kills a watcher that runs commands for 60 or 1,000 suspicions: 10 or 100 times each
     case jeromq  // watches a node that uses JeroMQ, beside a subscriber that does: for 10 s, or five minutes with a cut
     case kills  // kills a detector with persistent state again and again, in the middle of its work: 3 or 50 times
     case names  // watches 5,000 nodes whose names are ever new for 30 minutes, or 300 for 15 s
+    case probes  // probes 200 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred
     case stops  // stops a detector of a thousand nodes: once, or many times for up to 30 s
 

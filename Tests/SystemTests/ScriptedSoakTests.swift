@@ -1,0 +1,21 @@
+import TestSupport
+import Testing
+
+// The short forms of the scripts in `tools/soaks`. `tools/soak` runs their full forms with a release build.
+
+extension SystemTests.Soaks {
+    @Test(Soak.gossip.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
+    func `every agent finds a killed one`() async throws { try await runScript(of: .gossip) }
+
+    @Test(Soak.probes.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
+    func `one prober serves many targets`() async throws { try await runScript(of: .probes) }
+
+    private func runScript(of soak: Soak) async throws {
+        try await TestBed.run { bed in
+            let script = try bed.python(
+                .tool("soaks/\(soak.rawValue).py"), "--phi", try TestBed.phi, "--short", "--seed", "\(try soak.seed())")
+            let status = try await script.exit()
+            #expect(status == 0, "\((script.output + script.errors).joined(separator: "\n"))")
+        }
+    }
+}
