@@ -25,6 +25,7 @@ let package = Package(
     platforms: [.macOS(.v26)],
     products: [
         .executable(name: "phi", targets: ["phi"]),
+        .executable(name: "phi-beat", targets: ["phi-beat"]),
         .library(name: "PhiAccrual", targets: ["PhiAccrual"]),
         .library(name: "HeartbeatPublisher", targets: ["HeartbeatPublisher"]),
         .library(name: "PhiClient", targets: ["PhiClient"]),
@@ -37,6 +38,12 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-collections", from: "1.2.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
+        // Without traits: its support of swift-configuration and of the whole Foundation is not used.
+        .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: []),
+        // Their types are part of Hummingbird's interface.
+        .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0", traits: []),
+        .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
+        .package(url: "https://github.com/apple/swift-nio-extras", from: "1.34.1"),
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     ],
@@ -133,12 +140,14 @@ let package = Package(
                 .product(name: "GRDB", package: "GRDB.swift"),
             ],
             swiftSettings: strict),
+        // Not `Configuration`: swift-configuration has a module of that name, and many packages depend on it.
         .target(
-            name: "Configuration",
+            name: "PhiConfiguration",
             dependencies: [
                 "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Platform", "Probes", "ZeroMQ",
                 .product(name: "Yams", package: "Yams"),
             ],
+            path: "Sources/Configuration",
             swiftSettings: strict),
         // Recordings of everything that a detector received.
         .target(
@@ -168,7 +177,8 @@ let package = Package(
             dependencies: ["EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ZeroMQ"],
             swiftSettings: strict),
         .target(
-            name: "ChildProcesses", dependencies: ["HeartbeatProtocol", "PhiAccrual", "Platform"],
+            name: "ChildProcesses",
+            dependencies: ["HeartbeatProtocol", "PhiAccrual", "Platform", "PlatformFoundation"],
             swiftSettings: strict),
         // What the relay and the detector share as services that receive heartbeats.
         .target(
@@ -200,7 +210,7 @@ let package = Package(
             name: "DetectorService",
             dependencies: [
                 "BinaryCoding", "Evaluation", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform",
-                "ReceivingService", "Recordings", "StateStore", "Configuration", "ZeroMQ",
+                "ReceivingService", "Recordings", "StateStore", "PhiConfiguration", "ZeroMQ",
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
@@ -215,16 +225,53 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
             swiftSettings: strict),
+        .target(
+            name: "DetectorHTTP",
+            dependencies: [
+                "PhiConfiguration", "DetectorService", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform",
+                .product(name: "HTTPTypes", package: "swift-http-types"),
+                .product(name: "HummingbirdCore", package: "hummingbird"),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTPTypes", package: "swift-nio-extras"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+            ],
+            swiftSettings: strict),
+
+        // The two programs, and what they share.
+        .target(
+            name: "CommandSupport",
+            dependencies: [
+                "PhiAccrual", "Platform", "ZeroMQ",
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                .product(name: "UnixSignals", package: "swift-service-lifecycle"),
+            ],
+            swiftSettings: strict),
+        .target(
+            name: "NodeCommands",
+            dependencies: [
+                "ChildProcesses", "CommandSupport", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "Platform",
+                "ZeroMQ",
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+            ],
+            swiftSettings: strict),
+        .executableTarget(
+            name: "phi-beat",
+            dependencies: [
+                "CommandSupport", "HeartbeatProtocol", "NodeCommands",
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+            ],
+            swiftSettings: strict),
         .executableTarget(
             name: "phi",
             dependencies: [
                 "ChildProcesses", "Comparison", "ComparisonReport", "DetectorService", "Evaluation", "EventLoop",
-                "Gossip", "GossipService", "GossipSimulation",
+                "CommandSupport", "DetectorHTTP", "Gossip", "GossipService", "GossipSimulation", "NodeCommands",
                 "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
                 "PhiAccrual", "PhiClient", "Planning", "Platform", "Prober", "Probes", "ProfileFitting",
                 "ReceivingService", "Recordings",
                 "Simulation",
-                "Configuration", "Traces", "ZeroMQ",
+                "PhiConfiguration", "Traces", "ZeroMQ",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
@@ -256,7 +303,7 @@ let package = Package(
             exclude: ["Fixtures"], swiftSettings: strict),
         .testTarget(
             name: "ComparisonTests",
-            dependencies: ["Comparison", "Configuration", "NetworkProfiles", "PhiAccrual", "Traces", "TestSupport"],
+            dependencies: ["Comparison", "PhiConfiguration", "NetworkProfiles", "PhiAccrual", "Traces", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
             name: "SimulationTests",
@@ -294,7 +341,7 @@ let package = Package(
             exclude: ["Golden"],
             swiftSettings: strict),
         .testTarget(
-            name: "ConfigurationTests", dependencies: ["Configuration", "NetworkProfiles", "PhiAccrual", "Probes"],
+            name: "ConfigurationTests", dependencies: ["PhiConfiguration", "NetworkProfiles", "PhiAccrual", "Probes"],
             swiftSettings: strict),
         .testTarget(
             name: "RecordingsTests", dependencies: ["PhiAccrual", "Recordings", "TestSupport"], exclude: ["Golden"],
@@ -322,17 +369,24 @@ let package = Package(
             dependencies: [
                 "DetectorService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatPublisherLifecycle",
                 "PhiAccrual", "PhiClient", "PhiClientLifecycle", "Platform",
-                "ReceivingService", "Recordings", "StateStore", "Configuration", "EventLoop", "TestSupport", "ZeroMQ",
+                "ReceivingService", "Recordings", "StateStore", "PhiConfiguration", "EventLoop", "TestSupport",
+                "ZeroMQ",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
             swiftSettings: strict),
         .testTarget(
+            name: "DetectorHTTPTests",
+            dependencies: [
+                "PhiConfiguration", "DetectorHTTP", "DetectorService", "HeartbeatProtocol", "PhiAccrual", "TestSupport",
+            ],
+            exclude: ["Golden"], swiftSettings: strict),
+        .testTarget(
             name: "SystemTests",
             dependencies: [
                 "phi", "BinaryCoding", "Comparison", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "PhiClient",
                 "Recordings", "Simulation", "StateStore",
-                "Configuration", "TestSupport", "ZeroMQ",
+                "PhiConfiguration", "TestSupport", "ZeroMQ",
             ],
             exclude: ["Scripts"],
             swiftSettings: strict),

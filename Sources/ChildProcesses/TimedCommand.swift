@@ -1,7 +1,8 @@
-import Foundation
+import Dispatch
 import HeartbeatProtocol
 import PhiAccrual
 import Platform
+import PlatformFoundation
 import Synchronization
 
 /// A program that runs once per input, with a time limit.
@@ -85,11 +86,10 @@ package struct TimedCommand: Sendable {
         try Self.starting.withLock { _ throws(CannotRun) in
             let inputEnd = try readingEnd(of: input)
             defer { close(inputEnd) }
-            var process = pid_t()
-            let variables = ProcessInfo.processInfo.environment.merging(environment) { $1 }.map { "\($0)=\($1)" }
-            let code = spawn(&process, CStrings(arguments), CStrings(variables), input: inputEnd)
-            guard code == 0 else { throw CannotRun(path: program, reason: String(cString: strerror(code))) }
-            return process
+            let nothing = isProbe ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1
+            defer { if nothing >= 0 { close(nothing) } }
+            return try startGroupLeader(
+                arguments, adding: environment, input: inputEnd, output: nothing >= 0 ? nothing : STDERR_FILENO)
         }
     }
 
@@ -131,17 +131,6 @@ package struct TimedCommand: Sendable {
     }
 
     private var program: String { arguments.first ?? "" }
-
-    /// Starts the program, while the strings live.
-    private func spawn(
-        _ process: inout pid_t, _ arguments: borrowing CStrings, _ environment: borrowing CStrings, input: Int32
-    ) -> Int32 {
-        let nothing = isProbe ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1
-        defer { if nothing >= 0 { close(nothing) } }
-        return spawnGroupLeader(
-            &process, program, arguments: arguments.pointers, environment: environment.pointers, input: input,
-            output: nothing >= 0 ? nothing : STDERR_FILENO)
-    }
 }
 
 /// The commands that a program has started and that have not ended.
@@ -210,19 +199,4 @@ private final class CommandProcess: Sendable {
         while waitpid(identifier, &status, 0) < 0, errno == EINTR {}
         return (status, wasSignalled)
     }
-}
-
-/// A null-terminated array of C strings.
-private struct CStrings: ~Copyable {
-    let pointers: [UnsafeMutablePointer<CChar>?]
-    init(_ texts: [String]) { pointers = texts.map { strdup($0) } + [nil] }
-    deinit { for pointer in pointers { free(pointer) } }
-}
-
-/// A program could not be started.
-package struct CannotRun: Error, CustomStringConvertible {
-    package let path: String
-    package let reason: String
-    package init(path: String, reason: String) { (self.path, self.reason) = (path, reason) }
-    package var description: String { "cannot run \(path): \(reason)" }
 }

@@ -345,10 +345,7 @@ extension ConfigurationKey {
 
     private static let operation: [ConfigurationKey] = [
         limits,
-        .init(
-            "http", .alwaysOff { "http \"\($0)\" is not supported yet: only 'off' is valid" },
-            options: [.text("--http", help: "Reserved for a later version: only 'off' is valid.", example: "off")],
-            meaning: "Reserved for a later version: only `off` is valid."),
+        http, insecure,
         .init(
             "log",
             .text(

@@ -94,6 +94,17 @@ extension ConfigurationKey {
                     Maximum number of replies that wait for a client of `control` that does not read them. If replies are short, \
                     more of them may wait. Replies beyond that are dropped.
                     """),
+            .init(
+                "limits.groups", .wholeNumber(\.limits.groups, in: 0...1000),
+                meaning:
+                    "Number of groups that have metrics under their own names: 0 to 1000. Further groups count as `other`."
+            ),
+            .init(
+                "limits.node_metrics", .wholeNumber(\.limits.nodeMetrics, in: 0...100_000),
+                meaning: """
+                    Up to this number of nodes, each node has its own metrics: 0 to 100000. With more nodes, only the hundred \
+                    worst have them.
+                    """),
         ]),
         meaning: "Limits that protect the detector from faulty and hostile peers: a mapping.")
 }

@@ -7,9 +7,12 @@ package struct EffectiveConfiguration: Sendable {
     package let warnings: [String]
     /// The lines of an equivalent file, with the origin of each value in a comment.
     package let yaml: [String]
+    /// Whether the user set the address for HTTP. Otherwise a detector may run without it.
+    package let isHTTPRequired: Bool
 
     init(_ builder: ConfigurationBuilder, warnings: [String]) {
         (configuration, self.warnings) = (builder.configuration, warnings)
+        isHTTPRequired = builder.locations["http"] != nil
         yaml = ConfigurationText(builder).lines
     }
 }

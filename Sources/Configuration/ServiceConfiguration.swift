@@ -47,6 +47,10 @@ package struct ServiceConfiguration: Hashable, Sendable {
     /// Where all inputs of the detector are recorded; nil records nothing.
     package var record: RecordingBounds?
     package var limits = Limits()
+    /// Where metrics and health checks are served; nil: nowhere.
+    package var http: HTTPAddress? = .standard
+    /// Whether other machines may connect to HTTP and to an agent.
+    package var isInsecure = false
     package var log = LogFormat.logfmt
     package var logLevel = LogLevel.info
 
@@ -72,6 +76,10 @@ package struct ServiceConfiguration: Hashable, Sendable {
         package var subscriptions = 1000
         /// Maximum number of replies that wait for one client.
         package var replies = 64
+        /// Number of groups that have metrics under their own names.
+        package var groups = 1000
+        /// Up to this number of nodes, each has its own metrics.
+        package var nodeMetrics = 1000
         package init() {}
 
         /// What a watched node and its events take with two levels, in bytes (`docs/explanation/performance.md`).

@@ -130,16 +130,6 @@ extension ValueCodec {
             }
         }
     }
-
-    /// A key that can only be `off` so far.
-    static func alwaysOff(_ refusal: @escaping @Sendable (String) -> String) -> ValueCodec {
-        ValueCodec(
-            parse: { builder, value, path in
-                guard let text = builder.text(of: value, path, expected: "off") else { return }
-                guard text == "off" else { return builder.report(value.location, refusal(text.escapingControls)) }
-                builder.locate(path, at: value.location)
-            }, print: { text, path in text.add(path, "off") }, isEqual: { _, _ in true }, standard: "off")
-    }
 }
 
 // The codecs of mappings.

@@ -1,7 +1,7 @@
 import BinaryCoding
-import Configuration
 import HeartbeatProtocol
 import PhiAccrual
+import PhiConfiguration
 import Recordings
 
 /// Where the service records, and how its recordings name their writer.

@@ -1,7 +1,7 @@
-import Configuration
 import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
+import PhiConfiguration
 
 /// A message to the detector loop.
 enum DetectorLoopInput: Sendable {
@@ -12,6 +12,7 @@ enum DetectorLoopInput: Sendable {
     case stateStoreLost
     /// Peers filled the memory of the socket to which nodes connect.
     case reset
+    case census(PendingCensus)
 }
 
 extension DetectorLoopInput {
@@ -31,7 +32,7 @@ extension DetectorLoop {
         switch request {
         case .reload(let reload): apply(reload, at: now)
         case .stateStoreLost: learnedStateSchedule = nil
-        case .reset: break  // `receiveRequests` takes it out
+        case .reset, .census: break  // `receiveRequests` takes them out
         case .request(let request, let sink):
             do throws(ControlError) {
                 reply = try perform(request, for: sink, at: now)
@@ -95,7 +96,7 @@ extension DetectorLoop {
 
     // MARK: Queries
 
-    private var status: DetectorStatus {
+    var status: DetectorStatus {
         DetectorStatus(
             nodes: detector.detector.nodeCount,
             heartbeats: Dictionary(

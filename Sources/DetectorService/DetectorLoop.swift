@@ -1,9 +1,9 @@
-import Configuration
 import DequeModule
 import EventLoop
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiConfiguration
 import ReceivingService
 import ZeroMQ
 
@@ -54,6 +54,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     var maintenance: MaintenancePlan
     /// Begun, in order.
     var longRequests: Deque<LongRequest> = []
+    var pendingCensus: PendingCensus?
+    var requestCount: Int { pendingRequests.count + longRequests.count }
     private(set) var malformed = RateLimitedLog<MalformedHeartbeat>()
     var connections = Connections()
     let recording: RecordingSession
@@ -141,7 +143,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 connections.hasClosed
                 ? asleep : selfObservation.nextWakeUp(after: asleep, deadline: detector.nextDeadline)
             if !pendingRequests.isEmpty { wakeUp = min(wakeUp, max(asleep, answersFrom)) }
-            if detector.detector.isChangingPolicies || !longRequests.isEmpty { wakeUp = asleep }
+            if detector.detector.isChangingPolicies || !longRequests.isEmpty || pendingCensus != nil { wakeUp = asleep }
             try loop.wait(until: wakeUp)
             awake = MonotonicClock.now
             selfObservation.polled(from: asleep, to: awake, wakeUp: wakeUp, into: &conclusions)
@@ -163,6 +165,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             if loop.isReadable(requestSlot) { receiveRequests() }
             if !pendingRequests.isEmpty, awake >= answersFrom { answerRequests() }
             continueLongRequest(at: awake)
+            if pendingCensus != nil { continueCensus() }
             if awake - lastFlush >= Self.flushInterval {
                 flushRecording(at: awake)
                 noteLimits(at: awake)
@@ -176,9 +179,9 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         for input in requests.drain() {
             if case .reset = input {
                 mustReset = true  // before what clients ask
-            } else if case .request(_, let sink) = input,
-                pendingRequests.count + longRequests.count >= DetectorLoopInput.maxPending
-            {
+            } else if case .census(let census) = input {
+                pendingCensus = census
+            } else if case .request(_, let sink) = input, requestCount >= DetectorLoopInput.maxPending {
                 publisher.put(.refusal(.tooManyRequests, to: sink))
             } else {
                 pendingRequests.append(input)

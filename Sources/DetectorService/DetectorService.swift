@@ -1,8 +1,8 @@
-import Configuration
 import EventLoop
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiConfiguration
 import ReceivingService
 import ServiceLifecycle
 import StateStore
@@ -15,6 +15,7 @@ import ZeroMQ
 /// starts and stops the threads.
 package final class DetectorService: Service {
     package let endpoints: ServiceEndpoints
+    package let monitor: ServiceMonitor
     private let detectorLoop: SocketThread
     private let publisher: SocketThread
     private let stopDetectorLoop: WakeUp
@@ -27,14 +28,17 @@ package final class DetectorService: Service {
     /// - Parameter source: Hears nodes for the detector, besides those that send heartbeats. It must go on until the service has ended.
     /// - Throws: `ZeroMQError` for an endpoint that cannot be used, `StoreError` for a state folder that cannot be
     ///   used; then nothing is left running.
-    package convenience init(_ configuration: ServiceConfiguration, with source: LocalSource? = nil, logger: Logger)
+    package convenience init(
+        _ configuration: ServiceConfiguration, with source: LocalSource? = nil, http: HTTPBinding = .off, logger: Logger
+    )
         throws
     {
-        try self.init(configuration, with: source, clocks: .system, logger: logger)
+        try self.init(configuration, with: source, http: http, clocks: .system, logger: logger)
     }
 
     init(
-        _ configuration: ServiceConfiguration, with source: LocalSource? = nil, clocks: ServiceClocks, logger: Logger
+        _ configuration: ServiceConfiguration, with source: LocalSource? = nil, http: HTTPBinding = .off,
+        clocks: ServiceClocks, logger: Logger
     ) throws {
         // Before any socket is bound: of two services on one folder, only one may receive heartbeats.
         let recovered = try RecoveredState(of: configuration, logger: logger)
@@ -53,6 +57,11 @@ package final class DetectorService: Service {
         let labels = NodeLabels(in: log.state)
         let report = LoopReport(at: MonotonicClock.now)
         let limits = LimitLedger(configuration.limits)
+        let feed = FeedReport(levels: configuration.levels.count)
+        monitor = ServiceMonitor(
+            levels: configuration.levels.map(\.name), bounds: configuration.limits, loop: report, feed: feed,
+            limits: limits,
+            requests: requests, inputs: inputs)
         var start = DetectorLoopStart(
             configuration: configuration, recovered: recovered, context: context, source: source, requests: requests,
             publisher: inputs,
@@ -62,7 +71,7 @@ package final class DetectorService: Service {
         self.detectorLoop = detectorLoop
         let endpoints = ServiceEndpoints(
             heartbeats: bound, connect: configuration.connect, events: eventSockets.boundEvents,
-            control: eventSockets.boundControl)
+            control: eventSockets.boundControl, http: http)
         self.endpoints = endpoints
         do {
             connectionWatch = try ConnectionWatch(
@@ -72,7 +81,7 @@ package final class DetectorService: Service {
                 owning: EventPublisher(
                     sockets: eventSockets, log: log, labels: labels, store: recovered.store,
                     levels: configuration.levels, endpoints: endpoints, inputs: inputs, detectorLoop: requests,
-                    report: report, limits: limits, clocks: clocks, logger: logger, stop: stopPublisher)
+                    report: report, feed: feed, limits: limits, clocks: clocks, logger: logger, stop: stopPublisher)
             ) { publisher in
                 var publisher = publisher
                 failure.catching { try publisher.run() }
@@ -86,6 +95,9 @@ package final class DetectorService: Service {
 
     /// Applies another configuration, as far as that is possible without a restart.
     package func reload(_ reload: Reload) { requests.put(.reload(reload)) }
+
+    /// For a process with many services and no hostile peers: each service would examine the connections of all.
+    package func stopWatchingConnections() { connectionWatch.stop() }
 
     /// Runs until the task is cancelled or the service group shuts down, and then stops.
     /// - Throws: The error that ended a thread before that.

@@ -38,6 +38,7 @@ struct EventLanes {
     private var others = Lane<Element>()
     private var replies = Lane<(verdicts: Int, others: Int, reply: EventPublisherInput)>()
 
+    var count: Int { verdicts.count + others.count + replies.count }
     var replyCount: Int { replies.count }
     var isEmpty: Bool { verdicts.isEmpty && others.isEmpty && replies.isEmpty }
 

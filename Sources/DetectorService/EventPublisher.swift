@@ -43,6 +43,7 @@ struct EventPublisher: ~Copyable {
     private var nextBeacon = MonotonicClock.now
     private var store: StoreWriter?
     private var lanes = EventLanes()
+    private var counter: FeedCounter
     private var lateness = FeedLateness()
     /// To be persisted and then published.
     private var pendingEvents: [StoredEvent] = []
@@ -58,7 +59,7 @@ struct EventPublisher: ~Copyable {
         sockets: consuming EventSockets, log: EventLog, labels: NodeLabels, store: sending StoreWriter?,
         levels: [Level],
         endpoints: ServiceEndpoints, inputs: Mailbox<EventPublisherInput>, detectorLoop: Mailbox<DetectorLoopInput>,
-        report: LoopReport, limits: LimitLedger, clocks: ServiceClocks,
+        report: LoopReport, feed: FeedReport, limits: LimitLedger, clocks: ServiceClocks,
         logger: Logger,
         stop: WakeUp
     ) {
@@ -67,7 +68,7 @@ struct EventPublisher: ~Copyable {
         sockets.add(to: &loop)
         self.sockets = sockets
         (self.log, self.levels, self.endpoints) = (log, levels, endpoints)
-        self.labels = labels
+        (self.labels, counter) = (labels, FeedCounter(feed))
         operatorLog = OperatorLog(logger: logger)
         self.store = store
         (self.inputs, self.detectorLoop, self.report, self.limits) = (inputs, detectorLoop, report, limits)
@@ -86,6 +87,8 @@ struct EventPublisher: ~Copyable {
                 try publishSums(restarts.takeSum(at: now), pauses.takeSum(at: now), unnamed.takeSum(at: now))
                 try publishLimits(at: now)
                 operatorLog.logSum(at: now)
+                counter.note(
+                    pending: lanes.count, verdicts: log.counts[levels[0].name] ?? [:], store: store?.statistics)
                 try sendBeacon()
             }
             if !sockets.isBound { sockets.bindAgain(at: MonotonicClock.now) }
@@ -179,6 +182,7 @@ struct EventPublisher: ~Copyable {
         case nil: break
         }
         changes += changes(after: event)
+        counter.count(event)
         if case .notice(let notice) = event, !admits(notice) { return }
         var message = EventMessage(event, levels: levels, publishedLate: publishedLate) { topic, instant in
             let civil = instant.nanoseconds.addingSaturated(pending.wallOffset)
@@ -203,6 +207,7 @@ struct EventPublisher: ~Copyable {
     }
 
     private mutating func number(_ notice: ServiceNotice, at now: Instant) throws(ZeroMQError) {
+        counter.count(notice)
         if case .observed(.paused(let time)) = notice, !pauses.admits(time, at: now) { return }
         try number(EventMessage(notice) { log.nextPlace(on: $0, at: clocks.civilTime(of: now)) })
     }
@@ -254,6 +259,7 @@ struct EventPublisher: ~Copyable {
         for event in pendingEvents { try sockets.publish(event, epoch: log.epoch) }
         pendingEvents.removeAll(keepingCapacity: true)
         let now = MonotonicClock.now
+        counter.published(at: now)
         for message in unlogged { operatorLog.log(message, at: now) }
         unlogged.removeAll(keepingCapacity: true)
     }
@@ -328,7 +334,7 @@ struct EventPublisher: ~Copyable {
             guard case .request(let received) = incoming else { continue }
             do throws(ControlError) {
                 switch try received.request.get() {
-                case .events(let query): received.sink.put(.success(json(of: try page(query))))
+                case .events(let query): received.sink.put(.success(try log.answer(query)))
                 case .history(let request): received.sink.put(.success(history(request).json))
                 case .detector(let request):
                     try forward(request, received.sink)
@@ -362,41 +368,6 @@ struct EventPublisher: ~Copyable {
             events, for: request, isLast: events.last.map { $0.sequence == log.lastSequence } ?? true, hasStore)
     }
 
-    private func page(_ query: EventQuery) throws(ControlError) -> EventLog.Page {
-        if let epoch = query.epoch, epoch != log.epoch {
-            throw ControlError(
-                .otherEpoch,
-                "the event log of epoch \(epoch) no longer exists; the current epoch is \(log.epoch): "
-                    + "request a snapshot"
-            )
-        }
-        switch query.selection {
-        case .snapshot: return log.snapshot(since: query.since, prefix: query.prefix, limit: query.limit)
-        case .all:
-            guard let page = log.events(since: query.since, prefix: query.prefix, limit: query.limit) else {
-                throw ControlError(
-                    .gone,
-                    "the detector does not have all events after \(query.since); "
-                        + "the last event is \(log.lastSequence): request a snapshot"
-                )
-            }
-            return page
-        }
-    }
-
-    /// An `EventsAnswer` with the bytes that were published.
-    private func json(of page: EventLog.Page) -> [UInt8] {
-        let head = "{\"epoch\":\(log.epoch),\"events\":["
-        let tail = "],\"more\":\(page.more),\"through\":\(page.through)}"
-        var json = Array(head.utf8)
-        for (index, event) in page.events.enumerated() {
-            if index > 0 { json.append(UInt8(ascii: ",")) }
-            json += event.json
-        }
-        json += Array(tail.utf8)
-        return json
-    }
-
     private func describe(_ status: DetectorStatus) -> StatusAnswer {
         StatusAnswer(
             epoch: log.epoch, sequence: log.lastSequence,
@@ -407,14 +378,11 @@ struct EventPublisher: ~Copyable {
             },
             nodes: status.nodes, heartbeats: status.heartbeats, malformed: status.malformed,
             timestampUncertaintySeconds: status.timestampUncertaintySeconds,
-            endpoints: [
-                "heartbeats": endpoints.heartbeats, "connect": endpoints.connect, "events": endpoints.events,
-                "control": endpoints.control,
-            ].mapValues { $0.map(\.address) },
+            endpoints: endpoints.addresses,
             stateStore: store.map {
                 StatusAnswer.StateStoreStatus(folder: $0.folder, events: $0.eventCount, lost: $0.loss.map { "\($0)" })
             }, limits: limits.status(at: MonotonicClock.now),
             holds: report.turn(at: MonotonicClock.now).heldGroups.map { $0 ?? "all" },
-            overrides: status.policies.overrides, gossip: status.gossip)
+            overrides: status.policies.overrides, gossip: status.gossip, httpFailure: endpoints.http.failure)
     }
 }

@@ -29,13 +29,13 @@ enum EventPublisherInput: Sendable {
 }
 
 /// The part of the service's status that only the detector loop has.
-struct DetectorStatus: Sendable {
+package struct DetectorStatus: Sendable {
     var nodes: Int
-    var heartbeats: [String: Int64]
-    var malformed: [String: Int64]
-    var timestampUncertaintySeconds: Double
+    package var heartbeats: [String: Int64]
+    package var malformed: [String: Int64]
+    package var timestampUncertaintySeconds: Double
     var policies: PolicyTable
-    var gossip: GossipStatus?
+    package var gossip: GossipStatus?
 }
 
 extension PolicyTable {

@@ -1,7 +1,7 @@
-import Configuration
 import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
+import PhiConfiguration
 import ReceivingService
 import ZeroMQ
 

@@ -1,7 +1,7 @@
-import Configuration
 import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
+import PhiConfiguration
 import Platform
 import ReceivingService
 import Synchronization
@@ -26,6 +26,7 @@ final class LimitLedger: Sendable {
         var reported: [ServiceLimit: Reported] = [:]
         /// What the service keeps on purpose, by the thread that keeps it, in bytes.
         var kept: [Keeper: Int] = [:]
+        var subscribers = 0
     }
     enum Keeper { case detector, eventLog }
     private let state: Mutex<State>
@@ -91,6 +92,7 @@ final class LimitLedger: Sendable {
     func note(_ report: ConnectionWatch.Report, at now: Instant) {
         state.withLock { state in
             state.entries[.connections]?.used = report.connections
+            state.subscribers = report.subscribers
             state.entries[.memory]?.used = report.residentBytes
             state.entries[.memory]?.limit = report.memoryLimit
         }
@@ -104,6 +106,9 @@ final class LimitLedger: Sendable {
             }
         }
     }
+
+    /// Number of TCP connections to the port for events, some seconds ago.
+    var subscribers: Int { state.withLock(\.subscribers) }
 
     /// Each limit with its use, in the order of the configuration.
     func status(at now: Instant) -> [StatusAnswer.LimitStatus] {

@@ -1,4 +1,4 @@
-import Configuration
+import PhiConfiguration
 
 /// When the configured maintenance windows begin. Instants are in Unix nanoseconds.
 struct MaintenancePlan {

@@ -1,5 +1,5 @@
-import Configuration
 import PhiAccrual
+import PhiConfiguration
 
 /// Limits how fast nodes begin, in all and through one connection.
 ///

@@ -1,8 +1,8 @@
 import BinaryCoding
-import Configuration
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiConfiguration
 import StateStore
 
 /// Restores an earlier run's nodes into the detector of the next run.

@@ -1,6 +1,6 @@
-import Configuration
 import EventLoop
 import PhiAccrual
+import PhiConfiguration
 import Recordings
 import Synchronization
 import ZeroMQ

@@ -1,8 +1,8 @@
-import Configuration
 import EventLoop
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiConfiguration
 import StateStore
 
 /// What the service finds when it starts: the state store and its contents, or nothing.

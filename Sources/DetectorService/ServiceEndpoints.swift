@@ -6,4 +6,27 @@ package struct ServiceEndpoints: Hashable, Sendable {
     package var connect: [Endpoint]
     package var events: [Endpoint]
     package var control: [Endpoint]
+    package var http = HTTPBinding.off
+}
+
+/// Whether the process of a service serves HTTP.
+package enum HTTPBinding: Hashable, Sendable {
+    case off
+    case bound(address: String)
+    /// Its default port could not be used.
+    case failed(reason: String)
+
+    package var address: String? { if case .bound(let address) = self { address } else { nil } }
+    var failure: String? { if case .failed(let reason) = self { reason } else { nil } }
+}
+
+extension ServiceEndpoints {
+    /// By their configuration keys.
+    var addresses: [String: [String]] {
+        var addresses = ["heartbeats": heartbeats, "connect": connect, "events": events, "control": control].mapValues {
+            $0.map(\.address)
+        }
+        addresses["http"] = http.address.map { [$0] }
+        return addresses
+    }
 }

@@ -36,6 +36,11 @@ struct StoreWriter {
     init(lost loss: StoreError, in folder: String) { (store, self.loss, self.folder) = (nil, loss, folder) }
 
     var eventCount: UInt64 { store?.eventCount ?? 0 }
+    var statistics: FeedStatistics.Store {
+        .init(
+            isLost: loss != nil, bytes: store?.size ?? 0, pendingRows: store?.pendingRows ?? 0,
+            pendingPages: pages.count)
+    }
     /// Whether there is work to do while no events are pending.
     var hasWork: Bool { !pages.isEmpty || mustCheckpointAtOnce }
     /// Whether events left no time for work. Learned state must then be stored nevertheless.

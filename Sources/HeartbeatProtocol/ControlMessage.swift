@@ -309,6 +309,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var overrides: Overrides?
     /// Nil unless the detector is that of an agent of `phi gossip`.
     public var gossip: GossipStatus?
+    /// Why the detector serves no HTTP at its default port; nil if it does, or if HTTP is off.
+    public var httpFailure: String?
     /// How many scopes have their own policies.
     public struct Overrides: Codable, Hashable, Sendable {
         /// Number of groups.
@@ -322,10 +324,10 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         epoch: UInt64, sequence: UInt64, uptimeSeconds: Double, levels: [LevelPolicy], nodes: Int,
         heartbeats: [String: Int64], malformed: [String: Int64], timestampUncertaintySeconds: Double,
         endpoints: [String: [String]], stateStore: StateStoreStatus? = nil, limits: [LimitStatus]? = nil,
-        holds: [String]? = nil, overrides: Overrides? = nil, gossip: GossipStatus? = nil
+        holds: [String]? = nil, overrides: Overrides? = nil, gossip: GossipStatus? = nil, httpFailure: String? = nil
     ) {
         (self.holds, self.overrides) = (holds, overrides)
-        (self.limits, self.gossip) = (limits, gossip)
+        (self.limits, self.gossip, self.httpFailure) = (limits, gossip, httpFailure)
         (self.epoch, self.sequence, self.uptimeSeconds, self.levels) = (epoch, sequence, uptimeSeconds, levels)
         (self.nodes, self.heartbeats, self.malformed, self.endpoints) = (nodes, heartbeats, malformed, endpoints)
         (self.timestampUncertaintySeconds, self.stateStore) = (timestampUncertaintySeconds, stateStore)
@@ -333,6 +335,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     private enum CodingKeys: String, CodingKey {
         case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
         case stateStore = "state_store"
+        case httpFailure = "http_failure"
         case uptimeSeconds = "uptime_seconds"
         case timestampUncertaintySeconds = "timestamp_uncertainty_seconds"
     }

@@ -8,13 +8,15 @@ package struct ProbeSlots: Hashable, Sendable {
     private let first: Int64
     private let period: Int64
     private let firstSequence: UInt32
+    /// Phases are multiples of this, so that thousands of targets share few wake-ups of the prober and of the detector.
+    private static let grid: Int64 = 2_000_000  // ns
 
     /// - Parameters:
     ///   - key: Spreads the slots of targets with the same period.
     ///   - civilOffset: From the monotonic clock to Unix time.
     package init(from start: Int64, period: Duration, key: NodeKey, civilOffset: Int64) {
         self.period = max(1, period.nanoseconds)
-        let phase = Int64(key.rawValue % UInt64(self.period))
+        let phase = Int64(key.rawValue % UInt64(self.period)) / Self.grid * Self.grid
         first = start.addingSaturated(phase)
         firstSequence = UInt32(truncatingIfNeeded: first.addingSaturated(civilOffset) / self.period)
     }

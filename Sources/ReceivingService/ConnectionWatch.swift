@@ -29,6 +29,8 @@ package final class ConnectionWatch: Sendable {
     /// What happened since the last report.
     package struct Report: Sendable {
         package var connections: Int
+        /// Those among them to the port for events.
+        package var subscribers: Int
         package var isAccepting: Bool
         package var residentBytes: Int
         package var memoryLimit: Int
@@ -92,7 +94,8 @@ package final class ConnectionWatch: Sendable {
                 for cut in decision.cuts { cut.connection.cut() }
                 report(
                     Report(
-                        connections: observations.count, isAccepting: guardian.isAccepting, residentBytes: bytes,
+                        connections: observations.count, subscribers: observations.count { $0.port == .events },
+                        isAccepting: guardian.isAccepting, residentBytes: bytes,
                         memoryLimit: memory.limit,
                         cuts: decision.cuts.reduce(into: [:]) { $0[$1.reason, default: 0] += 1 },
                         reset: decision.reset), now)

@@ -44,6 +44,13 @@ struct StateFolder: ~Copyable {
 
     var database: String { path + "/phi.sqlite" }
     var journal: String { database + "-events" }
+    /// Of the database and the journal, in bytes.
+    var size: Int {
+        Self.suffixes.reduce(0) { sum, suffix in
+            var status = stat()
+            return stat(database + suffix, &status) == 0 ? sum + Int(status.st_size) : sum
+        }
+    }
     private var completeness: String { path + "/complete" }
 
     /// Creates the folder if it does not exist, readable only by its owner, and locks it.

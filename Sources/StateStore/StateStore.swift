@@ -56,6 +56,8 @@ package final class StateStore {
 
     /// Number of events kept in the log.
     package var eventCount: UInt64 { lastSequence + 1 - firstSequence }
+    /// Size of its files, in bytes.
+    package var size: Int { folder.size }
 
     /// Persists events that are about to be published and the changes that follow from them, all or nothing. Once this
     /// returns, the end of the process cannot undo it. The data stays in the journal until `checkpoint` is called, or

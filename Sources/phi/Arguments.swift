@@ -1,21 +1,11 @@
 import ArgumentParser
+import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import Traces
-import ZeroMQ
 
-// Option values parse themselves and describe their own errors. The argument parser only passes these on.
-
-enum Parsing {
-    /// Parses a duration with its unit, above 0.
-    static func duration(_ text: String) throws -> Duration {
-        let duration = try explained { try Duration(parsing: text) }
-        guard duration > .zero else {
-            throw ValidationError("the duration \"\(text)\" must be above 0, such as 250ms or 1s")
-        }
-        return duration
-    }
+extension Parsing {
     static func policy(_ text: String) throws -> Policy { try explained { try Policy(parsing: text) } }
     static func model(_ text: String) throws -> DetectorSpec { try explained { try DetectorSpec(parsing: text) } }
 
@@ -39,15 +29,6 @@ enum Parsing {
         return FitCommand.Origin(file: String(text[..<equals]), text: String(text[text.index(after: equals)...]))
     }
 
-    /// Parses a label such as `zone=a`.
-    static func label(_ text: String) throws -> Label {
-        guard let equals = text.firstIndex(of: "="), equals != text.startIndex else {
-            throw ValidationError(
-                "label \"\(text)\" does not have the form NAME=VALUE: write, for example, 'zone=eu-1'")
-        }
-        return Label(name: String(text[..<equals]), value: String(text[text.index(after: equals)...]))
-    }
-
     /// Parses kinds of events, such as `hold,notice`.
     static func kinds(_ text: String) throws -> [EventMessage.Kind] {
         try text.split(separator: ",", omittingEmptySubsequences: false).map { name in
@@ -57,19 +38,9 @@ enum Parsing {
         }
     }
 
-    /// Turns a library's error into a validation error, which ends the command with exit status 64.
-    static func explained<Value>(_ body: () throws -> Value) throws -> Value {
-        do { return try body() } catch { throw ValidationError("\(error)") }
-    }
 }
 
 extension PhiEvents.Start: ExpressibleByArgument {}
-extension Endpoint: ExpressibleByArgument {
-    public init?(argument: String) { self.init(argument) }
-}
-extension Sequence<Endpoint> {
-    func joined(separator: String = "") -> String { map(\.address).joined(separator: separator) }
-}
 extension Verdict: ExpressibleByArgument {}
 extension TimeUnit: ExpressibleByArgument {}
 

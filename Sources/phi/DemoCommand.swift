@@ -1,7 +1,8 @@
 import ArgumentParser
-import Configuration
+import CommandSupport
 import DetectorService
 import PhiAccrual
+import PhiConfiguration
 import Synchronization
 
 struct DemoCommand: AsyncParsableCommand {

@@ -1,3 +1,5 @@
+import ChildProcesses
+import CommandSupport
 import DetectorService
 import EventLoop
 import Foundation

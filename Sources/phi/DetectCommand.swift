@@ -1,13 +1,9 @@
 import ArgumentParser
-import Configuration
-import DetectorService
-import Logging
+import CommandSupport
 import PhiAccrual
-import Platform
+import PhiConfiguration
 import Prober
 import Probes
-import ServiceLifecycle
-import UnixSignals
 
 struct DetectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -30,11 +26,8 @@ struct DetectCommand: AsyncParsableCommand {
     var checkConfig = false
 
     func run() async throws {
-        let effective: EffectiveConfiguration
-        do { effective = try options.read() } catch let error as InvalidConfiguration {
-            for line in error.lines { Console.note(line) }
-            throw ExitCode(2)
-        }
+        let effective = try InvalidConfiguration.reported(options.read)
+        let plan = try InvalidConfiguration.reported { try effective.configuration.probe.map(ProbeFile.read) }
         if checkConfig {
             for warning in effective.warnings { Console.note("phi: \(warning)") }
             for line in effective.yaml { Console.print(line) }
@@ -43,10 +36,16 @@ struct DetectCommand: AsyncParsableCommand {
                 Console.print("# \(sentence)")
             }
             try checkFolders(of: configuration)
-            _ = try probePlan(of: configuration)
             return
         }
-        try await serve(effective)
+        var process = await DetectorProcess(effective, from: options, label: "phi.detect")
+        process.onReady = { [logger = process.logger] in
+            // In a task of its own, because it is slow in debug builds.
+            Task.detached { for sentence in effective.configuration.timeoutForecast { logger.info("\(sentence)") } }
+        }
+        let probes = try plan.map { try Prober.local($0, logger: process.logger) }
+        // What the prober says after the detector has ended is not heard.
+        try await process.run(with: probes?.source, endingLast: probes?.prober)
     }
 
     /// Fails if a folder that the detector writes to cannot be used.
@@ -57,88 +56,4 @@ struct DetectCommand: AsyncParsableCommand {
         if !problems.isEmpty { throw ExitCode(2) }
     }
 
-    /// The targets of the file that the configuration names, if it names one.
-    private func probePlan(of configuration: ServiceConfiguration) throws -> ProbePlan? {
-        do { return try configuration.probe.map(ProbeFile.read) } catch let error as InvalidConfiguration {
-            for line in error.lines { Console.note(line) }
-            throw ExitCode(2)
-        }
-    }
-
-    private func serve(_ effective: EffectiveConfiguration) async throws {
-        let configuration = effective.configuration
-        let logger = configuration.log.logger(
-            label: "phi.detect", level: Logger.Level(rawValue: configuration.logLevel.rawValue) ?? .info)
-        for warning in effective.warnings { logger.warning("\(warning)") }
-        // Trap SIGHUP before anything runs: without a handler, it terminates the process.
-        let hangUps = await UnixSignalsSequence(trapping: .sighup)
-        raiseOpenFileLimit()
-        let probes = try probePlan(of: configuration).map { try Prober.local($0, logger: logger) }
-        let service = try DetectorService(configuration, with: probes?.source, logger: logger)
-        let endpoints = service.endpoints
-        let ready: Logger.Metadata = [
-            "heartbeats": "\(endpoints.heartbeats.joined(separator: ","))",
-            "connect": "\(endpoints.connect.joined(separator: ","))",
-            "events": "\(endpoints.events.joined(separator: ","))",
-            "control": "\(endpoints.control.joined(separator: ","))",
-            "profile": "\(configuration.profile ?? "none")",
-            "levels": "\(configuration.levels.map { "\($0.name)=\($0.policy)" }.joined(separator: ","))",
-        ]
-        let reloadOnHangUp = ReloadOnHangUp(hangUps: hangUps, options: options, start: configuration, logger: logger) {
-            service.reload($0)
-        }
-        let notifier = ReadyNotifier(service: service) {
-            logger.info("ready", metadata: ready)
-            // In a task of its own, because it is slow in debug builds.
-            Task.detached { for sentence in configuration.timeoutForecast { logger.info("\(sentence)") } }
-        }
-        let logs = configuration.log
-        // The last service ends first: what the prober says after the detector has ended is not heard.
-        let prober: [any Service] = probes.map { [$0.prober] } ?? []
-        try await ServiceGroup(
-            services: prober + [notifier, reloadOnHangUp],
-            gracefulShutdownSignals: [.sigterm, .sigint], logger: logs.logger(label: "phi.life", level: .error)
-        ).run()
-        logger.info("stopped")
-    }
-
-    /// Reloads the configuration at each SIGHUP. If it is invalid, the current one stays in effect.
-    private struct ReloadOnHangUp: Service {
-        let hangUps: UnixSignalsSequence
-        let options: ServiceOptions
-        let start: ServiceConfiguration
-        let logger: Logger
-        let apply: @Sendable (Reload) async throws -> Void
-
-        func run() async throws {
-            var current = start
-            for await _ in hangUps.cancelOnGracefulShutdown() {
-                do {
-                    let effective = try options.read()
-                    for warning in effective.warnings { logger.warning("\(warning)") }
-                    let reload = effective.configuration.changes(from: current)
-                    try await apply(reload)
-                    current = reload.configuration
-                    for sentence in reload.applied { logger.info("configuration: \(sentence)") }
-                    for sentence in reload.refused { logger.warning("configuration: \(sentence)") }
-                    logger.info("configuration reloaded")
-                } catch {
-                    let lines = (error as? InvalidConfiguration)?.lines ?? ["\(error)"]
-                    for line in lines { logger.error("\(line)") }
-                    logger.error(
-                        "configuration not reloaded because of the errors before this line; the old one stays in effect"
-                    )
-                }
-            }
-        }
-    }
-}
-
-extension InvalidConfiguration {
-    /// One line per problem. Problems in a file begin with its name and the line number, in the format of compilers.
-    fileprivate var lines: [String] {
-        problems.map { problem in
-            if case .line = problem.location { "\(problem)" } else { "phi: \(problem)" }
-        }
-    }
 }

@@ -1,4 +1,4 @@
-import Configuration
+import ChildProcesses
 import DetectorService
 import Foundation
 import Gossip
@@ -6,6 +6,7 @@ import GossipService
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiConfiguration
 import Planning
 import Platform
 
@@ -29,8 +30,6 @@ struct DetectorCost {
         (configuration.model, configuration.policies) = (detector.spec, PolicyTable(levels: detector.levels))
         configuration.heartbeats = ["tcp://127.0.0.1:*"]
         (configuration.events, configuration.control) = (configuration.heartbeats, configuration.heartbeats)
-        // All agents share the memory of this process.
-        configuration.limits.memory = .max
         raiseOpenFileLimit()
     }
 
@@ -82,7 +81,9 @@ struct DetectorCost {
             (gossip.settings.every, gossip.join) = (every, running.suffix(1).map(\.agent.bound))
             let agent = try GossipService(gossip, logger: logger)
             running.append((agent, try DetectorService(configuration, with: agent.source, logger: logger)))
+            running.last?.detector.stopWatchingConnections()
         }
+        sleep(UInt32(count / 6))  // until each agent has connected to all others
         return Plan.Cost(cores: Self.cores() / Double(count), source: count == agents ? .measured : .extrapolated)
     }
 

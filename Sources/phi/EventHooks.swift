@@ -1,4 +1,5 @@
 import ChildProcesses
+import CommandSupport
 import Foundation
 import HeartbeatProtocol
 import PhiAccrual

@@ -1,13 +1,11 @@
 import ArgumentParser
-import Configuration
-import DetectorService
+import CommandSupport
 import Gossip
 import GossipService
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
-import Platform
-import ServiceLifecycle
+import PhiConfiguration
 import ZeroMQ
 
 struct GossipCommand: AsyncParsableCommand {
@@ -58,13 +56,7 @@ struct GossipCommand: AsyncParsableCommand {
             valueName: "bytes"))
     var maxBytes = GossipAgent.Configuration().maxBytes
     @OptionGroup var confirmation: ConfirmOption
-    @Flag(help: "Let agents on other machines connect, although nothing authenticates them.")
-    var insecure = false
     @OptionGroup var options: ServiceOptions
-
-    func validate() throws {
-        if let mistake = try gossip.mistake { throw ValidationError(mistake) }
-    }
 
     private var gossip: GossipConfiguration {
         get throws {
@@ -74,7 +66,7 @@ struct GossipCommand: AsyncParsableCommand {
                     labels: Dictionary(label.map { ($0.name, $0.value) }) { _, last in last })
             }
             var configuration = GossipConfiguration(cluster: cluster, announcement: announcement, bind: bind)
-            (configuration.advertise, configuration.join, configuration.isInsecure) = (advertise, join, insecure)
+            (configuration.advertise, configuration.join) = (advertise, join)
             configuration.settings.every = every.nanoseconds
             (configuration.settings.fanout, configuration.settings.maxBytes) = (fanout, maxBytes)
             configuration.confirmations = confirmation.confirm
@@ -83,33 +75,20 @@ struct GossipCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let effective: EffectiveConfiguration
-        do { effective = try options.read() } catch let error as InvalidConfiguration {
-            for problem in error.problems { Console.note("phi: \(problem)") }
-            throw ExitCode(2)
-        }
-        var configuration = effective.configuration
-        configuration.confirmations = confirmation.confirm
-        let logger = configuration.log.logger(
-            label: "phi.gossip", level: Logger.Level(rawValue: configuration.logLevel.rawValue) ?? .info)
-        for warning in effective.warnings { logger.warning("\(warning)") }
-        raiseOpenFileLimit()
+        let effective = try InvalidConfiguration.reported(options.read)
+        let configuration = effective.configuration
         var gossip = try gossip
-        gossip.settings.retention = configuration.retention.nanoseconds
+        (gossip.isInsecure, gossip.settings.retention) = (configuration.isInsecure, configuration.retention.nanoseconds)
         gossip.settings.maxNodes = min(gossip.settings.maxNodes, configuration.limits.nodes)
-        let agent = try GossipService(gossip, logger: logger)
-        let detector = try DetectorService(configuration, with: agent.source, logger: logger)
-        let ready: Logger.Metadata = [
-            "address": "\(agent.address)", "heartbeats": "\(detector.endpoints.heartbeats.joined(separator: ","))",
-            "events": "\(detector.endpoints.events.joined(separator: ","))",
-            "control": "\(detector.endpoints.control.joined(separator: ","))",
-        ]
-        // The last service ends first, so that the others learn of the goodbye before this detector ends.
-        try await ServiceGroup(
-            services: [detector, ReadyNotifier(service: agent) { logger.info("ready", metadata: ready) }],
-            gracefulShutdownSignals: [.sigterm, .sigint],
-            logger: configuration.log.logger(label: "phi.life", level: .error)
-        ).run()
-        logger.info("stopped")
+        if let mistake = gossip.mistake { throw ValidationError(mistake) }
+        guard configuration.probe == nil else {
+            throw ValidationError(
+                "an agent does not probe: run 'phi probe' beside it, with --to and its endpoint of heartbeats")
+        }
+        var process = await DetectorProcess(effective, from: options, label: "phi.gossip")
+        process.configuration.confirmations = confirmation.confirm
+        let agent = try GossipService(gossip, logger: process.logger)
+        // The others learn of the goodbye before this detector ends.
+        try await process.run(with: agent.source, endingFirst: agent, agentAt: agent.address)
     }
 }

@@ -1,8 +1,9 @@
-import Configuration
+import CommandSupport
 import EventLoop
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiConfiguration
 
 extension LogFormat {
     /// A logger that writes to standard error in this format.
@@ -33,7 +34,8 @@ private struct LineLog: LogHandler {
 
     private func line(_ level: Logger.Level, _ message: String, _ metadata: Logger.Metadata) -> String {
         let time = Timestamp(unixNanoseconds: WallClock.now).description
-        var fields = [("time", time), ("level", level.rawValue), ("message", message)]
+        var fields = ServiceManager.keepsLog ? [] : [("time", time)]
+        fields += [("level", level.rawValue), ("message", message)]
         fields += metadata.sorted { $0.key < $1.key }.map { ($0.key, "\($0.value)") }
         switch format {
         case .logfmt: return fields.map { "\($0)=\(Self.quoted($1))" }.joined(separator: " ")

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CommandSupport
 import HeartbeatProtocol
 
 /// Options of all commands that select nodes.

@@ -1,3 +1,4 @@
+import CommandSupport
 import Platform
 
 /// A file of results, written in large blocks. The previous contents are kept until the first block is written or the

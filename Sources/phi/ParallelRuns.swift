@@ -1,3 +1,4 @@
+import CommandSupport
 import Comparison
 import Synchronization
 import Traces

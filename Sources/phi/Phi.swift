@@ -1,7 +1,7 @@
 import ArgumentParser
-import DetectorService
-import PhiAccrual
-import Platform
+import CommandSupport
+import HeartbeatProtocol
+import NodeCommands
 
 @main
 struct Phi: AsyncParsableCommand {
@@ -26,42 +26,5 @@ struct Phi: AsyncParsableCommand {
             SuperviseCommand.self,
         ])
 
-    /// Exit status 0: done; 1: done, and the answer is no; 2: failed; 64: wrong usage.
-    static func main() async {
-        // The program that reads our output may end first. `Console` handles that where it writes.
-        signal(SIGPIPE, SIG_IGN)
-        var command: any ParsableCommand
-        do {
-            command = try parseAsRoot()
-        } catch {
-            exit(withError: error)
-        }
-        do {
-            if var asynchronous = command as? any AsyncParsableCommand {
-                try await asynchronous.run()
-            } else {
-                try command.run()
-            }
-            LogOutput.flush()
-        } catch {
-            LogOutput.flush()
-            // The parser maps unknown errors to status 1 (`.failure`) and its own errors never to 1. So all other
-            // errors with status 1 are ours.
-            if error is ExitCode || exitCode(for: error) != .failure {
-                let type = type(of: command)
-                guard exitCode(for: error) == .validationFailure else { exit(withError: error) }
-                // The parser knows only the last part of the command's name here.
-                var message = type.fullMessage(for: error)
-                for word in ["Usage: ", "See '"] { message = message.replacing(word, with: "\(word)phi ") }
-                Console.note(message)
-                exit(withError: ExitCode.validationFailure)
-            }
-            // Also through the queue: a reader that has stalled must not keep this program from ending.
-            LogOutput.write("phi: \(error)") {
-                "phi: dropped \(counted($0, "log line")), because standard error was not read"
-            }
-            LogOutput.flush()
-            exit(withError: ExitCode(2))
-        }
-    }
+    static func main() async { await runAsProgram() }
 }

@@ -1,10 +1,11 @@
 import ArgumentParser
-import Configuration
+import CommandSupport
 import HeartbeatProtocol
 import HeartbeatPublisher
 import HeartbeatRelay
 import NetworkProfiles
 import PhiAccrual
+import PhiConfiguration
 import Planning
 import Recordings
 import Traces

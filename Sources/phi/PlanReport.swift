@@ -1,3 +1,4 @@
+import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
 import Planning

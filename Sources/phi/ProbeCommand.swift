@@ -1,7 +1,8 @@
 import ArgumentParser
-import Configuration
+import CommandSupport
 import Logging
 import PhiAccrual
+import PhiConfiguration
 import Platform
 import Prober
 import Probes

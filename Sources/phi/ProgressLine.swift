@@ -1,3 +1,5 @@
+import CommandSupport
+
 /// Progress of a long operation, on one line of standard error.
 ///
 /// The line is written at most ten times a second, and only to a terminal.

@@ -1,9 +1,10 @@
 import ArgumentParser
-import Configuration
+import CommandSupport
 import DetectorService
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import PhiConfiguration
 import Platform
 import Recordings
 import ZeroMQ

@@ -1,8 +1,9 @@
 import ArgumentParser
-import Configuration
+import CommandSupport
 import HeartbeatRelay
 import Logging
 import PhiAccrual
+import PhiConfiguration
 import Platform
 import ServiceLifecycle
 import ZeroMQ

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CommandSupport
 import Evaluation
 import HeartbeatProtocol
 import NetworkProfiles

@@ -1,8 +1,9 @@
 import ArgumentParser
-import Configuration
+import CommandSupport
 import Foundation
 import NetworkProfiles
 import PhiAccrual
+import PhiConfiguration
 import ProfileFitting
 
 /// The settings of `phi detect`. Options override the environment, and both override the configuration file.
@@ -30,7 +31,8 @@ struct ServiceOptions: ParsableArguments {
     @Option(help: .declared("--hold", value: "off|share")) var hold: String?
     @Option(help: .declared("--on-close", value: "off|time")) var onClose: String?
     @Option(help: .declared("--max-nodes", value: "number")) var maxNodes: String?
-    @Option(help: .declared("--http", value: "off")) var http: String?
+    @Option(help: .declared("--http", value: "host:port|off")) var http: String?
+    @Flag(help: .declared("--insecure")) var insecure = false
     @Option(help: .declared("--state", value: "folder")) var state: String?
     @Option(help: .declared("--record", value: "folder")) var record: String?
     @Option(help: .declared("--log", value: "format")) var log: String?
@@ -53,6 +55,7 @@ struct ServiceOptions: ParsableArguments {
                 switch child.value {
                 case let option as Option<String?>: return (label, option.wrappedValue.map { [$0] } ?? [])
                 case let option as Option<[String]>: return (label, option.wrappedValue)
+                case let flag as Flag<Bool>: return (label, flag.wrappedValue ? ["true"] : [])
                 default: return nil
                 }
             }

@@ -1,7 +1,8 @@
 import ArgumentParser
-import Configuration
+import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
+import PhiConfiguration
 import ProfileFitting
 import Simulation
 import Traces

@@ -1,8 +1,9 @@
 import ArgumentParser
-import Configuration
+import CommandSupport
 import Gossip
 import GossipSimulation
 import PhiAccrual
+import PhiConfiguration
 
 struct SimulateGossipCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

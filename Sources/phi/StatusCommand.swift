@@ -1,4 +1,5 @@
 import ArgumentParser
+import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
@@ -124,6 +125,7 @@ struct StatusCommand: AsyncParsableCommand {
                 "; other policies for \(counted(overrides.groups, "group")) and \(counted(overrides.nodes, "single node"))"
         }
         if let gossip = service.gossip { lines += Self.lines(gossip) }
+        if let reason = service.httpFailure { lines.append("no HTTP: \(reason.escapingControls)") }
         for scope in service.holds ?? [] {
             let nodes = scope == "all" ? "all groups" : "group \(scope.escapingControls)"
             lines.append("suspicions in \(nodes) are held: many nodes fell silent at once")

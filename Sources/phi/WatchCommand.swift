@@ -1,5 +1,6 @@
 import ArgumentParser
 import ChildProcesses
+import CommandSupport
 import Evaluation
 import HeartbeatProtocol
 import PhiAccrual

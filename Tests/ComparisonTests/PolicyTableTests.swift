@@ -1,7 +1,7 @@
-import Configuration
 import Foundation
 import NetworkProfiles
 import PhiAccrual
+import PhiConfiguration
 import TestSupport
 import Testing
 

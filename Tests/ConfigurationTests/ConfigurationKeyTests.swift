@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Configuration
+@testable import PhiConfiguration
 
 @Suite struct `The declared keys` {
     private static let family = ConfigurationKey.all.flatMap(\.family)
@@ -43,10 +43,10 @@ import Testing
             "maintenance: [{group: a, cron: 0 3 * * 0, for: 1h}]",
             "hold: off", "on_close: off", "damping: {}", "trust_again_after: 2", "state: s", "record: r",
             "limits: {events: 1}",
-            "log: json", "log_level: debug",
+            "http: off", "insecure: true", "log: json", "log_level: debug",
         ]
         let keys = changes.compactMap { $0.split(separator: ":").first.map(String.init) }
-        #expect(keys == ConfigurationKey.all.map(\.name).filter { $0 != "http" })
+        #expect(keys == ConfigurationKey.all.map(\.name))
         let old = try read().configuration
         for change in changes {
             let reload = try read(change, lateness: { _ in try .bare() }).configuration.changes(from: old)

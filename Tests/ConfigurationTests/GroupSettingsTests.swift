@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Configuration
+@testable import PhiConfiguration
 
 /// In nanoseconds.
 private func seconds(_ count: Int64) -> Int64 { count * 1_000_000_000 }

@@ -2,7 +2,7 @@ import Foundation
 import HeartbeatProtocol
 import Testing
 
-@testable import Configuration
+@testable import PhiConfiguration
 
 @Suite struct `A maintenance window` {
     private func instant(_ text: String) throws -> Int64 { try #require(Timestamp(text)).unixNanoseconds }

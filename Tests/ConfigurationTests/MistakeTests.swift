@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Configuration
+@testable import PhiConfiguration
 
 @Suite struct `A configuration error` {
     struct Mistake: Sendable, CustomTestStringConvertible {
@@ -106,7 +106,11 @@ import Testing
         ),
         Mistake("state: {a: b}", "phi.yaml:1: state must be a folder or none, found a mapping"),
         Mistake("log: xml", #"phi.yaml:1: log must be logfmt or json, found "xml""#),
-        Mistake("http: :8080", #"phi.yaml:1: http ":8080" is not supported yet: only 'off' is valid"#),
+        Mistake("http: :8080", #"phi.yaml:1: http must be an address such as 127.0.0.1:7780, or 'off', found ":8080""#),
+        Mistake(
+            "http: '*:7780'",
+            "phi.yaml:1: http 0.0.0.0:7780 lets other machines connect, and nothing authenticates them: "
+                + "add --insecure or 'insecure: true' if the network is trusted, or use 127.0.0.1"),
 
         // Values.
         Mistake("retention: 5", "phi.yaml:1: \"5\" is not a duration: \(durations)"),

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Configuration
+@testable import PhiConfiguration
 
 @Suite struct `A size` {
     @Test(arguments: [

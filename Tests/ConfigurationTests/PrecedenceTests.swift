@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Configuration
+@testable import PhiConfiguration
 
 @Suite struct `A configuration` {
     @Test func `that sets nothing has the defaults`() throws {

@@ -1,7 +1,7 @@
 import NetworkProfiles
 import PhiAccrual
 
-@testable import Configuration
+@testable import PhiConfiguration
 
 /// Reads a configuration from the text of a file, environment variables, and command-line options.
 func read(

@@ -1,7 +1,7 @@
 import PhiAccrual
 import Testing
 
-@testable import Configuration
+@testable import PhiConfiguration
 
 @Suite struct `A reloaded configuration` {
     private let old = "levels: {suspect: phi=8, evict: phi=12}"

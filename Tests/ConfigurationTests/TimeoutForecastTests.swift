@@ -2,7 +2,7 @@ import NetworkProfiles
 import PhiAccrual
 import Testing
 
-@testable import Configuration
+@testable import PhiConfiguration
 
 @Suite struct `The forecast of timeouts` {
     @Test func `says what the default policy means for a new node`() throws {

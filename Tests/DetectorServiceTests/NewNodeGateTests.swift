@@ -1,5 +1,5 @@
-import Configuration
 import PhiAccrual
+import PhiConfiguration
 import TestSupport
 import Testing
 

@@ -1,9 +1,9 @@
-import Configuration
 import Foundation
 import HeartbeatProtocol
 import HeartbeatPublisher
 import PhiAccrual
 import PhiClient
+import PhiConfiguration
 import StateStore
 import TestSupport
 import Testing

@@ -1,8 +1,8 @@
-import Configuration
 import Foundation
 import HeartbeatProtocol
 import Logging
 import PhiClient
+import PhiConfiguration
 import Recordings
 import StateStore
 import TestSupport

@@ -15,7 +15,7 @@ struct `The slots of a target` {
         #expect(slots.next(at: 5_300_000_000) == 5_300_000_000)
         #expect(slots.next(at: 5_300_000_001) == 6_300_000_000)
         #expect(slots.next(at: 99_999_999_999) == 100_300_000_000)
-        #expect(self.slots(1_000_000_007).next(at: 0) == 5_000_000_007)
+        #expect(self.slots(1_007_000_000).next(at: 0) == 5_006_000_000)
     }
 
     @Test func `are numbered, and the numbers continue when the prober starts again`() {

@@ -40,7 +40,7 @@ extension TestBed {
         events: String = "tcp://127.0.0.1:*", control: String = "tcp://127.0.0.1:*", openFiles: Int? = nil
     ) async throws -> RunningDetector {
         let all =
-            ["detect", "--events", events, "--control", control]
+            ["detect", "--http", "off", "--events", events, "--control", control]
             + (model.map { ["--detector", $0] } ?? []) + (heartbeats.map { ["--heartbeats", $0] } ?? []) + arguments
         let program = try openFiles.map { try phi(openFiles: $0, all) } ?? phi(all)
         let ready = try await program.note("ready") { $0.contains("message=ready") }

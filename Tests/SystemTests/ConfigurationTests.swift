@@ -1,5 +1,5 @@
-import Configuration
 import Foundation
+import PhiConfiguration
 import Testing
 
 extension SystemTests {
@@ -98,7 +98,10 @@ extension SystemTests {
                           connections: auto  # default
                           subscriptions: 1000  # default
                           replies: 64  # default
-                        http: off  # default
+                          groups: 1000  # default
+                          node_metrics: 1000  # default
+                        http: 127.0.0.1:7780  # default
+                        insecure: false  # default
                         log: logfmt  # default
                         log_level: info  # default
                         """.split(separator: "\n").map(String.init))

@@ -10,6 +10,9 @@ extension SystemTests.Soaks {
     @Test(Soak.probes.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `one prober serves many targets`() async throws { try await runScript(of: .probes) }
 
+    @Test(Soak.metrics.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
+    func `HTTP serves Prometheus, and withstands hostile clients`() async throws { try await runScript(of: .metrics) }
+
     private func runScript(of soak: Soak) async throws {
         try await TestBed.run { bed in
             let script = try bed.python(

@@ -100,6 +100,12 @@ package struct Watch: Sendable {
     }
     package func verdict(_ name: String, level: Int = 0) -> Verdict? { status(name)?.levels[level].verdict }
 
+    package func census(maxGroups: Int = 1000, maxNodes: Int = 1000, at now: Int64) -> NodeCensus {
+        var census = NodeCensus(maxGroups: maxGroups, maxNodes: maxNodes)
+        for _ in 0..<1000 where detector.proceed(with: &census, at: Instant(nanoseconds: now)) { break }
+        return census
+    }
+
     /// Evidence of the last transition in the last step.
     package var evidence: Evidence? {
         for case .transition(let transition) in events.reversed() { return transition.evidence }

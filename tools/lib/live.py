@@ -1,6 +1,7 @@
 """What the scripts in tools/soaks share: programs that end with the script, their events, and their use of the machine."""
 import argparse
 import contextlib
+import http.client
 import json
 import os
 import random
@@ -132,6 +133,12 @@ class Run(contextlib.ExitStack):
         return found
 
 
+def call(*command, **options):
+    """What a command prints. Ends the script with that if the command fails."""
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **options)
+    return done.stdout if done.returncode == 0 else sys.exit(f"{command} ended with status {done.returncode}:\n{done.stdout}")
+
+
 def until(what, find, program=None, seconds=120):
     """The first true result of `find`. Ends the script, with the last lines of `program`, if there is none in time."""
     end = time.monotonic() + seconds
@@ -159,3 +166,32 @@ def quantile(values, share):
 
 def require(path, package):
     return path if os.path.exists(path) else sys.exit(f"{path} is missing: apt-get install {package}")
+
+
+def get(address, path, **headers):
+    """Status and text of an HTTP response; 0 if there is none."""
+    try:
+        with contextlib.closing(http.client.HTTPConnection(address, timeout=60)) as connection:
+            connection.request("GET", path, headers=headers)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+    except (OSError, http.client.HTTPException) as error:
+        return 0, str(error)
+
+
+class Notifications:
+    """The socket at which systemd listens to a service."""
+
+    def __init__(self):
+        name = f"phi-{random.randrange(10**18)}"
+        self.environment, self.lines = {"NOTIFY_SOCKET": f"@{name}", "WATCHDOG_USEC": "30000000"}, []
+        self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self.socket.bind(f"\0{name}")
+        threading.Thread(target=self._read, daemon=True).start()
+
+    def _read(self):
+        while True:
+            self.lines.extend(self.socket.recv(4096).decode().splitlines())
+
+    def expect(self, line, program):
+        until(line, lambda: line in self.lines, program)

@@ -13,7 +13,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from live import Run, quantile, require, until
 
 # Beside the default level, one that waits almost as long as Serf does.
-LEVELS = {"suspect": "mistakes=1/1d", "patient": "mistakes=1/1d,after=7s"}
+LEVELS = {"suspect": "mistakes=1/1d", "patient": "mistakes=1/1d,after=7s,within=15x"}
 
 
 class Cluster:
@@ -79,6 +79,8 @@ def live(run):
     clusters = [Phi(run, size)] + ([] if run.short else [Serf(run, size)])
     verdicts = {"Phi": lambda: clusters[0].suspicions("suspect")}
 
+    stopped = set()
+
     def send(number, agents):
         for cluster in clusters:
             for agent in agents:
@@ -86,6 +88,7 @@ def live(run):
 
     def stop(seconds):
         agents = run.random.sample(range(size), 3)
+        stopped.update(agents)
         send(signal.SIGSTOP, agents)
         time.sleep(seconds)
         send(signal.SIGCONT, agents)
@@ -118,6 +121,7 @@ def live(run):
         times = [found[pair] for pair in pairs & found.keys()]
         print(f"  {name}: {len(times)} of {len(pairs)} deaths found after {quantile(times, 0.5):.2f} s (p50), "
               f"{quantile(times, 0.99):.2f} s (p99); {len(found) - len(times)} false suspicions")
+        print(f"    without agents that were stopped before: {quantile([t for (_, node), t in found.items() if node not in stopped], 0.99):.2f} s (p99)")
         run.expect(name == "Serf" or len(times) == len(pairs), "every agent finds every death")
 
 

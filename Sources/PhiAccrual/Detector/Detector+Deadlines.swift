@@ -54,7 +54,9 @@ extension Detector {
         guard deadline != DeadlineSchedule.none else { return .max }
         var instant = max(deadline, nodes[slot].lastArrival)
         if !confirmations.isEmpty, let delay = confirmations[nodes[slot]].delay {
-            instant = max(instant, delay.upperBound)
+            // As after a hold, each level follows the one before it by an interval.
+            let spacing = Int64(saturating: Double(level) * Double(nodes.models[slot].expectedGap ?? 0))
+            instant = max(instant, delay.upperBound.addingSaturated(spacing))
         }
         return nodes[slot].flags.contains(.held) ? max(instant, holds.heldUntil(nodes[slot])) : instant
     }

@@ -13,6 +13,8 @@ struct GroupTable<State: SharedStatistics>: Sendable {
     private var numbers: [String: UInt16] = [:]
     private var members: [[Int32]] = [[]]  // slots
     private var lastArrivals: [Int64] = [.min]  // ns; of any member
+    /// How much later than expected the heartbeats of each group arrived. For metrics alone, so checkpoints do not have it.
+    private(set) var lateness = [DurationHistogram()]
     private var memberIndices: [Int32] = []  // per slot: the index in its group's members; −1 if it is in no group
 
     init(fresh state: State) {
@@ -39,6 +41,7 @@ struct GroupTable<State: SharedStatistics>: Sendable {
         guard let number = empty.min(by: { lastArrivals[Int($0)] < lastArrivals[Int($1)] }) else { return nil }
         numbers[names[Int(number)]] = nil
         (states[Int(number)], lastArrivals[Int(number)]) = (fresh[0], .min)
+        lateness[Int(number)] = DurationHistogram()
         (numbers[name], names[Int(number)]) = (number, name)
         return number
     }
@@ -53,6 +56,7 @@ struct GroupTable<State: SharedStatistics>: Sendable {
         states += fresh
         members.append([])
         lastArrivals.append(.min)
+        lateness.append(DurationHistogram())
         return number
     }
 
@@ -104,6 +108,8 @@ struct GroupTable<State: SharedStatistics>: Sendable {
 
     @inline(__always) mutating func noteArrival(in number: UInt16, at now: Int64) { lastArrivals[Int(number)] = now }
 
+    @inline(__always) mutating func noteLateness(_ time: Int64, in number: UInt16) { lateness[Int(number)].add(time) }
+
     /// Whether a member was heard at `instant` or later.
     @inline(__always) func isHeard(_ number: UInt16, since instant: Int64) -> Bool {
         lastArrivals[Int(number)] >= instant
@@ -134,6 +140,7 @@ extension GroupTable: BinaryCodable {
             members.append([])
             lastArrivals.append(try reader.integer())
             guard number > 0 else { continue }
+            lateness.append(DurationHistogram())
             guard numbers.updateValue(UInt16(number), forKey: name) == nil else {
                 throw CorruptData("a group occurs twice in it")
             }

@@ -253,9 +253,7 @@ extension Detector {
         let (node, pause) = (nodes[slot], nodes.coldStates[slot].pause)
         let (verdict, isWatched) = (node.state.verdict(atLevel: level), node.state.isWatched)
         let timeout = isWatched ? timeout(slot, level) : nil
-        // A hold covers the first level as soon as the node is overdue, and the others from their own timeouts on.
-        let overdue = Instant(nanoseconds: node.lastArrival.addingSaturated(timeout ?? 0))
-        let heldSince = heldSince(slot).flatMap { level == 0 || overdue <= now ? max($0, overdue) : nil }
+        let heldSince = heldSince(slot, level: level, at: now)
         let state = NodeStatus.State(verdict, isPaused: pause != nil, isHeld: heldSince != nil)
         return NodeStatus.AtLevel(
             state: state, since: state == .paused ? pause?.began : state == .held ? heldSince : nil, verdict: verdict,
@@ -263,6 +261,13 @@ extension Detector {
             deadline: isWatched ? deadline(ofSlot: slot, level: level) : nil, timeout: timeout,
             provisionalBudget: isWatched
                 ? nodes.models[slot].provisionalBudget(of: threshold(slot, level), in: nodes[slot, level]) : nil)
+    }
+
+    /// A hold covers the first level as soon as the node is overdue, and the others from their own timeouts on.
+    @inline(__always) func heldSince(_ slot: Int, level: Int, at now: Instant) -> Instant? {
+        guard nodes[slot].flags.contains(.held), let began = heldSince(slot) else { return nil }
+        let overdue = Instant(nanoseconds: nodes[slot].lastArrival.addingSaturated(timeout(slot, level) ?? 0))
+        return level == 0 || overdue <= now ? max(began, overdue) : nil
     }
 
     /// When the hold that covers the node began; nil without one.

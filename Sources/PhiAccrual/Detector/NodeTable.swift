@@ -158,6 +158,10 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
 
     /// The node's model and its group learn a gap.
     @inline(__always) mutating func observe(_ arrival: Arrival, _ slot: Int) {
+        if let expected = models[slot].expectedGap {
+            let (due, overflow) = expected.multipliedReportingOverflow(by: arrival.step)
+            groups.noteLateness(overflow ? 0 : arrival.gap.subtractingSaturated(due), in: records[slot].group)
+        }
         models[slot].observe(arrival, in: &groups[records[slot].group])
     }
 

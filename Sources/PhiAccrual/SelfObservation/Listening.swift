@@ -1,5 +1,5 @@
 /// Whether the detector would hear a node in time.
-public enum Listening: String, Codable, Hashable, Sendable {
+public enum Listening: String, Codable, Hashable, Sendable, CaseIterable {
     /// It hears its nodes in time.
     case yes
     /// It started, or its loop or its machine was stopped, and nodes may still be connecting again.

@@ -25,6 +25,9 @@ package struct InternetAddress: Hashable, Sendable, CustomStringConvertible {
         (isIPv6, self.bytes) = (Int32(address.pointee.sa_family) == AF_INET6, bytes)
     }
 
+    /// Whether only programs on this machine can reach it.
+    package var isLoopback: Bool { isIPv6 ? self == InternetAddress("::1") : bytes[0] == 127 }
+
     package var description: String {
         var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
         let name = withUnsafeBytes(of: bytes) {

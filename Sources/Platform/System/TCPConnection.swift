@@ -91,6 +91,16 @@ package struct ProcessView: ~Copyable {
         #endif
     }
 
+    /// Number of open files and connections.
+    package var descriptorCount: Int {
+        var count = 0
+        #if os(Linux)
+            rewinddir(files)
+            while let entry = readdir(files) { if entry.pointee.d_name.0 != UInt8(ascii: ".") { count += 1 } }
+        #endif
+        return count
+    }
+
     /// All connections and listeners of this process.
     package func connections() -> (connections: [TCPConnection], listeners: [TCPListener]) {
         var connections: [TCPConnection] = []

@@ -39,11 +39,15 @@ struct `A suspicion that two peers must confirm` {
         #expect((peers.answered, peers.later, peers.agreed, peers.delay) == (3, 1, 2, 5))
     }
 
-    @Test mutating func `comes one timeout later without them, and no other level comes before`() {
+    @Test mutating func `comes one timeout later without them, and the next level an interval after that`() {
         #expect(watch.advance(to: deadline + timeout - 1).isEmpty)
         #expect(
             watch.advance(to: deadline + timeout).first == .change("a", .trusted, .suspected, at: deadline + timeout))
         #expect(watch.evidence?.peers?.agreed == 0)
+        #expect(
+            watch.advance(to: .hours(1)) == [
+                .change("a", level: 1, .trusted, .suspected, at: deadline + timeout + .milliseconds(100))
+            ])
     }
 
     @Test mutating func `does not come if the node is heard meanwhile, and its answers count no more`() throws {

@@ -1,12 +1,14 @@
 import ArgumentParser
+import ChildProcesses
+import CommandSupport
 import HeartbeatProtocol
 import HeartbeatPublisher
 import PhiAccrual
 import Platform
 import ZeroMQ
 
-struct BeatCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct BeatCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "beat",
         abstract: "Send the heartbeats of one node, or of the nodes that lines of text name.",
         discussion: """
@@ -66,7 +68,7 @@ struct BeatCommand: AsyncParsableCommand {
         transform: Parsing.duration)
     var time: Duration?
 
-    func validate() throws {
+    package func validate() throws {
         guard lines || node != nil else {
             throw ValidationError(
                 "--node is missing: give the node a name, or use --lines for nodes that lines of text name")
@@ -89,7 +91,9 @@ struct BeatCommand: AsyncParsableCommand {
     }
     private var detectors: [Endpoint] { to.isEmpty && bind.isEmpty ? ["tcp://127.0.0.1:7710"] : to }
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         if lines { return try await runLines() }
         let announcement = try announcement
         let identity = announcement.identity
@@ -112,6 +116,7 @@ struct BeatCommand: AsyncParsableCommand {
                 group.addTask { try? await Task.sleep(for: time ?? .forever) }
                 if let process { group.addTask { await process.end() } }
                 group.addTask { await reportMissingDetector(of: publisher) }
+                group.addTask { await Self.reportToServiceManager() }
                 await group.next()
                 group.cancelAll()
             }
@@ -125,6 +130,15 @@ struct BeatCommand: AsyncParsableCommand {
 }
 
 extension BeatCommand {
+    /// Tells systemd that the command runs, until the task is cancelled.
+    private static func reportToServiceManager() async {
+        // It must not speak for a service beside which it runs.
+        guard !ServiceManager.isHelper else { return await ServiceManager.repeatUntilCancelled {} }
+        ServiceManager.notify(.ready)
+        await ServiceManager.repeatUntilCancelled { ServiceManager.notify(.watchdog) }
+        ServiceManager.notify(.stopping)
+    }
+
     /// Says so when no detector has subscribed for some seconds, and when one does again. Returns when cancelled.
     private func reportMissingDetector(of publisher: HeartbeatPublisher) async {
         // Subscriptions are read with each heartbeat.
@@ -163,6 +177,7 @@ extension BeatCommand {
             await withTaskGroup { group in
                 group.addTask { try? await Task.sleep(for: time ?? .forever) }
                 group.addTask { for await counts in ended { Self.report(counts) } }
+                group.addTask { await Self.reportToServiceManager() }
                 await group.next()
                 group.cancelAll()
             }
@@ -176,9 +191,4 @@ extension BeatCommand {
             "the input ended after \(counted(counts.heartbeats, "heartbeat")) of \(counted(counts.nodes, "node")); "
                 + "ignored \(counted(ignored, "line"))")
     }
-}
-
-struct Label: Sendable {
-    var name: String
-    var value: String
 }

@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// The reader of the log may stall: a terminal after Ctrl-S, a full disk behind `tee`, the log driver of a container. The
 /// threads that log go on, and lines that find no room are counted.
-enum LogOutput {
+package enum LogOutput {
     private static let queue = DispatchQueue(label: "phi.log")
     private static let written = DispatchGroup()
     /// Lines that wait, and lines that were dropped since the last one was written.
@@ -14,7 +14,7 @@ enum LogOutput {
     private static let maxWaiting = 10_000
 
     /// - Parameter reportDropped: Makes the line that is written after others were dropped, with their number.
-    static func write(_ line: String, reportDropped: @escaping @Sendable (Int) -> String) {
+    package static func write(_ line: String, reportDropped: @escaping @Sendable (Int) -> String) {
         let hasRoom = counts.withLock { counts in
             let hasRoom = counts.waiting < maxWaiting
             if hasRoom { counts.waiting += 1 } else { counts.dropped += 1 }
@@ -32,5 +32,5 @@ enum LogOutput {
     }
 
     /// Returns when all lines are written, or after half a second.
-    static func flush() { _ = written.wait(timeout: .now() + .milliseconds(500)) }
+    package static func flush() { _ = written.wait(timeout: .now() + .milliseconds(500)) }
 }

@@ -1,9 +1,12 @@
 import ArgumentParser
-import Foundation
+import ChildProcesses
+import CommandSupport
+import Dispatch
+import Platform
 
 /// Runs the command of `phi beat --while`, and ends it with all its processes when `phi beat` is gone, even after SIGKILL.
-struct SuperviseCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct SuperviseCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "supervise", abstract: "Run the command of 'phi beat --while', and end it when that is gone.",
         shouldDisplay: false)
 
@@ -18,7 +21,9 @@ struct SuperviseCommand: AsyncParsableCommand {
     /// Time from SIGTERM to SIGKILL.
     private static let grace = 5.0  // s
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let signals = await trapStopSignals()
         let process = try ChildProcess(shell: command)
         await untilStopped(by: signals) { [parent] in

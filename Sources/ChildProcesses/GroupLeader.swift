@@ -1,0 +1,38 @@
+import Platform
+import PlatformFoundation
+
+/// Starts a program, which is looked up in PATH, as the leader of a new process group.
+/// - Parameters:
+///   - environment: Variables in addition to our own environment.
+///   - input: Its standard input; nil: the same as for this process, and so for `output`.
+func startGroupLeader(
+    _ arguments: [String], adding environment: [String: String] = [:], input: Int32? = nil, output: Int32? = nil
+) throws(CannotRun) -> pid_t {
+    var process = pid_t()
+    let program = arguments.first ?? ""
+    // The strings live as long as they are borrowed.
+    func spawn(_ arguments: borrowing CStrings, _ variables: borrowing CStrings) -> Int32 {
+        spawnGroupLeader(
+            &process, program, arguments: arguments.pointers, environment: variables.pointers, input: input,
+            output: output)
+    }
+    let variables = ProcessInfo.processInfo.environment.merging(environment) { $1 }.map { "\($0)=\($1)" }
+    let code = spawn(CStrings(arguments), CStrings(variables))
+    guard code == 0 else { throw CannotRun(path: program, reason: String(cString: strerror(code))) }
+    return process
+}
+
+/// A null-terminated array of C strings.
+private struct CStrings: ~Copyable {
+    let pointers: [UnsafeMutablePointer<CChar>?]
+    init(_ texts: [String]) { pointers = texts.map { strdup($0) } + [nil] }
+    deinit { for pointer in pointers { free(pointer) } }
+}
+
+/// A program could not be started.
+package struct CannotRun: Error, CustomStringConvertible {
+    package let path: String
+    package let reason: String
+    package init(path: String, reason: String) { (self.path, self.reason) = (path, reason) }
+    package var description: String { "cannot run \(path): \(reason)" }
+}

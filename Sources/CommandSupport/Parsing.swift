@@ -1,0 +1,41 @@
+import ArgumentParser
+import PhiAccrual
+import ZeroMQ
+
+/// Option values parse themselves and describe their own errors. The argument parser only passes these on.
+package enum Parsing {
+    /// Parses a duration with its unit, above 0.
+    package static func duration(_ text: String) throws -> Duration {
+        let duration = try explained { try Duration(parsing: text) }
+        guard duration > .zero else {
+            throw ValidationError("the duration \"\(text)\" must be above 0, such as 250ms or 1s")
+        }
+        return duration
+    }
+
+    /// Parses a label such as `zone=a`.
+    package static func label(_ text: String) throws -> Label {
+        guard let equals = text.firstIndex(of: "="), equals != text.startIndex else {
+            throw ValidationError(
+                "label \"\(text)\" does not have the form NAME=VALUE: write, for example, 'zone=eu-1'")
+        }
+        return Label(name: String(text[..<equals]), value: String(text[text.index(after: equals)...]))
+    }
+
+    /// Turns a library's error into a validation error, which ends the command with exit status 64.
+    package static func explained<Value>(_ body: () throws -> Value) throws -> Value {
+        do { return try body() } catch { throw ValidationError("\(error)") }
+    }
+}
+
+package struct Label: Sendable {
+    package var name: String
+    package var value: String
+}
+
+extension Endpoint: ExpressibleByArgument {
+    public init?(argument: String) { self.init(argument) }
+}
+extension Sequence<Endpoint> {
+    package func joined(separator: String = "") -> String { map(\.address).joined(separator: separator) }
+}

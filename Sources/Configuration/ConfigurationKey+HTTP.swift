@@ -1,0 +1,48 @@
+extension ConfigurationKey {
+    static let http = ConfigurationKey(
+        "http",
+        .text(
+            \.http, expected: "an address such as 127.0.0.1:7780, or 'off'",
+            parse: { text in
+                if text == "off" { return nil }
+                guard let address = HTTPAddress(text) else { throw Unexpected() }
+                return address
+            }, notation: { $0?.description ?? "off" }
+        ).checking { builder, path, _ in
+            guard let address = builder.configuration.http, !address.isLoopback, !builder.configuration.isInsecure,
+                let location = builder.locations[path]
+            else { return }
+            builder.report(
+                location,
+                "http \(address) lets other machines connect, and nothing authenticates them: "
+                    + "add --insecure or 'insecure: true' if the network is trusted, or use 127.0.0.1")
+        },
+        options: [
+            .text(
+                "--http", "HOST:PORT|off",
+                help: "Address for metrics and health checks, or 'off' (default 127.0.0.1:7780).", example: "off")
+        ],
+        meaning: """
+            Address at which the detector serves [metrics and health checks](http.md), or `off`. If the default port is \
+            taken, the detector runs without HTTP. If a port that you set is taken, it does not start.
+            """)
+
+    static let insecure = ConfigurationKey(
+        "insecure",
+        .text(
+            \.isInsecure, expected: "true or false",
+            parse: { text in
+                guard let isInsecure = Bool(text) else { throw Unexpected() }
+                return isInsecure
+            }, notation: \.description),
+        options: [
+            .text(
+                "--insecure",
+                help: "Let other machines connect to HTTP and to an agent, although nothing authenticates them.",
+                example: "true")
+        ],
+        meaning: """
+            Whether other machines may connect to `http`, and to an agent of `phi gossip`, although nothing authenticates \
+            them: `true` or `false`.
+            """)
+}

@@ -1,0 +1,125 @@
+import HTTPTypes
+import NIOCore
+import NIOHTTPTypes
+import Synchronization
+
+/// The open HTTP connections, and what was refused.
+///
+/// A new connection displaces an old one, and does not wait behind it: idle connections must not lock out a health check.
+final class ConnectionTable: Sendable {
+    enum Refusal: String, CaseIterable, Sendable {
+        case malformed, timeout, displaced
+        case tooLarge = "too-large"
+        case unknownPath = "unknown-path"
+        case unknownMethod = "unknown-method"
+    }
+    struct Statistics: Sendable {
+        var open = 0
+        var refusals: [Refusal: Int] = [:]
+    }
+    private struct Connection {
+        let channel: any Channel
+        var awaitsResponse = false
+    }
+    /// The oldest first.
+    private let connections = Mutex<[Connection]>([])
+    private let refusals = Mutex<[Refusal: Int]>([:])
+    private let capacity: Int
+
+    init(capacity: Int) { self.capacity = max(1, capacity) }
+
+    var statistics: Statistics { Statistics(open: connections.withLock(\.count), refusals: refusals.withLock { $0 }) }
+
+    func count(_ refusal: Refusal) { refusals.withLock { $0[refusal, default: 0] += 1 } }
+
+    fileprivate func add(_ channel: any Channel) {
+        let displaced = connections.withLock { connections in
+            defer { connections.append(Connection(channel: channel)) }
+            guard connections.count >= capacity else { return Connection?.none }
+            // The oldest of the larger kind: neither idle connections nor waiting scrapes can take all places.
+            let doMostAwait = connections.count(where: \.awaitsResponse) > capacity / 2
+            return connections.remove(at: connections.firstIndex { $0.awaitsResponse == doMostAwait } ?? 0)
+        }
+        guard let displaced else { return }
+        count(.displaced)
+        displaced.channel.close(promise: nil)
+    }
+
+    func set(awaitsResponse: Bool, of channel: any Channel) {
+        connections.withLock { connections in
+            guard let index = connections.firstIndex(where: { $0.channel === channel }) else { return }
+            connections[index].awaitsResponse = awaitsResponse
+        }
+    }
+
+    fileprivate func remove(_ channel: any Channel) { connections.withLock { $0.removeAll { $0.channel === channel } } }
+}
+
+/// Limits one connection to one request, in size and in time.
+final class ConnectionLimits: ChannelInboundHandler, RemovableChannelHandler {
+    typealias InboundIn = HTTPRequestPart
+    typealias InboundOut = HTTPRequestPart
+
+    /// Of the header of a request, and of its body, in bytes.
+    static let maxSize = 16_384
+    private static let headerTime = TimeAmount.seconds(5)
+    /// From the header until the client has read the response.
+    private static let responseTime = TimeAmount.seconds(15)
+
+    private let table: ConnectionTable
+    private var timeout: Scheduled<Void>?
+    private var (hasRequest, isRefused) = (false, false)
+    private var bodySize = 0
+
+    init(in table: ConnectionTable) { self.table = table }
+
+    func channelActive(context: ChannelHandlerContext) {
+        table.add(context.channel)
+        close(context.channel, after: Self.headerTime)
+        context.fireChannelActive()
+    }
+
+    func channelInactive(context: ChannelHandlerContext) {
+        timeout?.cancel()
+        timeout = nil
+        table.remove(context.channel)
+        context.fireChannelInactive()
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        guard !isRefused else { return }
+        switch unwrapInboundIn(data) {
+        case .head(var head):
+            guard !hasRequest else { return refuseAsTooLarge(context) }
+            hasRequest = true
+            close(context.channel, after: Self.responseTime)
+            head.headerFields[.connection] = "close"
+            context.fireChannelRead(wrapInboundOut(.head(head)))
+        case .body(let bytes):
+            // No path needs a body.
+            bodySize += bytes.readableBytes
+            if bodySize > Self.maxSize { refuseAsTooLarge(context) }
+        case .end: context.fireChannelRead(data)
+        }
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        if !(error is IOError), !isRefused { table.count(.malformed) }
+        isRefused = true
+        context.fireErrorCaught(error)
+    }
+
+    private func refuseAsTooLarge(_ context: ChannelHandlerContext) {
+        isRefused = true
+        table.count(.tooLarge)
+        context.close(promise: nil)
+    }
+
+    private func close(_ channel: any Channel, after time: TimeAmount) {
+        timeout?.cancel()
+        timeout = channel.eventLoop.scheduleTask(in: time) { [table] in
+            table.count(.timeout)
+            channel.close(promise: nil)
+        }
+    }
+}

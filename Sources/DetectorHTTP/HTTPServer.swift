@@ -1,0 +1,85 @@
+import DetectorService
+import HummingbirdCore
+import Logging
+import NIOCore
+import NIOPosix
+import PhiConfiguration
+import Platform
+
+/// Serves the metrics and health checks of a detector service. It shares no thread with the service, so no client delays a heartbeat.
+package final class HTTPServer: Sendable {
+    /// With the port resolved.
+    package let address: HTTPAddress
+    private let detector = ServedDetector()
+    private let task: Task<Void, Never>
+
+    private static let threads = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+
+    /// Binds, and answers that the service is starting.
+    package init(at address: HTTPAddress) async throws(CannotServeHTTP) {
+        // Half of the descriptors that `limits.connections` leaves free.
+        let connections = ConnectionTable(capacity: min(128, openFileLimit / 8))
+        let (ports, continuation) = AsyncThrowingStream<Int?, any Error>.makeStream()
+        let server = Server(
+            childChannelSetup: Self.channel(Routes(of: detector, connections), connections),
+            configuration: ServerConfiguration(
+                address: .hostname(address.host, port: Int(address.port)), backlog: 1024),
+            onServerRunning: { channel in
+                // Without it, the server ends when the process has no file descriptor left for a moment.
+                try? await channel.eventLoop.submit {
+                    try channel.pipeline.syncOperations.addHandler(
+                        AcceptBackoffHandler(shouldForwardIOErrorCaught: false), position: .first)
+                }.get()
+                continuation.yield(channel.localAddress?.port)
+            }, eventLoopGroup: Self.threads, logger: Logger(label: "phi.http") { _ in SwiftLogNoOpLogHandler() })
+        task = Task {
+            do { try await server.run() } catch { continuation.finish(throwing: error) }
+        }
+        var bound = address
+        do {
+            if case let port?? = try await ports.first(where: { _ in true }) { bound.port = UInt16(clamping: port) }
+        } catch {
+            throw CannotServeHTTP(address: address, error: error)
+        }
+        self.address = bound
+    }
+
+    private static func channel(_ routes: Routes, _ connections: ConnectionTable) -> HTTP1Channel {
+        let size = ConnectionLimits.maxSize
+        return HTTP1Channel(
+            responder: { (request, writer: consuming ResponseWriter, channel) in
+                connections.set(awaitsResponse: true, of: channel)
+                let response = await routes.response(to: request.head)
+                defer { connections.set(awaitsResponse: false, of: channel) }
+                try await writer.write(response: response.head, body: request.method == .head ? .init() : response.body)
+            },
+            configuration: .init(
+                additionalChannelHandlers: [ConnectionLimits(in: connections)],
+                httpDecoderConfiguration: .init(
+                    maxHeaderFieldSize: size, maxHeaderListSize: size, maxHeaderFieldCount: 100)))
+    }
+
+    /// The service has started.
+    package func serve(_ monitor: ServiceMonitor) { detector.state.withLock { $0 = (.running, monitor) } }
+    /// The service is stopping.
+    package func drain() { detector.state.withLock { $0.phase = .draining } }
+    /// Closes the port, without waiting for clients.
+    package func stop() { task.cancel() }
+}
+
+/// The address for HTTP cannot be bound.
+package struct CannotServeHTTP: Error, CustomStringConvertible {
+    let address: HTTPAddress
+    let error: any Error
+
+    package var description: String {
+        switch (error as? IOError)?.errnoCode {
+        case EADDRINUSE:
+            "cannot serve HTTP at \(address): the port is in use; choose another one with --http, or use --http off"
+        case EACCES: "cannot serve HTTP at \(address): the port needs privileges; choose one above 1023 with --http"
+        case EADDRNOTAVAIL:
+            "cannot serve HTTP at \(address): this machine does not have this address; choose another one with --http"
+        default: "cannot serve HTTP at \(address): \(error)"
+        }
+    }
+}

@@ -1,0 +1,42 @@
+import HeartbeatProtocol
+
+extension EventLog {
+    /// The JSON that answers a query.
+    func answer(_ query: EventQuery) throws(ControlError) -> [UInt8] { json(of: try page(query)) }
+
+    private func page(_ query: EventQuery) throws(ControlError) -> Page {
+        if let other = query.epoch, other != epoch {
+            throw ControlError(
+                .otherEpoch,
+                "the event log of epoch \(other) no longer exists; the current epoch is \(epoch): "
+                    + "request a snapshot"
+            )
+        }
+        switch query.selection {
+        case .snapshot: return snapshot(since: query.since, prefix: query.prefix, limit: query.limit)
+        case .all:
+            guard let page = events(since: query.since, prefix: query.prefix, limit: query.limit) else {
+                throw ControlError(
+                    .gone,
+                    "the detector does not have all events after \(query.since); "
+                        + "the last event is \(lastSequence): request a snapshot"
+                )
+            }
+            return page
+        }
+    }
+
+    /// An `EventsAnswer` with the bytes that were published.
+    private func json(of page: Page) -> [UInt8] {
+        let head = "{\"epoch\":\(epoch),\"events\":["
+        let tail = "],\"more\":\(page.more),\"through\":\(page.through)}"
+        var json = Array(head.utf8)
+        for (index, event) in page.events.enumerated() {
+            if index > 0 { json.append(UInt8(ascii: ",")) }
+            json += event.json
+        }
+        json += Array(tail.utf8)
+        return json
+    }
+
+}

@@ -1,0 +1,83 @@
+import Evaluation
+import HeartbeatProtocol
+import PhiAccrual
+import Synchronization
+
+/// What the event publisher counted since the service started, and its present condition.
+package struct FeedStatistics: Sendable {
+    package struct AtLevel: Sendable {
+        /// By the new verdict.
+        package var transitions: [Verdict: Int] = [:]
+        /// False suspicions, and those among them that followed a closed connection.
+        package var mistakes = 0, closingMistakes = 0
+    }
+    package struct Store: Sendable {
+        package var isLost: Bool
+        package var bytes: Int
+        /// Rows of the journal that are not in the tables yet, and pages of learned state that are not stored yet.
+        package var pendingRows, pendingPages: Int
+    }
+    package var levels: [AtLevel]
+    /// From the instant of a transition until it was published.
+    package var lag = DurationHistogram()
+    package var restarts = 0
+    /// The detector's own pauses.
+    package var pauses = 0
+    package var pausedTime: Duration = .zero
+    /// Events and replies that wait for the publisher.
+    package var pending = 0
+    /// Number of nodes by their published verdict at the first level.
+    package var verdicts: [Verdict: Int] = [:]
+    /// Nil without a state store.
+    package var store: Store?
+}
+
+/// The statistics of the event publisher for other threads, which must not wait for it.
+final class FeedReport: Sendable {
+    let statistics: Mutex<FeedStatistics>
+    init(levels: Int) { statistics = Mutex(FeedStatistics(levels: Array(repeating: .init(), count: levels))) }
+}
+
+/// Keeps a `FeedReport` up to date, on the thread of the event publisher.
+struct FeedCounter {
+    private let report: FeedReport
+    private var endings: [SuspicionEndings<NodeIdentity>]
+    /// The instants of transitions that are not published yet.
+    private var unpublished: [Instant] = []
+
+    init(_ report: FeedReport) {
+        self.report = report
+        endings = report.statistics.withLock(\.levels).map { _ in SuspicionEndings() }
+    }
+
+    mutating func count(_ event: Event) {
+        if case .notice(let notice) = event, notice.code == .restarted {
+            report.statistics.withLock { $0.restarts += 1 }
+        }
+        guard case .transition(let change) = event else { return }
+        let level = change.level
+        unpublished.append(change.at)
+        endings[level].apply(change.to, of: change.node, incarnation: change.life, cause: change.evidence.cause)
+        let mistakes = (endings[level].mistakes, endings[level].closingMistakes)
+        report.statistics.withLock {
+            $0.levels[level].transitions[change.to, default: 0] += 1
+            ($0.levels[level].mistakes, $0.levels[level].closingMistakes) = mistakes
+        }
+    }
+
+    func count(_ notice: ServiceNotice) {
+        guard case .observed(.paused(let time)) = notice else { return }
+        report.statistics.withLock { ($0.pauses, $0.pausedTime) = ($0.pauses + 1, $0.pausedTime + time) }
+    }
+
+    mutating func published(at now: Instant) {
+        report.statistics.withLock { [unpublished] in
+            for instant in unpublished { $0.lag.add((now - instant).nanoseconds) }
+        }
+        unpublished.removeAll(keepingCapacity: true)
+    }
+
+    func note(pending: Int, verdicts: [Verdict: Int], store: FeedStatistics.Store?) {
+        report.statistics.withLock { ($0.pending, $0.verdicts, $0.store) = (pending, verdicts, store) }
+    }
+}

@@ -1,0 +1,94 @@
+import EventLoop
+import HeartbeatProtocol
+import PhiAccrual
+import PhiConfiguration
+
+/// The view of a running service from other threads. It never blocks a thread of the service, and works if one of them hangs.
+package struct ServiceMonitor: Sendable {
+    package let levels: [String]
+    let bounds: ServiceConfiguration.Limits
+    let loop: LoopReport
+    let feed: FeedReport
+    let limits: LimitLedger
+    let requests: Mailbox<DetectorLoopInput>
+    let inputs: Mailbox<EventPublisherInput>
+
+    /// Less than the ten seconds for which Prometheus waits.
+    private static let timeout: Duration = .seconds(5)
+
+    /// When the detection loop last turned.
+    package var lastTurn: Instant { loop.turn(at: MonotonicClock.now).at }
+    /// Number of nodes by their verdict at the first level, at most a second old.
+    package var verdicts: [Verdict: Int] { feed.statistics.withLock(\.verdicts) }
+
+    /// Measures the service now. One call at a time: a further one ends the census of the call before.
+    package func measure() async -> ServiceMeasurements {
+        let census = NodeCensus(maxGroups: bounds.groups, maxNodes: bounds.nodeMetrics)
+        let detector = await reply { requests.put(.census(PendingCensus(census: census, deliver: $0))) }
+        let now = MonotonicClock.now
+        let turn = loop.turn(at: now)
+        var feed = feed.statistics.withLock { $0 }
+        feed.pending += inputs.count
+        return ServiceMeasurements(
+            levels: levels, listening: turn.listening, sinceLastTurn: now - turn.at, holds: turn.heldGroups.count,
+            limits: limits.status(at: now), subscribers: limits.subscribers, feed: feed, detector: detector)
+    }
+
+    /// Answers a request as the control socket does: with JSON, or a refusal. Nil if the service does not answer in time.
+    package func answer(_ request: DetectorRequest) async -> Result<[UInt8], ControlError>? {
+        guard requests.count < DetectorLoopInput.maxPending else { return .failure(.tooManyRequests) }
+        return await reply { requests.put(.request(request, ReplySink($0))) }
+    }
+
+    private func reply<Value: Sendable>(to send: (@escaping @Sendable (Value) -> Void) -> Void) async -> Value? {
+        // Requests would accumulate before a loop that hangs.
+        guard loop.turn(at: MonotonicClock.now).listening != .stalled else { return nil }
+        let (replies, continuation) = AsyncStream<Value>.makeStream()
+        send { continuation.yield($0) }
+        let timer = Task {
+            try await Task.sleep(for: Self.timeout)
+            continuation.finish()
+        }
+        defer { timer.cancel() }
+        return await replies.first { _ in true }
+    }
+}
+
+/// What the metrics of a service are made from.
+package struct ServiceMeasurements: Sendable {
+    /// What only the detection loop knows.
+    package struct OfDetector: Sendable {
+        package var status: DetectorStatus
+        package var census: NodeCensus
+        package var pendingRequests: Int
+        /// From instants to Unix time, in nanoseconds.
+        package var wallOffset: Int64
+    }
+    package var levels: [String]
+    package var listening: Listening
+    package var sinceLastTurn: Duration
+    package var holds: Int
+    package var limits: [StatusAnswer.LimitStatus]
+    package var subscribers: Int
+    package var feed: FeedStatistics
+    /// Nil if the loop did not answer in time.
+    package var detector: OfDetector?
+}
+
+/// A census that the detector loop works on, one step in each turn.
+struct PendingCensus: Sendable {
+    var census: NodeCensus
+    var deliver: @Sendable (ServiceMeasurements.OfDetector) -> Void
+}
+
+extension DetectorLoop {
+    mutating func continueCensus() {
+        guard var pending = pendingCensus else { return }
+        pendingCensus = nil  // so that its arrays change in place
+        guard detector.detector.proceed(with: &pending.census, at: MonotonicClock.now) else {
+            return pendingCensus = pending
+        }
+        pending.deliver(
+            .init(status: status, census: pending.census, pendingRequests: requestCount, wallOffset: wallOffset))
+    }
+}

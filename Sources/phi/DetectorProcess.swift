@@ -1,0 +1,156 @@
+import CommandSupport
+import DetectorHTTP
+import DetectorService
+import EventLoop
+import Logging
+import PhiAccrual
+import PhiConfiguration
+import Platform
+import ReceivingService
+import ServiceLifecycle
+import UnixSignals
+
+/// The life of a process with a detector, for `phi detect` and `phi gossip`: HTTP, signals, and notifications for systemd.
+struct DetectorProcess {
+    var configuration: ServiceConfiguration
+    let logger: Logger
+    var onReady: @Sendable () -> Void = {}
+    private let options: ServiceOptions
+    private let isHTTPRequired: Bool
+    private let hangUps: UnixSignalsSequence
+
+    init(_ effective: EffectiveConfiguration, from options: ServiceOptions, label: String) async {
+        (configuration, self.options, isHTTPRequired) = (effective.configuration, options, effective.isHTTPRequired)
+        logger = configuration.log.logger(
+            label: label, level: Logger.Level(rawValue: configuration.logLevel.rawValue) ?? .info)
+        // Trap SIGHUP before anything runs: without a handler, it terminates the process.
+        hangUps = await UnixSignalsSequence(trapping: .sighup)
+        for warning in effective.warnings { logger.warning("\(warning)") }
+        raiseOpenFileLimit()
+    }
+
+    /// Runs until SIGTERM or SIGINT.
+    /// - Parameters:
+    ///   - first: The service behind `source`, if it ends before the detector; `last` if it ends after it.
+    ///   - address: Of the agent in this process, for the log.
+    func run(
+        with source: LocalSource?, endingFirst first: (any Service)? = nil, endingLast last: (any Service)? = nil,
+        agentAt address: String? = nil
+    ) async throws {
+        // Before the detector, which may take long to restore its nodes.
+        let (http, binding) = try await startHTTP()
+        defer { http?.stop() }
+        let service = try await startDetector(with: source, http: binding)
+        let reloads = ReloadOnHangUp(hangUps: hangUps, options: options, start: configuration, logger: logger) {
+            service.reload($0)
+        }
+        let health = HealthReports(monitor: service.monitor, http: http) { logReady(service.endpoints, address) }
+        // The last service ends first.
+        let services: [(any Service)?] = [last, service, first, reloads, health]
+        try await ServiceGroup(
+            services: services.compactMap(\.self), gracefulShutdownSignals: [.sigterm, .sigint],
+            logger: configuration.log.logger(label: "phi.life", level: .error)
+        ).run()
+        logger.info("stopped")
+    }
+
+    /// On another thread: on a machine with one core, tasks have only one, and health checks need it meanwhile.
+    private func startDetector(with source: LocalSource?, http: HTTPBinding) async throws -> DetectorService {
+        try await withCheckedThrowingContinuation { continuation in
+            do {
+                _ = try SocketThread(name: "phi-start") {
+                    continuation.resume(
+                        with: Result { try DetectorService(configuration, with: source, http: http, logger: logger) })
+                }
+            } catch { continuation.resume(throwing: error) }
+        }
+    }
+
+    private func startHTTP() async throws -> (HTTPServer?, HTTPBinding) {
+        guard let address = configuration.http else { return (nil, .off) }
+        do {
+            let server = try await HTTPServer(at: address)
+            return (server, .bound(address: server.address.description))
+        } catch {
+            if isHTTPRequired { throw error }
+            logger.warning("running without metrics and health checks", metadata: ["reason": "\(error)"])
+            return (nil, .failed(reason: "\(error)"))
+        }
+    }
+
+    private func logReady(_ endpoints: ServiceEndpoints, _ address: String?) {
+        var ready: Logger.Metadata = [
+            "heartbeats": "\(endpoints.heartbeats.joined(separator: ","))",
+            "connect": "\(endpoints.connect.joined(separator: ","))",
+            "events": "\(endpoints.events.joined(separator: ","))",
+            "control": "\(endpoints.control.joined(separator: ","))",
+            "http": "\(endpoints.http.address ?? "off")",
+            "profile": "\(configuration.profile ?? "none")",
+            "levels": "\(configuration.levels.map { "\($0.name)=\($0.policy)" }.joined(separator: ","))",
+        ]
+        ready["address"] = address.map { "\($0)" }
+        logger.info("ready", metadata: ready)
+        onReady()
+    }
+}
+
+/// Tells the HTTP server and systemd that the detector runs, that its loop turns, and that it stops.
+private struct HealthReports: Service {
+    let monitor: ServiceMonitor
+    let http: HTTPServer?
+    let announce: @Sendable () -> Void
+
+    func run() async throws {
+        http?.serve(monitor)
+        announce()
+        ServiceManager.notify(.ready)
+        await cancelWhenGracefulShutdown { await feedWatchdog() }
+        http?.drain()
+        ServiceManager.notify(.stopping)
+    }
+
+    private func feedWatchdog() async {
+        var fed: Instant?
+        await ServiceManager.repeatUntilCancelled {
+            let (turn, verdicts) = (monitor.lastTurn, monitor.verdicts)
+            guard turn != fed else { return }
+            fed = turn
+            ServiceManager.notify(.watchdog)
+            let (nodes, suspected) = (verdicts.values.reduce(0, +), verdicts[.suspected] ?? 0)
+            ServiceManager.notify(.status("\(counted(nodes, "node")), \(suspected) suspected"))
+        }
+    }
+}
+
+/// Reloads the configuration at each SIGHUP. If it is invalid, the current one stays in effect.
+private struct ReloadOnHangUp: Service {
+    let hangUps: UnixSignalsSequence
+    let options: ServiceOptions
+    let start: ServiceConfiguration
+    let logger: Logger
+    let apply: @Sendable (Reload) async throws -> Void
+
+    func run() async throws {
+        var current = start
+        for await _ in hangUps.cancelOnGracefulShutdown() {
+            ServiceManager.notify(.reloading)
+            defer { ServiceManager.notify(.ready) }
+            do {
+                let effective = try options.read()
+                for warning in effective.warnings { logger.warning("\(warning)") }
+                let reload = effective.configuration.changes(from: current)
+                try await apply(reload)
+                current = reload.configuration
+                for sentence in reload.applied { logger.info("configuration: \(sentence)") }
+                for sentence in reload.refused { logger.warning("configuration: \(sentence)") }
+                logger.info("configuration reloaded")
+            } catch {
+                let lines = (error as? InvalidConfiguration)?.lines ?? ["\(error)"]
+                for line in lines { logger.error("\(line)") }
+                logger.error(
+                    "configuration not reloaded because of the errors before this line; the old one stays in effect"
+                )
+            }
+        }
+    }
+}

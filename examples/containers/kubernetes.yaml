@@ -1,0 +1,94 @@
+# A detector, and a web server whose sidecar sends heartbeats. Push the image to your registry first, and name it below.
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: phi}
+data:
+  phi.yaml: |
+    heartbeats: tcp://*:7710
+    http: 0.0.0.0:7780
+    # INSECURE until Phi has keys: every pod that reaches these ports can send heartbeats and read metrics.
+    insecure: true
+    state: /var/lib/phi/state
+    # Pods get new names, so dead ones never return.
+    retention: 1h
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: phi}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 2Gi}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: phi}
+spec:
+  # Only one detector can use a state folder.
+  replicas: 1
+  strategy: {type: Recreate}
+  selector: {matchLabels: {app: phi}}
+  template:
+    metadata: {labels: {app: phi}}
+    spec:
+      # Otherwise the service "phi" sets variables such as PHI_PORT, which the detector reports as unknown settings.
+      enableServiceLinks: false
+      securityContext: {runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      containers:
+        - name: phi
+          image: phi:0.2.0
+          ports:
+            - {name: heartbeats, containerPort: 7710}
+            - {name: http, containerPort: 7780}
+          startupProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 1, failureThreshold: 300}
+          livenessProbe: {httpGet: {path: /livez, port: http}}
+          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 1}
+          # No limit on CPU: throttling pauses the detector.
+          resources: {requests: {cpu: 100m, memory: 256Mi}, limits: {memory: 1Gi}}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: configuration, mountPath: /etc/phi}
+            - {name: state, mountPath: /var/lib/phi}
+      volumes:
+        - {name: configuration, configMap: {name: phi}}
+        - {name: state, persistentVolumeClaim: {claimName: phi}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: phi, labels: {app: phi}}
+spec:
+  selector: {app: phi}
+  # After a restart, nodes have five seconds to reconnect. They must not wait for a probe.
+  publishNotReadyAddresses: true
+  ports:
+    - {name: heartbeats, port: 7710}
+    - {name: http, port: 7780}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 3
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+        - name: web
+          image: nginx:1.28
+          readinessProbe: {httpGet: {path: /, port: 80}}
+        - name: heartbeats
+          image: phi:0.2.0
+          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
+          # Heartbeats begin when the server answers, and end without a goodbye when it no longer does.
+          # The container runs on, because its end would take the pod out of service.
+          command:
+            - sh
+            - -c
+            - |
+              check='curl --fail --silent --max-time 2 --output /dev/null http://127.0.0.1/'
+              trap 'kill $! 2>/dev/null; wait; exit 0' TERM
+              while sleep 1; do
+                $check || continue
+                phi-beat --to tcp://phi:7710 --group web --node "$POD" --while "while $check; do sleep 1; done; sleep 1; exit 1" &
+                wait
+              done

@@ -1,0 +1,98 @@
+# Alerts for detectors that Prometheus scrapes as the job "phi". If you rename the levels "suspect" and "evict", rename them here, too.
+# last_over_time keeps an alert while a detector restarts or stalls.
+groups:
+  - name: phi
+    rules:
+      - alert: PhiNodesSuspected
+        expr: last_over_time(phi_nodes{level="suspect", state="suspected"}[2m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} suspected in group {{ $labels.group }}"
+          runbook: >-
+            Run 'phi status' for the names, and 'phi explain GROUP/NODE' for the reason. Check the process, its machine, and its network.
+
+      - alert: PhiNodesEvicted
+        expr: last_over_time(phi_nodes{level="evict", state="suspected"}[2m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} evicted in group {{ $labels.group }}"
+          runbook: >-
+            The nodes are almost certainly down or cut off. Restart or replace them. Use 'phi forget GROUP/NODE' for one that is gone for good.
+
+      - alert: PhiSuspicionsHeld
+        expr: max_over_time(phi_holds[1m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Many nodes fell silent at once"
+          runbook: >-
+            Check the network between the detector and its nodes first, then what the nodes share. 'phi history --since 10m' names the group.
+
+      - alert: PhiDetectorDown
+        expr: up{job="phi"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The detector does not answer"
+          runbook: >-
+            Its nodes may be unwatched. Run 'systemctl status phi' and 'journalctl -u phi'. If it runs, check its http address and the firewall.
+
+      - alert: PhiDetectorStalled
+        expr: phi_detector_loop_age_seconds > 10
+        labels: {severity: critical}
+        annotations:
+          summary: "The detection loop does not turn"
+          runbook: >-
+            No node is suspected meanwhile. systemd restarts the detector after 30 s; elsewhere, restart it. Check for swapping, and report a bug.
+
+      - alert: PhiDetectorOverloaded
+        expr: phi_detector_listening{state="overloaded"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Heartbeats arrive faster than the detector processes them"
+          runbook: >-
+            No node is suspected meanwhile. Give the detector more processor time, use longer intervals, or add relays or shards.
+
+      - alert: PhiBudgetExceeded
+        expr: |
+          sum without (cause) (increase(phi_false_suspicions_total{cause="timeout"}[6h]))
+            > 3 + 2 * 21600 * (sum without (group) (avg_over_time(phi_false_suspicion_budget_per_second[6h])) > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Level {{ $labels.level }} has more than twice its budget of false suspicions"
+          runbook: >-
+            'phi history --since 6h' names the nodes. Mend their network or their pauses, or try a minimum timeout (after=) with 'phi tune --what-if'.
+
+      - alert: PhiBudgetInfeasible
+        expr: last_over_time(phi_budget_infeasible_nodes[2m]) > 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "Group {{ $labels.group }} cannot meet the budget of level {{ $labels.level }}"
+          runbook: >-
+            The notice budget-infeasible in the log says what is possible. Raise within=, or allow more mistakes, with 'phi tune'.
+
+      - alert: PhiNodeFlapping
+        expr: changes(phi_node_state{level="suspect", state="suspected"}[30m]) >= 6
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.group }}/{{ $labels.node }} is suspected again and again"
+          runbook: >-
+            'phi explain GROUP/NODE' shows whether it restarts or is late. Mend that, or set damping in the configuration.
+
+      - alert: PhiRegistryFull
+        expr: phi_limit_usage_ratio{limit="limits.nodes"} > 0.95 or increase(phi_limit_refusals_total{limit="limits.nodes"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The detector has almost no room for new nodes"
+          runbook: >-
+            New nodes may be unwatched. Look for a sender with ever new names. Raise limits.nodes, shorten retention, or use 'phi forget'.
+
+      - alert: PhiStateStoreLost
+        expr: phi_state_store_up == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The detector persists nothing"
+          runbook: >-
+            Detection goes on, but a restart loses events. 'phi status' has the reason. Free or mend the disk, and restart the detector.

@@ -1,0 +1,172 @@
+"""Installs the packages into an empty root, runs them as their units say, upgrades, removes, and purges them.
+
+The short form uses 'dpkg --root' and this machine's libraries. The full form uses a new system from debootstrap, and needs root.
+"""
+import gzip
+import json
+import os
+import re
+import shlex
+import shutil
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from debian_root import DebianRoot
+from live import ROOT, Notifications, Run, call, free_port, get, until
+
+
+class Machine:
+    """A root with the packages in /packages."""
+
+    def __init__(self, run):
+        self.run, self.root = run, run.folder / "root"
+        self.system = None if run.short else DebianRoot(self.root)
+        (self.root / "var/lib/dpkg").mkdir(parents=True, exist_ok=True)
+        print(call(ROOT / "tools/package", "--programs", Path(run.phi).parent, "--output", self.root / "packages", *["--no-compression"] * run.short), end="")
+        call("sha256sum", "--check", "SHA256SUMS", cwd=self.root / "packages")
+        self.packages = sorted(f"/packages/{file.name}" for file in self.root.glob("packages/*.deb"))
+
+    def local(self, text):
+        """With the paths by which programs find the files of the root."""
+        return text if self.system else re.sub(r"/(usr/bin/phi|etc/phi|var/lib/phi|packages/)", lambda path: f"{self.root}{path[0]}", text)
+
+    def command(self, *arguments):
+        return self.system.command(*arguments) if self.system else ["env", *map(self.local, arguments)]
+
+    def change(self, action, *packages):
+        """Without standard input, so a question would fail."""
+        if self.system:
+            return call(*self.command("apt-get", action, "-y", "-oDpkg::Options::=--force-confold", "--no-install-recommends", *packages))
+        return call(*self.command(f"PATH={os.environ['PATH']}:/usr/sbin:/sbin", "dpkg", f"--root={self.root}", "--log=/dev/null",
+                                  "--force-confold,depends,script-chrootless,not-root", f"--{action}", *packages))
+
+
+class Unit:
+    """Does what systemd does with the lines of a unit, for the instance "web" on the host "web-1"."""
+
+    def __init__(self, machine, name):
+        self.machine, self.systemd = machine, Notifications()
+        self.text = (machine.root / "lib/systemd/system" / name).read_text().replace("%i", "web").replace("%l", "web-1")
+        self.environment = self.values("Environment") + [f"{name}={value}" for name, value in self.systemd.environment.items()]
+        for file in self.values("EnvironmentFile"):
+            if not file.startswith("-"):
+                self.environment += shlex.split((machine.root / file[1:]).read_text(), comments=True)
+        self.perform("ExecStartPre")
+        self.program = machine.run.start(*self.command(*self.values("ExecStart")))
+        self.environment.append(f"MAINPID={self.program.pid}")
+        self.systemd.expect("READY=1", self.program)
+
+    def values(self, key):
+        return re.findall(f"^{key}=(.*)", self.text, re.MULTILINE)
+
+    def command(self, line):
+        return self.machine.command(*self.environment, "sh", "-c", f"export JOURNAL_STREAM=$(stat -L -c %d:%i /proc/$$/fd/2); exec {line}")
+
+    def perform(self, key):
+        for line in self.values(key):
+            call(*self.command(line))
+
+    def stop(self):
+        self.systemd.expect("WATCHDOG=1", self.program)
+        self.program.terminate()
+        self.systemd.expect("STOPPING=1", self.program)
+        self.machine.run.expect(self.program.wait() == 0, "a service stops with status 0")
+
+
+def install_earlier_version(machine):
+    """Version 0.1 had no package. This one has its number, and the state folder is one that it wrote."""
+    folder, control = machine.run.folder / "earlier", machine.run.folder / "earlier/DEBIAN/control"
+    call("dpkg-deb", "--raw-extract", *machine.root.glob("packages/phi_*"), folder)
+    control.write_text(re.sub("Version: .*", "Version: 0.1.0", control.read_text()))
+    with open(folder / "etc/phi/phi.yaml", "a") as file:
+        file.write("# The next version changes this file, too.\n")
+    call("dpkg-deb", "-Znone", "--build", folder, machine.root / "packages/earlier.deb")
+    machine.change("install", "/packages/earlier.deb")
+    (machine.root / "var/lib/phi").mkdir()
+    for file in (ROOT / "Tests/Fixtures/0.1.0/stopped").iterdir():
+        (machine.root / "var/lib/phi" / file.stem).write_bytes(gzip.decompress(file.read_bytes()))
+    return json.loads(gzip.decompress((ROOT / "Tests/Fixtures/0.1.0/stopped.events.gz").read_bytes()).splitlines()[-1])
+
+
+def inspect(run, machine):
+    for program, unit, foreign in [("phi", "phi.service", "swift|Foundation"), ("phi-beat", "phi-beat@.service", "swift|Foundation|sqlite|curl")]:
+        libraries = call(*machine.command("ldd", f"/usr/bin/{program}"))
+        run.expect(not re.search(f"{foreign}|not found", libraries), f"{program} needs only what it should: {libraries}")
+        copy = run.folder / unit.replace("@", "@web")
+        copy.write_text((machine.root / "lib/systemd/system" / unit).read_text().replace("=/usr/bin/phi", f"={machine.root}/usr/bin/phi"))
+        findings = call("systemd-analyze", "verify", "--man=no", copy)
+        run.expect(copy.name not in findings, findings)
+        exposure = call("systemd-analyze", "security", "--offline=true", "--threshold=30", copy).splitlines()[-1]
+        print(f"  {program}: {(machine.root / 'usr/bin' / program).stat().st_size / 1e6:.1f} MB {exposure}")
+    licences = (machine.root / "usr/share/doc/phi/copyright").read_text()
+    run.expect(all(f"\n{name}\n" in licences for name in ("GRDB.swift", "Yams", "hummingbird", "swift-nio")), "licences are included")
+    every_key = re.sub(r"^( *)#(?=\w)", r"\1", (machine.root / "etc/phi/phi.yaml").read_text(), flags=re.MULTILINE)
+    (machine.root / "packages/all.yaml").write_text(re.sub(r"\S*/var/lib/phi", machine.local("/var/lib/phi"), every_key))
+    call(*machine.command("/usr/bin/phi", "detect", "--check-config", "--config=/packages/all.yaml"))
+
+
+def life(run):
+    """from an earlier version to the purge"""
+    machine = Machine(run)
+    last_event = install_earlier_version(machine)
+    ports = {port: str(free_port()) for port in ("7710", "7711", "7712", "7780")}
+
+    def edit(file):
+        file.write_text(machine.local(re.sub("|".join(ports), lambda port: ports[port[0]], file.read_text())))
+        return file.read_text()
+
+    def state_of_node(state):
+        sample = f'phi_node_state{{group="web",node="web-1",level="suspect",state="{state}"}} 1'
+        until(f"the node to be {state}", lambda: sample in get(address, "/metrics")[1], detector.program)
+
+    configuration, address = machine.root / "etc/phi/phi.yaml", f"127.0.0.1:{ports['7780']}"
+    edited, detector = edit(configuration), Unit(machine, "phi.service")
+    machine.change("install", *machine.packages)
+    run.expect(configuration.read_text() == edited, "an upgrade keeps a changed configuration")
+    run.expect(get(address, "/readyz")[0] == 200, "the detector runs on during an upgrade")
+    enabled = machine.root / "etc/systemd/system/multi-user.target.wants/phi.service"
+    run.expect(enabled.is_symlink(), "the service is enabled")
+    detector.stop()
+    detector = Unit(machine, "phi.service")
+    status = json.loads(get(address, "/api/v1/status")[1])
+    run.expect(status["epoch"] == last_event["epoch"] and status["sequence"] > last_event["sequence"], "the event log of 0.1 goes on")
+    run.expect(detector.program.line("message=ready").startswith("level="), "lines for the journal have no time")
+
+    edit(machine.root / "etc/default/phi-beat")
+    node = Unit(machine, "phi-beat@.service")
+    inspect(run, machine)
+    state_of_node("trusted")
+    node.program.kill()
+    state_of_node("suspected")
+    node = Unit(machine, "phi-beat@.service")
+    state_of_node("trusted")
+    node.stop()
+    state_of_node("left")
+    run.expect(run.start(*machine.command("/usr/bin/phi-beat", "--group=a", "--node=b", "--while=exit 7")).wait() == 7, "--while works")
+    detector.perform("ExecReload")
+    detector.systemd.expect("RELOADING=1", detector.program)
+    detector.stop()
+    if not run.short:
+        call(*machine.command("/usr/bin/phi", "demo"))
+
+    kept = [configuration, machine.root / "var/lib/phi", machine.root / "etc/default/phi-beat"]
+    machine.change("remove", "phi", "phi-agent")
+    run.expect(all(path.exists() for path in kept) and not list(machine.root.glob("usr/bin/phi*")), "remove keeps state and configuration")
+    machine.change("purge", "phi", "phi-agent")
+    run.expect(not any(os.path.lexists(path) for path in [*kept, enabled]), "purge removes both")
+
+
+def examples(run):
+    """the files for Kubernetes and Compose fit their schemas"""
+    programs, folder = Path(sys.executable).parent, ROOT / "examples/containers"
+    if not (programs / "kubernetes-validate").exists():
+        return print("  skipped: run tools/setup --all-tests")
+    call(programs / "kubernetes-validate", "--strict", folder / "kubernetes.yaml")
+    call(programs / "check-jsonschema", "--builtin-schema", "vendor.compose-spec", folder / "compose.yaml")
+
+
+if not all(map(shutil.which, ["dpkg-shlibdeps", "systemd-analyze"])):
+    print("skipped: the packages need dpkg-dev and systemd; run tools/setup --all-tests")
+else:
+    Run(__doc__).main(life, examples)
