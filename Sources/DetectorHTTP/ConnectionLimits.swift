@@ -36,8 +36,8 @@ final class ConnectionTable: Sendable {
         let displaced = connections.withLock { connections in
             defer { connections.append(Connection(channel: channel)) }
             guard connections.count >= capacity else { return Connection?.none }
-            // The oldest of the larger kind: neither idle connections nor waiting scrapes can take all places.
-            let doMostAwait = connections.count(where: \.awaitsResponse) > capacity / 2
+            // Idle connections go first. But new ones are idle at first, so waiting scrapes must leave them some places.
+            let doMostAwait = connections.count(where: \.awaitsResponse) > capacity * 7 / 8
             return connections.remove(at: connections.firstIndex { $0.awaitsResponse == doMostAwait } ?? 0)
         }
         guard let displaced else { return }

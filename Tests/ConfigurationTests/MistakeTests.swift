@@ -25,7 +25,7 @@ import Testing
         Mistake(
             "colour: red",
             #"phi.yaml:1: unknown key "colour": expected one of heartbeats, connect, probe, shard, events, control, detector, profile, "#
-                + "levels, retention, join_within, interval, groups, nodes, maintenance, hold, on_close, damping, trust_again_after, state, record, limits, http, log, log_level"
+                + "levels, retention, join_within, interval, groups, nodes, maintenance, hold, on_close, damping, trust_again_after, state, record, limits, http, insecure, log, log_level"
         ),
         Mistake("limits:\n  node: 5", #"phi.yaml:2: unknown key "node": did you mean "nodes"?"#),
         Mistake("hold: {sahre: 1}", #"phi.yaml:1: unknown key "sahre": did you mean "share"?"#),
@@ -87,7 +87,7 @@ import Testing
         Mistake("nodes: {a/b: phi=8}", #"phi.yaml:1: nodes.a/b must be a mapping with the key levels, found "phi=8""#),
         Mistake(
             "limits: 5",
-            #"phi.yaml:1: limits must be a mapping with the keys nodes, events, history, history_size, memory, new_nodes, connections, subscriptions, and replies, found "5""#
+            #"phi.yaml:1: limits must be a mapping with the keys nodes, events, history, history_size, memory, new_nodes, connections, subscriptions, replies, groups, and node_metrics, found "5""#
         ),
         Mistake(
             "hold: yes",

@@ -141,7 +141,8 @@ extension SystemTests {
                 #expect(Set(offered) == Set(declared + ["--config", "--check-config", "--version"]))
 
                 let program = try bed.phi(
-                    ["detect", "--check-config"] + ConfigurationOption.all.flatMap { [$0.name, $0.example] })
+                    ["detect", "--check-config"]
+                        + ConfigurationOption.all.flatMap { $0.example == "true" ? [$0.name] : [$0.name, $0.example] })
                 #expect(try await program.exit() == 0, "\(program.errors)")
                 for name in declared { #expect(program.output.contains { $0.hasSuffix("# \(name)") }, "\(name)") }
             }

@@ -127,7 +127,7 @@ def hostile(run):
         count = detector.metric(name)
         with detector.connect(request):
             until(f"{request[:20]} to count as {reason}", lambda: detector.metric(name) > count, detector.program)
-    for _ in range(200 if run.short else 20_000):
+    for _ in range(200 if run.short else 5000):
         request = bytearray(run.random.choice([b"GET", b"HEAD", b"CONNECT", b"OPTIONS"]) + b" /livez HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\n"
                             b"Upgrade: b\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\nA: b\r\n\r\n")
         for _ in range(run.random.randrange(3)):

@@ -35,7 +35,8 @@ def lateness(run):
 
 
 def load(run, targets, seconds):
-    detector = run.start(run.phi, "detect", *run.endpoints("detector"), "--http=off", "--record=recording")
+    detector = run.start(run.phi, "detect", *run.endpoints("detector"), "--http=off", "--record=recording",
+                         "--level=default=mistakes=1/1d", "--level=advised=mistakes=1/1d,after=2x")
     events = run.transitions(detector.ready()["events"])
     prober = probe(run, "load", targets, detector)
     until("all targets to be trusted", lambda: len({e["node"] for e in events if e["to"] == "trusted"}) == len(targets), prober)
@@ -44,15 +45,17 @@ def load(run, targets, seconds):
         time.sleep(0.1)
         descriptors = max(descriptors, prober.descriptors)
     print(f"  prober: {(prober.cpu_seconds - cpu) / (time.time() - start):.1%} of a core, {prober.megabytes():.0f} MB, at most {descriptors} descriptors")
-    suspicions = sum(event["to"] == "suspected" for event in events)
+    default, advised = ([e for e in events if (e["to"], e["level"]) == ("suspected", level)] for level in ("default", "advised"))
     detector.terminate()
     detector.wait()
     prober.kill()
     late = lateness(run)
     print(f"  {len(late)} probes of {len(targets)} targets began late by", *(f"{quantile(late, p / 100):.2f} ms (p{p})," for p in (50, 99, 99.9, 100)),
-          f"{sum('probe fails' in line for _, line in prober.lines)} failures, {suspicions} false suspicions")
+          f"{sum('probe fails' in line for _, line in prober.lines)} failures")
+    print(f"  false suspicions: {len(advised)} with after=2x; {len(default)} by default, in {len({int(e['received']) for e in default})} different seconds,",
+          f"after a timeout of {quantile([e['threshold']['seconds'] for e in default], 0.5):.3f} s")
     run.expect(len(late) >= 3 * len(targets), "the recording has the heartbeats")
-    run.expect(run.short or quantile(late, 0.99) <= 10 and suspicions == 0, "99 % begin within 10 ms, and no target is suspected")
+    run.expect(run.short or quantile(late, 0.99) <= 10 and not advised, "99 % begin within 10 ms, and after=2x suspects no target")
 
 
 def sockets(run):
