@@ -7,6 +7,7 @@ extension InvalidConfiguration {
     static func reported<Value>(_ read: () throws -> Value) throws -> Value {
         do { return try read() } catch let error as InvalidConfiguration {
             for line in error.lines { Console.note(line) }
+            if let first = error.lines.first { ServiceManager.notify(.status(first)) }
             throw ExitCode(2)
         }
     }

@@ -100,12 +100,13 @@ def servers(run):
                    for mode, options in [("default", []), ("fixed", ["--fixed"])]]
 
         def first(name, mode, verdict, since):
-            return until(f"{name} to be {verdict}", lambda: next((
+            return until(f"{mode}/{name} to be {verdict}", lambda: next((
                 e["received"] - since for e in events
-                if (e["node"], e["group"], e["to"]) == (name, mode, verdict) and e["received"] > since), None))
+                if (e["node"], e["group"], e["to"]) == (name, mode, verdict) and e["received"] > since), None), detector)
 
         for name in running:
             first(name, "default", "trusted", 0)
+            first(name, "fixed", "trusted", 0)
         time.sleep(15)
         for name, command, _ in known:
             time.sleep(run.random.random())
