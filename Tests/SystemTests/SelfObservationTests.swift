@@ -61,7 +61,7 @@ extension SystemTests {
                 )
                 #expect(fresh >= 5 && fresh + coalesced == count + 5, "\(status.service.heartbeats)")
                 let node = try #require(status.nodes.first)
-                #expect(node.missing == 0 && node.sequence == UInt32(count + 4))
+                #expect(node.lost == 0 && node.sequence == UInt32(count + 4))
             }
         }
 
