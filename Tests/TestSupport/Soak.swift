@@ -16,7 +16,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case hooks  // stops and kills a watcher that runs commands for 60 or 1,000 suspicions: 10 or 100 times each
     case jeromq  // watches a node that uses JeroMQ, beside a subscriber that does: for 10 s, or five minutes with a cut
     case kills  // kills a detector with persistent state again and again, in the middle of its work: 3 or 50 times
-    case metrics  // lets Prometheus and hostile clients use HTTP; in full also with a loop that hangs, and with 100,000 nodes
+    case metrics  // lets Prometheus and hostile clients use HTTP; in full also with a stall, and with 100,000 nodes
     case names  // watches 5,000 nodes whose names are ever new for 30 minutes, or 300 for 15 s
     case packages  // installs, runs, upgrades, and purges the Debian packages: in an empty folder, or in a new system
     case probes  // probes 200 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed
