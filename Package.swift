@@ -64,6 +64,7 @@ let package = Package(
 
         // What differs between operating systems.
         .target(name: "Platform", dependencies: ["CLinux"], path: "Sources/Platform/System", swiftSettings: strict),
+        .target(name: "CRandomFill", path: "Sources/Platform/CRandomFill"),
         .target(name: "PlatformFoundation", path: "Sources/Platform/Foundation", swiftSettings: strict),
 
         // The algorithm and other pure code.
@@ -128,9 +129,15 @@ let package = Package(
             swiftSettings: strict),
 
         // Sockets, and the threads that wait for them.
-        .target(name: "ZeroMQ", dependencies: ["CZeroMQ", "Platform"], swiftSettings: strict),
+        .target(name: "ZeroMQ", dependencies: ["CRandomFill", "CZeroMQ", "Platform"], swiftSettings: strict),
         .target(
-            name: "EventLoop", dependencies: ["CZeroMQ", "PhiAccrual", "Platform", "ZeroMQ"], swiftSettings: strict),
+            name: "EventLoop", dependencies: ["CSodium", "CZeroMQ", "PhiAccrual", "Platform", "ZeroMQ"],
+            swiftSettings: strict),
+
+        // Who may do what: role files, and the rights of keys and tokens.
+        .target(
+            name: "Roles", dependencies: ["CSodium", "HeartbeatProtocol", "PhiAccrual", "Platform", "ZeroMQ"],
+            swiftSettings: strict),
 
         // The state that survives restarts, and the configuration read at the start.
         .target(
@@ -144,7 +151,7 @@ let package = Package(
         .target(
             name: "PhiConfiguration",
             dependencies: [
-                "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Platform", "Probes", "ZeroMQ",
+                "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Platform", "Probes", "ZeroMQ", "Roles",
                 .product(name: "Yams", package: "Yams"),
             ],
             path: "Sources/Configuration",
@@ -184,7 +191,7 @@ let package = Package(
         .target(
             name: "ReceivingService",
             dependencies: [
-                "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "ZeroMQ",
+                "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "ZeroMQ", "Roles",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
@@ -210,7 +217,7 @@ let package = Package(
             name: "DetectorService",
             dependencies: [
                 "BinaryCoding", "Evaluation", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform",
-                "ReceivingService", "Recordings", "StateStore", "PhiConfiguration", "ZeroMQ",
+                "ReceivingService", "Recordings", "StateStore", "PhiConfiguration", "ZeroMQ", "Roles",
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
@@ -220,7 +227,7 @@ let package = Package(
             name: "GossipService",
             dependencies: [
                 "EventLoop", "Gossip", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ReceivingService",
-                "ZeroMQ",
+                "ZeroMQ", "Roles",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
@@ -229,6 +236,7 @@ let package = Package(
             name: "DetectorHTTP",
             dependencies: [
                 "PhiConfiguration", "DetectorService", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform",
+                "ReceivingService", "Roles",
                 .product(name: "HTTPTypes", package: "swift-http-types"),
                 .product(name: "HummingbirdCore", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
@@ -242,7 +250,7 @@ let package = Package(
         .target(
             name: "CommandSupport",
             dependencies: [
-                "PhiAccrual", "Platform", "ZeroMQ",
+                "PhiAccrual", "Platform", "ZeroMQ", "EventLoop",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ],
@@ -271,7 +279,7 @@ let package = Package(
                 "PhiAccrual", "PhiClient", "Planning", "Platform", "Prober", "Probes", "ProfileFitting",
                 "ReceivingService", "Recordings",
                 "Simulation",
-                "PhiConfiguration", "Traces", "ZeroMQ",
+                "PhiConfiguration", "Traces", "ZeroMQ", "Roles",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
@@ -286,6 +294,9 @@ let package = Package(
             swiftSettings: strict),
         .target(
             name: "SocketTestSupport", dependencies: ["ZeroMQ"], path: "Tests/SocketTestSupport",
+            swiftSettings: strict),
+        .testTarget(
+            name: "RolesTests", dependencies: ["HeartbeatProtocol", "PhiAccrual", "Roles", "ZeroMQ"],
             swiftSettings: strict),
         .testTarget(name: "BinaryCodingTests", dependencies: ["BinaryCoding"], swiftSettings: strict),
         .testTarget(
@@ -369,7 +380,7 @@ let package = Package(
             dependencies: [
                 "DetectorService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatPublisherLifecycle",
                 "PhiAccrual", "PhiClient", "PhiClientLifecycle", "Platform",
-                "ReceivingService", "Recordings", "StateStore", "PhiConfiguration", "EventLoop", "TestSupport",
+                "ReceivingService", "Roles", "Recordings", "StateStore", "PhiConfiguration", "EventLoop", "TestSupport",
                 "ZeroMQ",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),

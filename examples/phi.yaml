@@ -1,11 +1,14 @@
 # A detector for two groups of nodes. Check it with
 #
+#   phi keygen --init keys
 #   phi detect --config examples/phi.yaml --check-config
 #
 # docs/reference/configuration.md has every key. What is left out has its default.
 
 # Where nodes connect. '*' is every address of this machine.
 heartbeats: ["tcp://*:7710"]
+# From 'phi keygen --init keys'.
+security: {key: keys/detector.key, roles: keys/roles}
 
 # How certain is certain enough, for whom: the least certain first.
 levels:

@@ -345,7 +345,7 @@ extension ConfigurationKey {
 
     private static let operation: [ConfigurationKey] = [
         limits,
-        http, insecure,
+        http, security, insecure,
         .init(
             "log",
             .text(

@@ -1,3 +1,5 @@
+import Roles
+
 extension ConfigurationKey {
     static let http = ConfigurationKey(
         "http",
@@ -9,13 +11,15 @@ extension ConfigurationKey {
                 return address
             }, notation: { $0?.description ?? "off" }
         ).checking { builder, path, _ in
-            guard let address = builder.configuration.http, !address.isLoopback, !builder.configuration.isInsecure,
+            guard let address = builder.configuration.http, !address.isLoopback,
+                !builder.configuration.security.isInsecure,
+                builder.configuration.security.roles == nil,
                 let location = builder.locations[path]
             else { return }
             builder.report(
                 location,
                 "http \(address) lets other machines connect, and nothing authenticates them: "
-                    + "add --insecure or 'insecure: true' if the network is trusted, or use 127.0.0.1")
+                    + "add --roles with a file of tokens, or --insecure if the network is trusted, or use 127.0.0.1")
         },
         options: [
             .text(
@@ -25,24 +29,5 @@ extension ConfigurationKey {
         meaning: """
             Address at which the detector serves [metrics and health checks](http.md), or `off`. If the default port is \
             taken, the detector runs without HTTP. If a port that you set is taken, it does not start.
-            """)
-
-    static let insecure = ConfigurationKey(
-        "insecure",
-        .text(
-            \.isInsecure, expected: "true or false",
-            parse: { text in
-                guard let isInsecure = Bool(text) else { throw Unexpected() }
-                return isInsecure
-            }, notation: \.description),
-        options: [
-            .text(
-                "--insecure",
-                help: "Let other machines connect to HTTP and to an agent, although nothing authenticates them.",
-                example: "true")
-        ],
-        meaning: """
-            Whether other machines may connect to `http`, and to an agent of `phi gossip`, although nothing authenticates \
-            them: `true` or `false`.
             """)
 }

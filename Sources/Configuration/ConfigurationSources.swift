@@ -13,7 +13,8 @@ package struct ConfigurationSources: Sendable {
     package static let fileVariable = "PHI_CONFIG"
     /// `PHI_` variables that are not keys of the configuration. The last two are for this project's own tools.
     fileprivate static let otherVariables = [
-        fileVariable, "PHI_PYTHON", "PHI_OPTIMIZE_TESTS", "PHI_WARNINGS_AS_ERRORS",
+        fileVariable, "PHI_KEY", "PHI_ROLES", "PHI_SERVER_KEY", "PHI_PYTHON", "PHI_OPTIMIZE_TESTS",
+        "PHI_WARNINGS_AS_ERRORS",
     ]
 
     package init(
@@ -31,6 +32,10 @@ package struct ConfigurationSources: Sendable {
         lateness: (String) throws -> LatenessProfile?
     ) throws(InvalidConfiguration) -> EffectiveConfiguration {
         var builder = ConfigurationBuilder()
+        for (name, key) in ConfigurationKey.sharedVariables {
+            guard let text = environment[name], !text.isEmpty else { continue }
+            key.codec.parse(&builder, RawValue(content: .text(text), location: .variable(name)), key.path)
+        }
         if let file { builder.parse(file.contents, named: file.name) }
         let warnings = builder.parse(environment: environment)
         for option in options { builder.parse(option.written) }

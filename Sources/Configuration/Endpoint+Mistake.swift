@@ -2,7 +2,7 @@ import PhiAccrual
 import ZeroMQ
 
 extension Endpoint {
-    private static let transports = ["tcp", "ipc", "tipc", "vmci", "ws", "wss", "pgm", "epgm", "norm"]
+    private static let transports = networkTransports + ["ipc"]
 
     /// What is wrong with the address, by its text alone; nil if it may be valid. Other errors appear when the endpoint is
     /// used.

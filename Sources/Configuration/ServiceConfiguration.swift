@@ -1,5 +1,6 @@
 import NetworkProfiles
 import PhiAccrual
+import Roles
 import ZeroMQ
 
 /// The configuration of a detector service. `docs/reference/configuration.md` documents it key by key.
@@ -49,8 +50,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var limits = Limits()
     /// Where metrics and health checks are served; nil: nowhere.
     package var http: HTTPAddress? = .standard
-    /// Whether other machines may connect to HTTP and to an agent.
-    package var isInsecure = false
+    package var security = SecuritySettings()
     package var log = LogFormat.logfmt
     package var logLevel = LogLevel.info
 

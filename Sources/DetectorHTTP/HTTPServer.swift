@@ -5,6 +5,7 @@ import NIOCore
 import NIOPosix
 import PhiConfiguration
 import Platform
+import ReceivingService
 
 /// Serves the metrics and health checks of a detector service. It shares no thread with the service, so no client delays a heartbeat.
 package final class HTTPServer: Sendable {
@@ -16,12 +17,13 @@ package final class HTTPServer: Sendable {
     private static let threads = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
     /// Binds, and answers that the service is starting.
-    package init(at address: HTTPAddress) async throws(CannotServeHTTP) {
+    package init(at address: HTTPAddress, access: AccessControl) async throws(CannotServeHTTP) {
         // Half of the descriptors that `limits.connections` leaves free.
         let connections = ConnectionTable(capacity: min(128, openFileLimit / 8))
         let (ports, continuation) = AsyncThrowingStream<Int?, any Error>.makeStream()
         let server = Server(
-            childChannelSetup: Self.channel(Routes(of: detector, connections), connections),
+            childChannelSetup: Self.channel(
+                Routes(of: detector, connections, TokenCheck(access, at: address)), connections),
             configuration: ServerConfiguration(
                 address: .hostname(address.host, port: Int(address.port)), backlog: 1024),
             onServerRunning: { channel in
@@ -49,7 +51,7 @@ package final class HTTPServer: Sendable {
         return HTTP1Channel(
             responder: { (request, writer: consuming ResponseWriter, channel) in
                 connections.set(awaitsResponse: true, of: channel)
-                let response = await routes.response(to: request.head)
+                let response = await routes.response(to: request.head, from: channel.remoteAddress?.ipAddress)
                 defer { connections.set(awaitsResponse: false, of: channel) }
                 try await writer.write(response: response.head, body: request.method == .head ? .init() : response.body)
             },

@@ -22,6 +22,7 @@ struct Metrics: Sendable {
             }
             text.addEvents(service)
             text.addCondition(service)
+            text.addSecurity(service.security)
             if let store = service.feed.store { text.addStore(store) }
         }
         text.addProcess(process, http)
@@ -121,6 +122,17 @@ extension Exposition {
         add(service.feed.lag)
         gauge("phi_subscribers", "Number of TCP connections to the event feed, up to five seconds ago.")
         add(service.subscribers)
+    }
+
+    fileprivate mutating func addSecurity(_ security: SecurityStatus) {
+        gauge("phi_insecure", "1 if the detector was started with --insecure, else 0.")
+        add(security.insecure)
+        gauge("phi_invalid_role_files", "Number of role files with an error. Their earlier lines stay in effect.")
+        add(security.problems.count)
+        counter("phi_access_refusals_total", "What was refused for lack of a key, a token, or a right.")
+        for kind in SecurityStatus.Refusal.allCases {
+            add(security.refused[kind.rawValue] ?? 0, ["kind": kind.rawValue])
+        }
     }
 
     fileprivate mutating func addCondition(_ service: ServiceMeasurements) {

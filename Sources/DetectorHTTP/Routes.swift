@@ -24,9 +24,10 @@ struct Routes: Sendable {
     private let detector: ServedDetector
     private let connections: ConnectionTable
     private let scrapes: Scrapes
+    private let tokens: TokenCheck
 
-    init(of detector: ServedDetector, _ connections: ConnectionTable) {
-        (self.detector, self.connections) = (detector, connections)
+    init(of detector: ServedDetector, _ connections: ConnectionTable, _ tokens: TokenCheck) {
+        (self.detector, self.connections, self.tokens) = (detector, connections, tokens)
         scrapes = Scrapes { [start = WallClock.now] in
             Metrics(
                 process: ProcessUsage(start: start), http: connections.statistics,
@@ -34,7 +35,12 @@ struct Routes: Sendable {
         }
     }
 
-    func response(to request: HTTPRequest) async -> Response {
+    func response(to request: HTTPRequest, from address: String?) async -> Response {
+        if let (status, reason) = tokens.refusal(of: request, from: address) {
+            var response = Response(status, line: reason)
+            if status == .unauthorized { response.headers[.wwwAuthenticate] = "Bearer" }
+            return response
+        }
         guard request.method == .get || request.method == .head else {
             connections.count(.unknownMethod)
             var response = Response(.methodNotAllowed, line: "this method is not allowed: use GET or HEAD")

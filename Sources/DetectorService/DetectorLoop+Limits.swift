@@ -1,6 +1,7 @@
 import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
+import ReceivingService
 
 // What keeps peers from exhausting the detector.
 
@@ -17,6 +18,16 @@ extension DetectorLoop {
         let refused = detector.detector.heartbeatCounts[.tooManyNodes]
         limits.refused(Int(refused - notedRefusals), by: .nodes, at: now)
         notedRefusals = refused
+    }
+
+    /// Whether the sender of the present message may publish for a node.
+    /// - Parameter announced: The name in the message, if the announcement has changed.
+    @inline(__always) mutating func isAuthorized(for node: NodeKey, announced name: NodeIdentity?) -> Bool {
+        guard let peer = Peer(of: message) else { return true }  // the prober or the agent of this process
+        if name == nil, publishers?.hasAdmitted(peer, for: node) == true { return true }
+        let (known, address) = (detector.detector.identity(of: node), message.property("Peer-Address"))
+        let name = name ?? known ?? announced.last { $0.key == node }?.identity
+        return publishers?.admits(peer, for: node, known: known, announced: name, address: address) == true
     }
 
     /// Removes heartbeats of new nodes from the batch if there are too many of them.

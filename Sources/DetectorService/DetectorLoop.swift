@@ -42,7 +42,10 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     let logger: Logger
     let clocks: ServiceClocks
 
-    private var message = Message()
+    private(set) var message = Message()
+    /// Nil without keys.
+    var publishers: PublisherGate?
+    private let audit: AuditTrail
     var heartbeats: [Heartbeat] = []
     /// Announcements in the present batch.
     var announced: [NodeAnnouncement] = []
@@ -102,12 +105,12 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         publisher: Mailbox<EventPublisherInput>, report: LoopReport, limits: LimitLedger,
         newNodes: ServiceConfiguration.NewNodeRate?, delivered: DeliveredBytes,
         labels: NodeLabels, selectionPauses: [SelectionPause], maintenance: MaintenancePlan,
-        source: LocalSource?, clocks: ServiceClocks,
+        source: LocalSource?, access: AccessControl, clocks: ServiceClocks,
         logger: Logger,
         stop: WakeUp
     ) throws {
         (self.labels, self.selectionPauses, self.maintenance) = (labels, selectionPauses, maintenance)
-        self.source = source
+        (self.source, publishers, audit) = (source, PublisherGate(access), access.audit)
         loop = EventLoop(until: stop, timer: try DeadlineTimer())
         requestSlot = loop.add(requests)
         sockets.add(to: &loop)
@@ -276,6 +279,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             let key = NodeKey(of: transition.node)
             announcements.forget(key)
             connections.forget(key)
+            publishers?.forget(key)
         }
         publisher.put(.events(events, wallOffset: wallOffset, decided: MonotonicClock.now))
         events = []  // another thread owns them now: to keep their capacity would be to allocate as much again
@@ -290,6 +294,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             guard let event = try sockets.connectionEvent() else { break }
             switch event {
             case .changed(let change): changes.append(change)
+            case .failedHandshake: audit.refuseHandshakeWithoutKey()
             case .refused(let code):
                 refusalLog.refused(
                     for: code, at: MonotonicClock.now, alternative: "let nodes share connections", logger: logger)
@@ -324,6 +329,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
 
     /// Returns whether the socket had fewer messages than a batch.
     private mutating func receiveBatch(from index: Int) throws(ZeroMQError) -> Bool {
+        let hasKeys = publishers?.followRules() != nil
         var isEmpty = false
         for _ in 0..<Self.batch {
             guard try sockets.receive(from: index, into: &message) else {
@@ -332,7 +338,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             }
             if received != nil { message.count(in: &received) }
             // The rest of a message of several frames, which may be long. Each frame counts, so that it ends no turn late.
-            if isSkipping[index] { isSkipping[index] = message.hasMore } else { read(from: index) }
+            if isSkipping[index] { isSkipping[index] = message.hasMore } else { read(from: index, hasKeys: hasKeys) }
         }
         guard !heartbeats.isEmpty else { return isEmpty }
         let now = MonotonicClock.now
@@ -359,7 +365,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         return isEmpty
     }
 
-    private mutating func read(from index: Int) {
+    private mutating func read(from index: Int, hasKeys: Bool) {
         do throws(MalformedHeartbeat) {
             if message.hasMore {
                 isSkipping[index] = true
@@ -370,6 +376,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 (bytes) throws(MalformedHeartbeat) in try HeartbeatFrame.decode(bytes)
             }
             let announcement = announces ? try announcement(of: heartbeat.key) : nil
+            if hasKeys, !isAuthorized(for: heartbeat.key, announced: announcement?.identity) { return }
             heartbeats.append(heartbeat)
             if newNodes.isChecking {
                 sources.append(message.sourceFileDescriptor.map { .init(socket: index, descriptor: $0) })

@@ -23,29 +23,32 @@ package final class DetectorService: Service {
     private let failure: ThreadFailure
     let requests: Mailbox<DetectorLoopInput>
     private let connectionWatch: ConnectionWatch
+    private let authenticator: Authenticator?
 
     /// Binds and starts.
     /// - Parameter source: Hears nodes for the detector, besides those that send heartbeats. It must go on until the service has ended.
     /// - Throws: `ZeroMQError` for an endpoint that cannot be used, `StoreError` for a state folder that cannot be
     ///   used; then nothing is left running.
     package convenience init(
-        _ configuration: ServiceConfiguration, with source: LocalSource? = nil, http: HTTPBinding = .off, logger: Logger
+        _ configuration: ServiceConfiguration, with source: LocalSource? = nil, http: HTTPBinding = .off,
+        access: AccessControl = .localOnly, logger: Logger
     )
         throws
     {
-        try self.init(configuration, with: source, http: http, clocks: .system, logger: logger)
+        try self.init(configuration, with: source, http: http, access: access, clocks: .system, logger: logger)
     }
 
     init(
         _ configuration: ServiceConfiguration, with source: LocalSource? = nil, http: HTTPBinding = .off,
-        clocks: ServiceClocks, logger: Logger
+        access: AccessControl = .localOnly, clocks: ServiceClocks, logger: Logger
     ) throws {
         // Before any socket is bound: of two services on one folder, only one may receive heartbeats.
         let recovered = try RecoveredState(of: configuration, logger: logger)
         let (context, delivered) = (try source?.context ?? Context(), source?.agent?.delivered ?? DeliveredBytes())
+        authenticator = try Authenticator(for: access, in: context)
         let eventSockets = try EventSockets(
             events: configuration.events, control: configuration.control, replies: configuration.limits.replies,
-            delivered: delivered, in: context)
+            delivered: delivered, access: access, in: context)
         let (requests, inputs) = (try Mailbox<DetectorLoopInput>(), try Mailbox<EventPublisherInput>())
         for notice in recovered.notices { inputs.put(.notice(notice, at: MonotonicClock.now)) }
         let (stopDetectorLoop, stopPublisher, failure) = (try WakeUp(), try WakeUp(), ThreadFailure())
@@ -60,15 +63,16 @@ package final class DetectorService: Service {
         let feed = FeedReport(levels: configuration.levels.count)
         monitor = ServiceMonitor(
             levels: configuration.levels.map(\.name), bounds: configuration.limits, loop: report, feed: feed,
-            limits: limits,
+            limits: limits, access: access,
             requests: requests, inputs: inputs)
         var start = DetectorLoopStart(
             configuration: configuration, recovered: recovered, context: context, source: source, requests: requests,
-            publisher: inputs,
+            publisher: inputs, access: access,
             report: report, limits: limits, delivered: delivered, labels: labels, clocks: clocks,
             logger: logger, stop: stopDetectorLoop, failure: failure)
         let (detectorLoop, bound) = try configuration.model.open(&start)
         self.detectorLoop = detectorLoop
+        access.audit.publish { inputs.put(.notice(.access($0), at: MonotonicClock.now)) }
         let endpoints = ServiceEndpoints(
             heartbeats: bound, connect: configuration.connect, events: eventSockets.boundEvents,
             control: eventSockets.boundControl, http: http)
@@ -127,6 +131,7 @@ private struct DetectorLoopStart: ModelVisitor {
     let source: LocalSource?
     let requests: Mailbox<DetectorLoopInput>
     let publisher: Mailbox<EventPublisherInput>
+    let access: AccessControl
     let report: LoopReport
     let limits: LimitLedger
     let delivered: DeliveredBytes
@@ -146,7 +151,8 @@ private struct DetectorLoopStart: ModelVisitor {
         detectorConfiguration.rules = configuration.rules
         if let refusal = detectorConfiguration.refusal { throw refusal }
         let sockets = try HeartbeatSockets(
-            bind: configuration.heartbeats, connect: configuration.connect + (source.map { [$0.endpoint] } ?? []),
+            bind: access.secured(configuration.heartbeats, as: .heartbeats),
+            connect: access.secured(configuration.connect, as: .heartbeats) + (source.map { [$0.endpoint] } ?? []),
             shard: configuration.shard, in: context)
         let bound = sockets.bound
         var detector = Detector<Model>(detectorConfiguration)
@@ -168,7 +174,7 @@ private struct DetectorLoopStart: ModelVisitor {
             recording: recording, requests: requests, publisher: publisher, report: report, limits: limits,
             newNodes: configuration.limits.newNodes, delivered: delivered, labels: labels,
             selectionPauses: recovered.selectionPauses(civilOffset: clocks.civilOffset),
-            maintenance: MaintenancePlan(configuration.maintenance), source: source, clocks: clocks,
+            maintenance: MaintenancePlan(configuration.maintenance), source: source, access: access, clocks: clocks,
             logger: logger,
             stop: stop)
         try detectorLoop.startRecording(at: MonotonicClock.now)

@@ -1,10 +1,16 @@
 import HeartbeatProtocol
+import Roles
 
 extension EventLog {
     /// The JSON that answers a query.
-    func answer(_ query: EventQuery) throws(ControlError) -> [UInt8] { json(of: try page(query)) }
+    /// - Parameter rights: Of the client; nil if it sees all topics.
+    func answer(_ query: EventQuery, for rights: Rights? = nil) throws(ControlError) -> [UInt8] {
+        json(
+            of: try page(query, rights?.visiblePrefixes(within: Array(query.prefix.utf8)) ?? [Array(query.prefix.utf8)])
+        )
+    }
 
-    private func page(_ query: EventQuery) throws(ControlError) -> Page {
+    private func page(_ query: EventQuery, _ prefixes: [[UInt8]]) throws(ControlError) -> Page {
         if let other = query.epoch, other != epoch {
             throw ControlError(
                 .otherEpoch,
@@ -13,9 +19,9 @@ extension EventLog {
             )
         }
         switch query.selection {
-        case .snapshot: return snapshot(since: query.since, prefix: query.prefix, limit: query.limit)
+        case .snapshot: return snapshot(since: query.since, prefixes: prefixes, limit: query.limit)
         case .all:
-            guard let page = events(since: query.since, prefix: query.prefix, limit: query.limit) else {
+            guard let page = events(since: query.since, prefixes: prefixes, limit: query.limit) else {
                 throw ControlError(
                     .gone,
                     "the detector does not have all events after \(query.since); "

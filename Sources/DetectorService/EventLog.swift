@@ -99,9 +99,9 @@ struct EventLog: Sendable {
     }
 
     /// All events later than `sequence`; nil if some of them are no longer kept.
-    func events(since sequence: UInt64, prefix: String, limit: Int) -> Page? {
+    func events(since sequence: UInt64, prefixes: [[UInt8]], limit: Int) -> Page? {
         guard sequence <= lastSequence, sequence + 1 >= (recent.first?.sequence ?? lastSequence + 1) else { return nil }
-        return page(recent, since: sequence, prefix: prefix, limit: limit) { _ in true }
+        return page(recent, since: sequence, prefixes: prefixes, limit: limit) { _ in true }
     }
 
     /// Sequence of the first event in memory; that of the next event if memory has none.
@@ -113,8 +113,8 @@ struct EventLog: Sendable {
     }
 
     /// The last event per topic, of those later than `sequence`. Notices are not part of the state.
-    func snapshot(since sequence: UInt64, prefix: String, limit: Int) -> Page {
-        page(state, since: sequence, prefix: prefix, limit: limit) { !$0.isSuperseded }
+    func snapshot(since sequence: UInt64, prefixes: [[UInt8]], limit: Int) -> Page {
+        page(state, since: sequence, prefixes: prefixes, limit: limit) { !$0.isSuperseded }
     }
 
     /// Adds to a node's status what only the events say: when its states began, and why it is suspected.
@@ -154,7 +154,8 @@ struct EventLog: Sendable {
     }
 
     private func page<Events: RandomAccessCollection<StoredEvent>>(
-        _ events: Events, since sequence: UInt64, prefix: String, limit: Int, where isCurrent: (StoredEvent) -> Bool
+        _ events: Events, since sequence: UInt64, prefixes: [[UInt8]], limit: Int,
+        where isCurrent: (StoredEvent) -> Bool
     ) -> Page where Events.Index == Int {
         var page = Page(events: [], through: lastSequence, more: false)
         for (examined, event) in events[events.firstLater(than: sequence)...].enumerated() where isCurrent(event) {
@@ -164,7 +165,7 @@ struct EventLog: Sendable {
                 page.more = true
                 break
             }
-            guard event.topic.description.utf8.starts(with: prefix.utf8) else { continue }
+            guard prefixes.contains(where: { event.topic.description.utf8.starts(with: $0) }) else { continue }
             if page.events.count == limit {
                 page.through = page.events.last?.sequence ?? sequence
                 page.more = true

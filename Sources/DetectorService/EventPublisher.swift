@@ -3,6 +3,7 @@ import HeartbeatProtocol
 import Logging
 import PhiAccrual
 import ReceivingService
+import Roles
 import StateStore
 import ZeroMQ
 
@@ -79,8 +80,9 @@ struct EventPublisher: ~Copyable {
     mutating func run() throws(ZeroMQError) {
         while true {
             if store?.hasWork ?? false || !lanes.isEmpty { try loop.poll() } else { try loop.wait(until: nextWakeUp) }
+            sockets.dropRemovedWatchers(at: MonotonicClock.now, in: &loop)
             if loop.isReadable(inputSlot) || !lanes.isEmpty { try applyInputs(limit: Self.eventsPerTurn) }
-            try sockets.dropSubscriptions()
+            try sockets.readSubscriptions()
             try answerRequests()
             if MonotonicClock.now >= nextBeacon {
                 let now = MonotonicClock.now
@@ -264,7 +266,7 @@ struct EventPublisher: ~Copyable {
         unlogged.removeAll(keepingCapacity: true)
     }
 
-    private mutating func reset(_ port: ConnectionGuard.Port) throws(ZeroMQError) {
+    private mutating func reset(_ port: ServicePort) throws(ZeroMQError) {
         let now = MonotonicClock.now
         // Without a file descriptor for another socket, this one stays.
         guard (try? sockets.reset(port, at: now, in: &loop)) != nil else { return }
@@ -333,12 +335,13 @@ struct EventPublisher: ~Copyable {
             guard let incoming = try sockets.receive() else { break }
             guard case .request(let received) = incoming else { continue }
             do throws(ControlError) {
-                switch try received.request.get() {
-                case .events(let query): received.sink.put(.success(try log.answer(query)))
+                switch try received.authorized(audit: sockets.access.audit) {
+                case .events(let query):
+                    received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
                 case .history(let request): received.sink.put(.success(history(request).json))
                 case .detector(let request):
                     try forward(request, received.sink)
-                    operatorLog.log(request, from: received.address)
+                    if received.sender == nil { operatorLog.log(request, from: received.address) }
                 }
             } catch {
                 received.sink.put(.failure(error))
@@ -383,6 +386,7 @@ struct EventPublisher: ~Copyable {
                 StatusAnswer.StateStoreStatus(folder: $0.folder, events: $0.eventCount, lost: $0.loss.map { "\($0)" })
             }, limits: limits.status(at: MonotonicClock.now),
             holds: report.turn(at: MonotonicClock.now).heldGroups.map { $0 ?? "all" },
-            overrides: status.policies.overrides, gossip: status.gossip, httpFailure: endpoints.http.failure)
+            overrides: status.policies.overrides, gossip: status.gossip, httpFailure: endpoints.http.failure,
+            security: sockets.access.status)
     }
 }

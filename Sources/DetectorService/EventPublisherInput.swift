@@ -1,6 +1,5 @@
 import HeartbeatProtocol
 import PhiAccrual
-import ReceivingService
 import StateStore
 
 /// A message from the detector loop to the event publisher.
@@ -14,7 +13,7 @@ enum EventPublisherInput: Sendable {
     /// Changes by operators that no event implies.
     case changed([StoreChange])
     /// Peers filled the memory of the socket for events or requests.
-    case reset(ConnectionGuard.Port)
+    case reset(ServicePort)
     case status(DetectorStatus, to: ReplySink)
     case nodes(NodesAnswer, to: ReplySink)
     case explanation(ExplainAnswer, of: NodeIdentity, to: ReplySink)

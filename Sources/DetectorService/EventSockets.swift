@@ -2,6 +2,7 @@ import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
 import ReceivingService
+import Roles
 import Synchronization
 import ZeroMQ
 
@@ -9,6 +10,8 @@ import ZeroMQ
 struct EventSockets: ~Copyable {
     private var events: ListeningSocket
     private var control: ListeningSocket
+    let access: AccessControl
+    private var watchers: WatcherGate?
     private let outbox = ReplyOutbox()
     private var waiting: WaitingReplies
     private let delivered: DeliveredBytes
@@ -19,7 +22,7 @@ struct EventSockets: ~Copyable {
     /// - Parameter replies: Maximum number of replies that wait for one client.
     init(
         events eventEndpoints: [Endpoint], control controlEndpoints: [Endpoint], replies: Int,
-        delivered: DeliveredBytes = DeliveredBytes(), in context: Context
+        delivered: DeliveredBytes = DeliveredBytes(), access: AccessControl = .localOnly, in context: Context
     ) throws(ZeroMQError) {
         var events = try ListeningSocket { () throws(ZeroMQError) in
             let socket = try Socket(.xpublish, in: context)
@@ -28,6 +31,7 @@ struct EventSockets: ~Copyable {
             try socket.set(.linger, to: 500)
             // Incoming messages are subscriptions, and libzmq keeps each at a hundred times its size.
             try socket.setMaximumMessageSize(1024)
+            if access.key != nil { try WatcherGate.prepare(socket) }
             return socket
         }
         var control = try ListeningSocket { () throws(ZeroMQError) in
@@ -39,12 +43,12 @@ struct EventSockets: ~Copyable {
             try socket.setMaximumMessageSize(65_536)
             return socket
         }
-        try events.bind(to: eventEndpoints)
-        try control.bind(to: controlEndpoints)
+        try events.bind(to: access.secured(eventEndpoints, as: .events))
+        try control.bind(to: access.secured(controlEndpoints, as: .control))
         self.events = events
         self.control = control
         waiting = WaitingReplies(limit: replies)
-        self.delivered = delivered
+        (self.delivered, self.access, watchers) = (delivered, access, WatcherGate(access))
     }
 
     var boundEvents: [Endpoint] { events.bound }
@@ -58,7 +62,7 @@ struct EventSockets: ~Copyable {
     // MARK: Resets
 
     /// Closes one of the sockets with all that its peers sent. `bindAgain` opens it to them again.
-    mutating func reset(_ port: ConnectionGuard.Port, at now: Instant, in loop: inout EventLoop) throws(ZeroMQError) {
+    mutating func reset(_ port: ServicePort, at now: Instant, in loop: inout EventLoop) throws(ZeroMQError) {
         if port == .events {
             events.reset(to: try events.makeSocket(), at: now)
             loop.add(events.socket)
@@ -67,6 +71,10 @@ struct EventSockets: ~Copyable {
             isSkipping = false
             loop.add(control.socket)
         }
+    }
+    /// Closes the socket for events if a watcher has lost topics. `bindAgain` opens it to the others again.
+    mutating func dropRemovedWatchers(at now: Instant, in loop: inout EventLoop) {
+        if watchers?.reopenIfDue(&events, at: now) == true { loop.add(events.socket) }
     }
     var isBound: Bool { events.isBound && control.isBound }
     mutating func bindAgain(at now: Instant) {
@@ -88,9 +96,13 @@ struct EventSockets: ~Copyable {
     }
 
     /// Subscriptions arrive as messages; unread, they would accumulate without bound.
-    mutating func dropSubscriptions() throws(ZeroMQError) {
+    mutating func readSubscriptions() throws(ZeroMQError) {
         for _ in 0..<1024 {
-            guard try events.socket.receive(into: &message) else { return }
+            guard try events.socket.receive(into: &message) else {
+                watchers?.noteEmptyQueue()
+                return
+            }
+            try watchers?.apply(message, to: events.socket)
         }
     }
 
@@ -124,10 +136,12 @@ struct EventSockets: ~Copyable {
             message.count(in: &received)
             frames.append(message.bytes)
         }
-        return Self.request(in: frames, from: address, outbox)
+        return Self.request(in: frames, from: address, access.sender(of: message), outbox)
     }
 
-    private static func request(in frames: [[UInt8]], from address: String?, _ outbox: ReplyOutbox) -> Incoming {
+    private static func request(
+        in frames: [[UInt8]], from address: String?, _ sender: AccessRules.Holder?, _ outbox: ReplyOutbox
+    ) -> Incoming {
         // The frames before the request address its sender: an identity, and the empty frame of a REQ socket.
         guard frames.count >= 2, let json = frames.last else { return .unanswerable }
         var id: Int64 = 0
@@ -139,7 +153,8 @@ struct EventSockets: ~Copyable {
         }
         return .request(
             ReceivedRequest(
-                request: request, sink: outbox.sink(envelope: Array(frames.dropLast()), id: id), address: address))
+                request: request, sink: outbox.sink(envelope: Array(frames.dropLast()), id: id), address: address,
+                sender: sender))
     }
     enum Incoming {
         case request(ReceivedRequest)

@@ -13,6 +13,7 @@ struct HeartbeatSockets: ~Copyable {
     private let connecting: Socket
     /// Reports the connections of `connecting`.
     private let monitor: Monitor
+    private var abandoned: AbandonedEndpoints?
 
     /// - Parameter shard: The nodes whose heartbeats are received.
     init(bind: [Endpoint], connect: [Endpoint], shard: Shard = .whole, in context: Context) throws(ZeroMQError) {
@@ -24,11 +25,12 @@ struct HeartbeatSockets: ~Copyable {
         }
         let connecting = try Socket.heartbeatReceiver(.subscribe, in: context)
         for prefix in prefixes { try connecting.subscribe(to: prefix) }
-        let monitor = try Monitor(of: connecting, events: [.connected, .disconnected], in: context)
+        let monitor = try Monitor(of: connecting, events: AbandonedEndpoints.events.union(.connected), in: context)
         for endpoint in connect { try connecting.connect(to: endpoint) }
         self.listening = listening
         self.connecting = connecting
         self.monitor = monitor
+        abandoned = AbandonedEndpoints(among: connect)
     }
 
     private static func prefixes(of shard: Shard) -> [[UInt8]] {
@@ -58,13 +60,20 @@ struct HeartbeatSockets: ~Copyable {
         case changed(Connections.Change)
         /// A connection could not be accepted, with the `errno`.
         case refused(Int32)
+        case failedHandshake
     }
     /// The next unread event of a connection; nil if all were read.
-    borrowing func connectionEvent() throws(ZeroMQError) -> ConnectionEvent? {
+    mutating func connectionEvent() throws(ZeroMQError) -> ConnectionEvent? {
         if let (event, value) = try listening.connectionEvent() {
+            if event == .handshakeFailedProtocol { return .failedHandshake }
             return event == .acceptFailed ? .refused(value) : .changed(Self.change(event, 0, value))
         }
-        return try monitor.next().map { event, value, _ in .changed(Self.change(event, 1, value)) }
+        while let (event, value, endpoint) = try monitor.next() {
+            abandoned?.note(event, at: endpoint)
+            if event != .connectRetried { return .changed(Self.change(event, 1, value)) }
+        }
+        try abandoned?.reconnect(connecting)
+        return nil
     }
     private static func change(_ event: Monitor.Events, _ socket: Int, _ descriptor: Int32) -> Connections.Change {
         let id = Connections.ConnectionID(socket: socket, descriptor: descriptor)

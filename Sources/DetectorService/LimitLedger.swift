@@ -146,7 +146,7 @@ extension ConnectionWatch {
             case .heartbeats: detectorLoop.put(.reset)
             case .gossip:
                 agent?.resets.put(())
-                publisher.put(.notice(.socketReset(ConnectionGuard.Port.gossip.rawValue), at: now))
+                publisher.put(.notice(.socketReset(ServicePort.gossip.rawValue), at: now))
             case let port?: publisher.put(.reset(port))
             case nil: break
             }

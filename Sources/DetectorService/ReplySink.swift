@@ -1,5 +1,5 @@
 import HeartbeatProtocol
-import Synchronization
+import Roles
 
 /// Where the one reply to a request goes. The transport that received the request makes it; nothing else knows how the
 /// client is reached.
@@ -42,4 +42,6 @@ struct ReceivedRequest: Sendable {
     let sink: ReplySink
     /// The client's address; nil for a local socket.
     let address: String?
+    /// Nil if the service uses no keys.
+    let sender: AccessRules.Holder?
 }

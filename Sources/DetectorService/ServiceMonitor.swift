@@ -2,6 +2,7 @@ import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
+import ReceivingService
 
 /// The view of a running service from other threads. It never blocks a thread of the service, and works if one of them hangs.
 package struct ServiceMonitor: Sendable {
@@ -10,6 +11,7 @@ package struct ServiceMonitor: Sendable {
     let loop: LoopReport
     let feed: FeedReport
     let limits: LimitLedger
+    let access: AccessControl
     let requests: Mailbox<DetectorLoopInput>
     let inputs: Mailbox<EventPublisherInput>
 
@@ -31,7 +33,8 @@ package struct ServiceMonitor: Sendable {
         feed.pending += inputs.count
         return ServiceMeasurements(
             levels: levels, listening: turn.listening, sinceLastTurn: now - turn.at, holds: turn.heldGroups.count,
-            limits: limits.status(at: now), subscribers: limits.subscribers, feed: feed, detector: detector)
+            limits: limits.status(at: now), subscribers: limits.subscribers, feed: feed, detector: detector,
+            security: access.status)
     }
 
     /// Answers a request as the control socket does: with JSON, or a refusal. Nil if the service does not answer in time.
@@ -73,6 +76,7 @@ package struct ServiceMeasurements: Sendable {
     package var feed: FeedStatistics
     /// Nil if the loop did not answer in time.
     package var detector: OfDetector?
+    package var security = SecurityStatus()
 }
 
 /// A census that the detector loop works on, one step in each turn.

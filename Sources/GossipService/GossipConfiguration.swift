@@ -12,10 +12,8 @@ package struct GossipConfiguration: Hashable, Sendable {
     package var bind: Endpoint
     /// How other agents reach this one; nil: at `bind`.
     package var advertise: Endpoint?
-    /// Running agents to join through.
+    /// Running agents to join through, with their keys.
     package var join: [Endpoint] = []
-    /// Whether agents on other machines may connect, although nothing is authenticated.
-    package var isInsecure = false
     /// How many other agents must agree with a suspicion.
     package var confirmations = 0
     /// The seeds are taken from `join`.
@@ -34,10 +32,6 @@ package struct GossipConfiguration: Hashable, Sendable {
             + join.map({ ("--join", $0) }) where !GossipConnections.isUsable(endpoint.address)
         {
             return "\(option) \(endpoint) is not an address of an agent: write, for example, tcp://127.0.0.1:7713"
-        }
-        if !isInsecure, !bind.isLocal {
-            return "--bind \(bind) lets other machines connect, and nothing authenticates them: "
-                + "add --insecure if the network is trusted, or bind tcp://127.0.0.1:7713"
         }
         if bind.hasAnyHost, advertise == nil {
             return "--bind \(bind) does not say how other agents reach this one: add --advertise tcp://HOST:PORT"
@@ -66,16 +60,5 @@ package struct InvalidGossip: Error, Hashable, Sendable, CustomStringConvertible
 }
 
 extension Endpoint {
-    private var host: Substring? {
-        guard address.hasPrefix("tcp://"), let colon = address.lastIndex(of: ":") else { return nil }
-        return address[..<colon].dropFirst("tcp://".count)
-    }
-    /// Whether only programs on this machine can connect.
-    fileprivate var isLocal: Bool {
-        guard let host else { return address.hasPrefix("ipc://") }
-        let numbers = host.split(separator: ".", omittingEmptySubsequences: false)
-        return host == "localhost" || host == "[::1]"
-            || (numbers.count == 4 && numbers[0] == "127" && numbers.allSatisfy { UInt8($0) != nil })
-    }
     fileprivate var hasAnyHost: Bool { host == "*" || host == "0.0.0.0" || host == "[::]" }
 }

@@ -1,3 +1,5 @@
+import ReceivingService
+import Roles
 import ZeroMQ
 
 /// Connections to the agents that were used last. Each has its own socket.
@@ -9,8 +11,12 @@ struct GossipConnections: ~Copyable {
     /// A class, since a dictionary cannot contain noncopyable values.
     private final class Connection {
         let socket: Socket
+        let opened = ContinuousClock.now
         var lastUse: UInt64 = 0
-        init(to address: String, in context: Context) throws(ZeroMQError) {
+        /// The key of the other agent.
+        let key: CurvePublicKey?
+        init(to endpoint: Endpoint, in context: Context) throws(ZeroMQError) {
+            key = endpoint.security.serverKey
             // Without ZMQ_IMMEDIATE: the first message to an agent waits for the connection. A late counter does no harm.
             socket = try Socket(.dealer, in: context)
             try socket.set(.sendHighWaterMark, to: GossipConnections.queue)
@@ -20,14 +26,45 @@ struct GossipConnections: ~Copyable {
             try socket.set(.reconnectIntervalMaximum, to: 2000)
             try socket.set(.connectTimeout, to: 2000)
             try socket.set(.tcpMaximumRetransmitTime, to: 10_000)
-            try socket.connect(to: Endpoint(address))
+            try socket.connect(to: endpoint)
         }
     }
     private let context: Context
+    let access: AccessControl
     private var connections: [String: Connection] = [:]
     private var useCount: UInt64 = 0
 
-    init(in context: Context) { self.context = context }
+    init(access: AccessControl, in context: Context) { (self.access, self.context) = (access, context) }
+
+    private static let keyMark = "?key="
+
+    /// The address that agents tell each other. It includes the key, which is needed to connect.
+    static func address(of endpoint: Endpoint, key: CurvePublicKey?) -> String {
+        endpoint.address + (key.map { keyMark + $0.description } ?? "")
+    }
+
+    /// Nil if this agent has a key, and the address has none.
+    private func endpoint(at address: String) -> Endpoint? {
+        guard let own = access.key else { return Endpoint(address, security: access.withoutKeys) }
+        guard let mark = address.firstRange(of: Self.keyMark),
+            let key = try? CurvePublicKey(String(address[mark.upperBound...]))
+        else { return nil }
+        return Endpoint(String(address[..<mark.lowerBound]), security: .keys(own, server: key))
+    }
+
+    /// Whether the agent with this key may learn of the cluster.
+    private func isPeer(_ key: CurvePublicKey) -> Bool {
+        let rules = access.rules
+        let holder = rules[rules.number(of: key.bytes)]
+        if holder?.rights.mayGossip == true { return true }
+        let name = holder?.name ?? key.fingerprint
+        access.audit.refuse(.gossip, by: name, Self.refusal(of: name, holder?.lapse))
+        return false
+    }
+
+    static func refusal(of name: String, _ lapse: String?) -> String {
+        "Refused to exchange counters with key \(name): \(lapse ?? "the file 'peers' does not list it")."
+    }
 
     /// Whether agents may have such an address. Others, such as `inproc://`, would lead into this process.
     static func isUsable(_ address: String) -> Bool {
@@ -40,18 +77,25 @@ struct GossipConnections: ~Copyable {
         useCount += 1
         let connection: Connection
         if let known = connections[address] {
+            guard known.key.map({ isPeer($0) }) ?? true else { return connections[address] = nil }
             connection = known
         } else {
+            guard let endpoint = endpoint(at: address), endpoint.security.serverKey.map({ isPeer($0) }) ?? true else {
+                return
+            }
             if connections.count >= Self.capacity,
                 let oldest = connections.min(by: { $0.value.lastUse < $1.value.lastUse })
             {
                 connections[oldest.key] = nil
             }
-            connection = try Connection(to: address, in: context)
+            connection = try Connection(to: endpoint, in: context)
             connections[address] = connection
         }
         connection.lastUse = useCount
-        try connection.socket.send(bytes)
+        // libzmq gives a connection up after some failed handshakes. The next message opens another.
+        if try !connection.socket.send(bytes), connection.key != nil, connection.opened + .seconds(10) < .now {
+            connections[address] = nil
+        }
     }
 
     /// Gives the last messages half a second to leave after the sockets are closed.

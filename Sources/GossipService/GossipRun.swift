@@ -5,6 +5,7 @@ import HeartbeatPublisher
 import Logging
 import PhiAccrual
 import ReceivingService
+import Roles
 import ZeroMQ
 
 /// The thread of an agent: it owns all sockets, and does what `GossipAgent` decides.
@@ -83,6 +84,11 @@ struct GossipRun: ~Copyable {
             let isFirstFrame = !isSkipping
             isSkipping = message.hasMore
             guard isFirstFrame else { continue }
+            if let sender = peers.access.sender(of: message), !sender.rights.mayGossip {
+                peers.access.audit.refuse(
+                    .gossip, by: sender.name, GossipConnections.refusal(of: sender.name, sender.lapse))
+                continue
+            }
             let now = MonotonicClock.now
             let before = agent.refusals
             do throws(GossipRefusals.Reason) {

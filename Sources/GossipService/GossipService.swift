@@ -20,18 +20,20 @@ package final class GossipService: Service {
     /// The heartbeats of all other agents.
     package let source: LocalSource
     private let thread: ServiceThread
+    private let authenticator: Authenticator?
 
     /// Binds and starts.
     /// - Throws: `InvalidGossip`, or `ZeroMQError` for an endpoint that cannot be used; then nothing is left running.
-    package init(_ configuration: GossipConfiguration, logger: Logger) throws {
+    package init(_ configuration: GossipConfiguration, access: AccessControl = .localOnly, logger: Logger) throws {
         if let reason = configuration.mistake { throw InvalidGossip(reason: reason) }
         // Apart from that of the detector: libzmq looks up the hosts of peers in the thread that serves all sockets of a context.
         let (context, peers) = (try Context(), try Context())
+        authenticator = try Authenticator(for: access, in: peers)
         var receiver = try ListeningSocket { () throws(ZeroMQError) in
             // A short queue: counters that waited for long are worth little.
             try Socket.receiver(.dealer, queue: 64, maximumSize: GossipMessage.maximumSize, in: peers)
         }
-        try receiver.bind(to: [configuration.bind])
+        try receiver.bind(to: access.secured([configuration.bind], as: .gossip))
         let (bound, link) = (try receiver.socket.lastEndpoint(), try AgentLink(bound: receiver.bound))
         // Many nodes share this connection, and all of them may be heard at once.
         let sender = try HeartbeatSender(connect: [], bind: ["inproc://gossip"], queue: 65_536, in: context)
@@ -41,19 +43,25 @@ package final class GossipService: Service {
         (self.bound, self.address) = (bound, address)
 
         var settings = configuration.settings
-        settings.seeds = configuration.join.map(\.address)
-        if settings.seeds.contains(address) {
+        settings.seeds = configuration.join.filter { $0.address != address }.map {
+            GossipConnections.address(of: $0, key: $0.security.serverKey)
+        }
+        if settings.seeds.count < configuration.join.count {
             logger.warning(
                 "--join names the address of this agent, which is ignored", metadata: ["address": "\(address)"])
-            settings.seeds.removeAll { $0 == address }
+        }
+        let advertised = GossipConnections.address(of: Endpoint(address), key: access.key?.publicKey)
+        guard GossipConnections.isUsable(advertised) else {
+            throw InvalidGossip(reason: "the address \(address) is too long: with keys, the maximum is 210 bytes")
         }
         let agent = GossipAgent(
-            settings, as: GossipPeer(announcement: configuration.announcement, address: address),
+            settings, as: GossipPeer(announcement: configuration.announcement, address: advertised),
             directory: GossipDirectory(seed: .random(in: .min ... .max)), unixTime: WallClock.now / 1_000_000_000,
             at: MonotonicClock.now, seed: .random(in: .min ... .max))
         let stopping = try WakeUp()
         let run = GossipRun(
-            agent: agent, configuration: configuration, receiver: receiver, peers: GossipConnections(in: peers),
+            agent: agent, configuration: configuration, receiver: receiver,
+            peers: GossipConnections(access: access, in: peers),
             sender: sender, progress: progress, link: link, logger: logger, stop: stopping)
         thread = try ServiceThread(name: "phi-gossip", owning: run, until: stopping) { try $0.run() }
     }

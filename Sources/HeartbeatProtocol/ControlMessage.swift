@@ -18,6 +18,8 @@ public struct ControlError: Codable, Hashable, Sendable, Error, CustomStringConv
         case unknownLevel = "unknown-level"
         /// The policy is invalid, or this service's detector cannot follow it.
         case invalidPolicy = "invalid-policy"
+        /// The key of the client lacks the right for this request.
+        case forbidden
         /// The request is valid, but was not carried out. The message gives the reason.
         case refused
     }
@@ -311,6 +313,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var gossip: GossipStatus?
     /// Why the detector serves no HTTP at its default port; nil if it does, or if HTTP is off.
     public var httpFailure: String?
+    /// Nil from a detector before version 0.2.
+    public var security: SecurityStatus?
     /// How many scopes have their own policies.
     public struct Overrides: Codable, Hashable, Sendable {
         /// Number of groups.
@@ -324,9 +328,10 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         epoch: UInt64, sequence: UInt64, uptimeSeconds: Double, levels: [LevelPolicy], nodes: Int,
         heartbeats: [String: Int64], malformed: [String: Int64], timestampUncertaintySeconds: Double,
         endpoints: [String: [String]], stateStore: StateStoreStatus? = nil, limits: [LimitStatus]? = nil,
-        holds: [String]? = nil, overrides: Overrides? = nil, gossip: GossipStatus? = nil, httpFailure: String? = nil
+        holds: [String]? = nil, overrides: Overrides? = nil, gossip: GossipStatus? = nil, httpFailure: String? = nil,
+        security: SecurityStatus? = nil
     ) {
-        (self.holds, self.overrides) = (holds, overrides)
+        (self.holds, self.overrides, self.security) = (holds, overrides, security)
         (self.limits, self.gossip, self.httpFailure) = (limits, gossip, httpFailure)
         (self.epoch, self.sequence, self.uptimeSeconds, self.levels) = (epoch, sequence, uptimeSeconds, levels)
         (self.nodes, self.heartbeats, self.malformed, self.endpoints) = (nodes, heartbeats, malformed, endpoints)
@@ -334,6 +339,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     }
     private enum CodingKeys: String, CodingKey {
         case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
+        case security
         case stateStore = "state_store"
         case httpFailure = "http_failure"
         case uptimeSeconds = "uptime_seconds"

@@ -151,6 +151,14 @@ package struct PauseRequest: Hashable, Sendable {
         }
         (self.target, self.duration, self.reason, self.endsWhenHeard) = (target, duration, reason, endsWhenHeard)
     }
+
+    /// The same request, with the name of its key at the end of the reason.
+    package func signed(by name: String) throws(ControlError) -> PauseRequest {
+        let author = reason.isEmpty ? "by key \(name)" : ", by key \(name)"
+        return try PauseRequest(
+            target, for: duration, endsWhenHeard: endsWhenHeard,
+            reason: reason.cut(to: Self.maxReasonLength - author.utf8.count) + author)
+    }
 }
 
 // MARK: Parsing

@@ -85,6 +85,7 @@ extension TransitionMessage.Peers: JSONObject {
 extension NoticeMessage: JSONObject {
     mutating func visit<Fields: JSONFields>(_ fields: inout Fields) throws(Fields.Failure) {
         try fields.field("at", &place.at)
+        try fields.field("by", &by)
         try fields.field("code", &code)
         try fields.field("epoch", &place.epoch)
         try fields.field("explanation", &explanation)

@@ -278,6 +278,8 @@ public struct NoticeMessage: Hashable, Sendable {
     public var scope: String?
     /// Of `limit-reached`: the configuration key.
     public var limit: String?
+    /// The key that acted or was refused: the comment of its line in a role file, and its fingerprint.
+    public var by: String?
     /// Further figures by name, such as `silence_seconds`.
     public var numbers: [String: Double] = [:]
     /// The event in sentences, for people.

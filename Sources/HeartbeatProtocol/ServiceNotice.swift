@@ -32,6 +32,7 @@ package enum ServiceNotice: Hashable, Sendable {
     case reloaded(String)
     /// Another agent of the cluster is up under the name of this one.
     case duplicateAgent(NodeIdentity)
+    case access(AccessNotice)
 
     /// A hold for one group, or for all groups, was active when the service ended.
     case holdReleased(group: String?)
@@ -53,6 +54,7 @@ package enum ServiceNotice: Hashable, Sendable {
         case .tuned(_, let scope, _, _): scope
         case .holdReleased(let group?): .group(group)
         case .duplicateAgent(let identity): .node(identity)
+        case .access(let notice): notice.scope
         default: .everyone
         }
     }
@@ -60,7 +62,12 @@ package enum ServiceNotice: Hashable, Sendable {
 
 extension NoticeMessage {
     package init(_ notice: ServiceNotice, at place: EventPosition) {
-        (kind, self.place, group, node, key) = (.notice, place, nil, nil, nil)
+        self.place = place
+        switch notice.scope {
+        case .everyone: break
+        case .group(let name): group = name
+        case .node(let identity): (group, node) = (identity.group, identity.name)
+        }
         numbers = notice.time.map { ["seconds": $0.nanoseconds.seconds] } ?? [:]
         switch notice {
         case .started(let away):
@@ -115,25 +122,23 @@ extension NoticeMessage {
         case .tuned(let level, let scope, let policy, let effectivePolicy):
             kind = .tune
             code = policy == nil ? "unset" : "set"
-            switch scope {
-            case .everyone: break
-            case .group(let name): group = name
-            case .node(let identity): (group, node) = (identity.group, identity.name)
-            }
             explanation =
                 policy.map { "Policy of level \(level) for \(scope) set to \($0)." }
                 ?? "The policy that 'phi tune' had set for \(scope) at level \(level) is removed; "
                 + "\(effectivePolicy.policy) (\(effectivePolicy.origin)) applies now."
         case .holdReleased(let group):
-            (kind, self.group) = (.hold, group)
+            kind = .hold
             code = HoldChange.Phase.released.rawValue
             let scope = group.map { "group \($0)" } ?? "all groups"
             explanation =
                 "Suspicions in \(scope) are no longer held: the detector restarted, "
                 + "and all nodes get time to reconnect."
-        case .duplicateAgent(let identity):
-            (code, group, node) = (Notice.Code.duplicateNode.rawValue, identity.group, identity.name)
+        case .duplicateAgent:
+            code = Notice.Code.duplicateNode.rawValue
             explanation = "Another agent is up under the name of this one. Give each agent its own --node."
+        case .access(let notice):
+            (code, explanation, by) = (notice.code.rawValue, notice.explanation, notice.by)
+            numbers["count"] = notice.count.map(Double.init)
         case .reloaded(let what):
             code = "reloaded"
             explanation = "Configuration reloaded: \(what)"

@@ -9,6 +9,7 @@ import ZeroMQ
 package struct HeartbeatSender: ~Copyable {
     package let boundEndpoints: [Endpoint]
     private let socket: Socket
+    private let reconnector: Reconnector?
     /// Interval at which a node announces itself even without new subscribers.
     package static let announcementInterval: Int64 = 10_000_000_000  // ns
     /// How often the socket is polled for subscriptions: each poll costs a system call.
@@ -39,8 +40,9 @@ package struct HeartbeatSender: ~Copyable {
             try socket.bind(to: endpoint)
             bound.append(try socket.lastEndpoint())
         }
+        let reconnector = try Reconnector(of: socket, to: connect, in: context)
         for endpoint in connect { try socket.connect(to: endpoint) }
-        boundEndpoints = bound
+        (boundEndpoints, self.reconnector) = (bound, reconnector)
         floods = SubscriptionFloods(at: bound)
         self.socket = socket
     }
@@ -50,6 +52,7 @@ package struct HeartbeatSender: ~Copyable {
     package mutating func hasNewSubscribers(at now: Int64) throws(ZeroMQError) -> Bool {
         if now >= nextPoll {
             nextPoll = now.addingSaturated(Self.subscriptionPollInterval)
+            try reconnector?.check(socket)
             let (added, removed) = try subscriptions.update(from: socket)
             if added > 0 { newSubscribersUntil = now.addingSaturated(10_000_000_000) }
             floods?.endFloods(after: added + removed, at: now)

@@ -21,10 +21,7 @@ struct SubscriptionFloods {
 
     /// Nil without a TCP endpoint.
     init?(at endpoints: [Endpoint]) {
-        ports = Set(
-            endpoints.filter { $0.address.hasPrefix("tcp://") }.compactMap {
-                $0.address.split(separator: ":").last.flatMap { UInt16($0) }
-            })
+        ports = Set(endpoints.compactMap(\.port))
         if ports.isEmpty { return nil }
     }
 

@@ -29,14 +29,16 @@ package final class HeartbeatRelay: Service {
     let resets: Mailbox<Void>
     private let thread: ServiceThread
     private let connectionWatch: ConnectionWatch
+    private let authenticator: Authenticator?
 
     /// Binds and starts.
     /// - Throws: `InvalidRelay`, or `ZeroMQError` for an endpoint that cannot be used; then nothing is left running.
-    package init(_ configuration: Configuration, logger: Logger) throws {
+    package init(_ configuration: Configuration, access: AccessControl = .localOnly, logger: Logger) throws {
         if let reason = configuration.mistake { throw InvalidRelay(reason: reason) }
         let context = try Context()
+        authenticator = try Authenticator(for: access, in: context)
         let receiver = try NodeListener(
-            .xsubscribe, at: configuration.from, reporting: .acceptFailed, in: context
+            .xsubscribe, at: access.secured(configuration.from, as: .heartbeats), reporting: .acceptFailed, in: context
         ) { (socket) throws(ZeroMQError) in
             try socket.send(RelayRun.subscription)
         }
@@ -50,7 +52,7 @@ package final class HeartbeatRelay: Service {
         self.published = published
         let run = RelayRun(
             receiver: receiver, resets: resets, senders: senders, gather: configuration.gather,
-            published: published, delivered: delivered, logger: logger, stop: stopping)
+            published: published, delivered: delivered, access: access, logger: logger, stop: stopping)
         thread = try ServiceThread(name: "phi-relay", owning: run, until: stopping) { try $0.run() }
     }
 
@@ -162,16 +164,9 @@ extension HeartbeatRelay.Configuration {
     /// Whether messages to `connected` arrive at `bound`, as far as the texts of the endpoints show.
     private func meets(_ bound: Endpoint, _ connected: Endpoint) -> Bool {
         if bound.address == connected.address { return !bound.address.hasSuffix(":*") }
-        guard let (host, port) = hostAndPort(bound.address), let (other, otherPort) = hostAndPort(connected.address)
-        else {
-            return false
-        }
+        guard let host = bound.host, let other = connected.host, let port = bound.port else { return false }
         let everything: [Substring] = ["*", "0.0.0.0", "[::]"]
         let ownNames: [Substring] = ["127.0.0.1", "localhost", "[::1]"]
-        return port == otherPort && ownNames.contains(other) && (everything + ownNames).contains(host)
-    }
-    private func hostAndPort(_ address: String) -> (host: Substring, port: Substring)? {
-        guard address.hasPrefix("tcp://"), let colon = address.lastIndex(of: ":") else { return nil }
-        return (address[..<colon].dropFirst("tcp://".count), address[address.index(after: colon)...])
+        return port == connected.port && ownNames.contains(other) && (everything + ownNames).contains(host)
     }
 }

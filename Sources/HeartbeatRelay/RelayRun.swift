@@ -37,6 +37,9 @@ struct RelayRun: ~Copyable {
     /// Received in this turn, by descriptor, while this is counted.
     private var received: [Int32: Int]?
     private let logger: Logger
+    /// Nil without keys.
+    private var gate: RelayGate?
+    private let audit: AuditTrail
     private var message = Message()
     private var counts: RelayCounts
     private var malformed = RateLimitedLog<MalformedHeartbeat>()
@@ -46,14 +49,14 @@ struct RelayRun: ~Copyable {
 
     init(
         receiver: consuming NodeListener, resets: Mailbox<Void>, senders: [RelaySender], gather: Duration,
-        published: PublishedCounts, delivered: DeliveredBytes, logger: Logger, stop: WakeUp
+        published: PublishedCounts, delivered: DeliveredBytes, access: AccessControl, logger: Logger, stop: WakeUp
     ) {
         loop = EventLoop(until: stop)
         resetSlot = loop.add(resets)
         receiver.add(to: &loop)
         for sender in senders { sender.add(to: &loop) }
         self.receiver = receiver
-        self.resets = resets
+        (self.resets, gate, audit) = (resets, RelayGate(access), access.audit)
         (self.senders, self.published, self.delivered, self.logger) = (senders, published, delivered, logger)
         self.gather = timespec(
             tv_sec: Int(gather.nanoseconds / 1_000_000_000), tv_nsec: Int(gather.nanoseconds % 1_000_000_000))
@@ -141,6 +144,7 @@ struct RelayRun: ~Copyable {
             key = try message.withUnsafeBytes { (bytes) throws(MalformedHeartbeat) in
                 try HeartbeatFrame.decode(bytes).heartbeat.key
             }
+            if try gate?.admits(message, of: key) == false { return }
         } catch { return malformed.dropped(for: error, at: now, logger: logger) }
         counts.heartbeats += 1
         // Copied: a long frame that is forwarded as it is keeps 8 KiB of libzmq's memory in use while it is pending.
@@ -178,7 +182,11 @@ struct RelayRun: ~Copyable {
     private mutating func logRefusals(at now: Instant) throws(ZeroMQError) {
         // Bounded, so that heartbeats get their turn.
         for _ in 0..<1000 {
-            guard let code = try receiver.connectionEvent()?.value else { return }
+            guard let (event, code) = try receiver.connectionEvent() else { return }
+            guard event == .acceptFailed else {
+                audit.refuseHandshakeWithoutKey()
+                continue
+            }
             refusals.refused(for: code, at: now, alternative: "use another relay", logger: logger)
         }
     }

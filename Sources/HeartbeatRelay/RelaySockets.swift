@@ -8,6 +8,7 @@ import ZeroMQ
 /// losses are counted. A class, since an array cannot contain noncopyable values.
 final class RelaySender {
     private let socket: Socket
+    private let reconnector: Reconnector?
     /// One for each first byte of a key, and one for everything.
     private var subscriptions = Subscriptions(limit: 257)
     /// Per first byte of a key: whether the detector subscribed to such heartbeats.
@@ -17,9 +18,12 @@ final class RelaySender {
     private static let queue: Int32 = 65_536
 
     init(to endpoint: Endpoint, in context: Context) throws(ZeroMQError) {
-        socket = try Socket.bestEffortPublisher(queue: Self.queue, in: context)
+        let socket = try Socket.bestEffortPublisher(queue: Self.queue, in: context)
         try socket.set(.xpublishNoDrop, to: 1)  // otherwise drops could not be counted
+        try socket.setMaximumMessageSize(1024)  // only subscriptions come back
+        reconnector = try Reconnector(of: socket, to: [endpoint], in: context)
         try socket.connect(to: endpoint)
+        self.socket = socket
     }
 
     func add(to loop: inout EventLoop) { loop.add(socket) }
@@ -32,6 +36,7 @@ final class RelaySender {
 
     /// Reads the detector's changed subscriptions. Returns whether one was added.
     func drainSubscriptions() throws(ZeroMQError) -> Bool {
+        try reconnector?.check(socket)
         let (added, removed) = try subscriptions.update(from: socket)
         if added + removed > 0 { noteWanted() }
         return added > 0

@@ -31,7 +31,8 @@ package final class Swarm: Sendable {
         report: @escaping @Sendable (GroundTruth) -> Void, ended: @escaping @Sendable () -> Void
     ) throws {
         precondition(connections >= 1 && (connections == 1 || bind.isEmpty))
-        let context = try Context(maximumSockets: connections == 1 ? nil : Int32(clamping: connections))
+        // With keys, each socket has a monitor.
+        let context = try Context(maximumSockets: connections == 1 ? nil : Int32(clamping: 3 * connections))
         // Room for a burst of heartbeats from all nodes.
         let queue = Int32(clamping: 1000 + 2 * plan.nodes.count / connections)
         var outlets: [SwarmSender] = []

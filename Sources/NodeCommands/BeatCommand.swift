@@ -67,6 +67,7 @@ package struct BeatCommand: AsyncParsableCommand {
         name: .customLong("for"), help: ArgumentHelp("Stop after this time, with a goodbye.", valueName: "duration"),
         transform: Parsing.duration)
     var time: Duration?
+    @OptionGroup(title: "Security") var keys: KeyOptions
 
     package func validate() throws {
         guard lines || node != nil else {
@@ -98,8 +99,7 @@ package struct BeatCommand: AsyncParsableCommand {
         let announcement = try announcement
         let identity = announcement.identity
         var configuration = HeartbeatPublisher.Configuration(identity: identity, interval: every ?? .seconds(1))
-        configuration.connect = detectors
-        configuration.bind = bind
+        (configuration.connect, configuration.bind) = try keys.secured(connect: detectors, bind: bind)
         configuration.labels = announcement.labels
         // Start the command before signals are trapped, so that it inherits their default handling.
         let process = try command.map {
@@ -111,6 +111,8 @@ package struct BeatCommand: AsyncParsableCommand {
             throw error
         }
         for endpoint in publisher.boundEndpoints { Console.note("publishing heartbeats of \(identity) at \(endpoint)") }
+        try configuration.connect.reportSecurityProblems(
+            as: .publish, unless: { [weak publisher] in publisher?.isSubscribed ?? true })
         await untilStopped { [self, time] in
             await withTaskGroup { group in
                 group.addTask { try? await Task.sleep(for: time ?? .forever) }
@@ -163,7 +165,9 @@ extension BeatCommand {
     private func runLines() async throws {
         var configuration = LineHeartbeats.Configuration(group: group)
         (configuration.labels, configuration.pattern) = (try announcement.labels, pattern)
-        (configuration.interval, configuration.connect, configuration.bind) = (every, detectors, bind)
+        configuration.interval = every
+        (configuration.connect, configuration.bind) = try keys.secured(connect: detectors, bind: bind)
+        try configuration.connect.reportSecurityProblems(as: .publish)
         let (ended, continuation) = AsyncStream<LineHeartbeats.Counts>.makeStream()
         let signals = await trapStopSignals()
         let source = try LineHeartbeats(configuration, input: STDIN_FILENO) { _, sentence in

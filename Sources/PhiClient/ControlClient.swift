@@ -11,6 +11,8 @@ package struct ControlClient: ~Copyable {
     private var lastID: Int64 = 0
     /// What to do if an answer takes longer than this.
     package var onDelay: (time: Duration, action: () -> Void)?
+    /// Of a frame, in bytes: far more than any answer or event has.
+    static let maximumSize: Int64 = 64 << 20
 
     /// - Throws: If the endpoint cannot be used. Whether a service is there shows at the first request.
     package init(endpoint: Endpoint) throws(ZeroMQError) {
@@ -19,6 +21,7 @@ package struct ControlClient: ~Copyable {
         // A request that waited for a detector would be carried out after its caller had given up.
         try socket.set(.immediate, to: 1)
         try socket.set(.reconnectInterval, to: 100)
+        try socket.setMaximumMessageSize(Self.maximumSize)
         try socket.connect(to: endpoint)
         _ = poller.add(socket)
         self.endpoint = endpoint
@@ -54,7 +57,7 @@ package struct ControlClient: ~Copyable {
     }
 
     /// - Throws: `ControlError` if the service refuses or its reply cannot be parsed; `NoAnswer` if there is no reply
-    ///   in time.
+    ///   in time; `HandshakeFailure` if the keys do not fit.
     package mutating func request<Answer: Codable & Sendable>(
         _ request: ControlFrame, within timeout: Duration
     ) throws -> Answer {
@@ -77,7 +80,18 @@ package struct ControlClient: ~Copyable {
         request.id = lastID
         let sent = SentRequest(frame: request, start: MonotonicClock.now, timeout: timeout)
         let json = try WireJSON.encode(request)
-        while try !socket.send([json]) { try wait(for: sent, atMost: .milliseconds(1)) }
+        var nextTrial = sent.start + .milliseconds(500)
+        while try !socket.send([json]) {
+            try wait(for: sent, atMost: .milliseconds(1))
+            let now = MonotonicClock.now
+            guard now >= nextTrial else { continue }
+            nextTrial = now + .seconds(5)
+            let trial = TrialHandshake(as: .dealer, with: endpoint, within: min(.seconds(3), sent.end - now))
+            guard trial != .unknown, MonotonicClock.now < sent.end else { continue }
+            if try socket.send([json]) { break }
+            try socket.reconnect(to: endpoint)  // libzmq gives up after some failed handshakes
+            if case .failed(let failure) = trial { throw failure }
+        }
         return sent
     }
 

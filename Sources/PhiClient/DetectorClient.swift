@@ -9,8 +9,8 @@ import ZeroMQ
 /// print(try await detector.explain(NodeIdentity(group: "edge", name: "edge-1")).sentences)
 /// ```
 ///
-/// Requests are sent one after the other. Each throws `ControlError` if the detector refuses, `NoAnswer` if it does not answer in time, and
-/// `CancellationError` as soon as the task is cancelled. The time is three seconds, and a minute for `tune`. It begins when earlier requests are done.
+/// Requests are sent one after the other. Each throws `ControlError` if the detector refuses, `NoAnswer` if it does not answer in time,
+/// `HandshakeFailure` if the keys do not fit, and `CancellationError` as soon as the task is cancelled. The time is three seconds, and a minute for `tune`. It begins when earlier requests are done.
 public final class DetectorClient: Sendable {
     private let thread: ResourceThread<ControlClient>
 

@@ -2,5 +2,9 @@
 @_exported import HeartbeatProtocol
 @_exported import PhiAccrual
 
+@_exported import struct ZeroMQ.CurvePublicKey
+@_exported import struct ZeroMQ.CurveSecretKey
 @_exported import struct ZeroMQ.Endpoint
+@_exported import struct ZeroMQ.HandshakeFailure
+@_exported import struct ZeroMQ.InvalidKey
 @_exported import struct ZeroMQ.ZeroMQError

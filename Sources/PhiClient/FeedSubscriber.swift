@@ -86,6 +86,8 @@ package struct FeedSubscriber: ~Copyable {
         try control.set(.linger, to: 0)
         try events.subscribe(to: Array((topics?.prefix ?? FeedTopic.prefix).utf8))
         try events.subscribe(to: Array(Beacon.topic.utf8))
+        try events.setMaximumMessageSize(ControlClient.maximumSize)
+        try control.setMaximumMessageSize(ControlClient.maximumSize)
         try events.connect(to: eventsEndpoint)
         try control.connect(to: controlEndpoint)
         loop = EventLoop(until: wakeUp)

@@ -1,3 +1,4 @@
+import HeartbeatProtocol
 import PhiAccrual
 import Platform
 
@@ -6,17 +7,12 @@ import Platform
 /// libzmq bounds neither the frames of one message nor the subscriptions of one connection. This value is given what the system
 /// counted of each connection. It owns no clock, socket, or thread: equal inputs give equal decisions.
 package struct ConnectionGuard: Sendable {
-    /// What a port is for.
-    package enum Port: String, Hashable, Sendable {
-        case heartbeats, gossip, events, control
-
-        /// Whether its peers are watched nodes, and not subscribers or clients.
-        var isForNodes: Bool { self == .heartbeats || self == .gossip }
-    }
     package struct Observation: Sendable {
         package var connection: TCPConnection
-        package var port: Port
-        package init(_ connection: TCPConnection, at port: Port) { (self.connection, self.port) = (connection, port) }
+        package var port: ServicePort
+        package init(_ connection: TCPConnection, at port: ServicePort) {
+            (self.connection, self.port) = (connection, port)
+        }
     }
     package struct Memory: Sendable {
         package var resident: Int  // bytes
@@ -37,7 +33,7 @@ package struct ConnectionGuard: Sendable {
     package struct Decision: Sendable {
         package var cuts: [Cut] = []
         /// A port whose socket must be closed and bound anew, because ending connections does not help.
-        package var reset: Port?
+        package var reset: ServicePort?
     }
 
     private struct ID: Hashable {
@@ -191,8 +187,8 @@ package struct ConnectionGuard: Sendable {
     }
 
     /// The port through which most was received that was not delivered; without any, the one whose peers do not read.
-    private func portToReset(_ observations: [Observation], at now: Instant) -> Port? {
-        var bytes: [Port: Int] = [:]
+    private func portToReset(_ observations: [Observation], at now: Instant) -> ServicePort? {
+        var bytes: [ServicePort: Int] = [:]
         for observation in observations {
             let history = history(of: observation.connection, at: now)
             let held = observation.port == .events ? observation.connection.bytesUnconfirmed : history.undelivered
@@ -201,4 +197,9 @@ package struct ConnectionGuard: Sendable {
         }
         return bytes.filter { $0.value >= Self.tolerated }.max { $0.value < $1.value }?.key
     }
+}
+
+extension ServicePort {
+    /// Whether its peers are watched nodes, and not subscribers or clients.
+    var isForNodes: Bool { self == .heartbeats || self == .gossip }
 }

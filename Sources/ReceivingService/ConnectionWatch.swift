@@ -1,4 +1,5 @@
 import EventLoop
+import HeartbeatProtocol
 import PhiAccrual
 import Platform
 import Synchronization
@@ -10,18 +11,18 @@ import ZeroMQ
 package final class ConnectionWatch: Sendable {
     /// The ports of a service.
     package struct Ports: Sendable {
-        private var bound: [UInt16: ConnectionGuard.Port] = [:]
+        private var bound: [UInt16: ServicePort] = [:]
         /// Of nodes to which the service connects.
         private var remote: Set<UInt16> = []
 
         package init() {}
-        package mutating func add(bound endpoints: [Endpoint], as port: ConnectionGuard.Port) {
+        package mutating func add(bound endpoints: [Endpoint], as port: ServicePort) {
             for number in endpoints.compactMap(\.port) { bound[number] = port }
         }
         package mutating func add(connected endpoints: [Endpoint]) { remote.formUnion(endpoints.compactMap(\.port)) }
 
         /// Nil for a connection that is not the service's.
-        func port(of connection: TCPConnection) -> ConnectionGuard.Port? {
+        func port(of connection: TCPConnection) -> ServicePort? {
             bound[connection.localPort] ?? (remote.contains(connection.peerPort) ? .heartbeats : nil)
         }
         func isForNodes(_ listener: TCPListener) -> Bool { bound[listener.port]?.isForNodes ?? false }
@@ -35,7 +36,7 @@ package final class ConnectionWatch: Sendable {
         package var residentBytes: Int
         package var memoryLimit: Int
         package var cuts: [ConnectionGuard.Reason: Int]
-        package var reset: ConnectionGuard.Port?
+        package var reset: ServicePort?
     }
 
     /// How often the memory is measured, which costs microseconds.
@@ -140,7 +141,8 @@ extension Message {
     /// Counts the frame's bytes for the connection on which it arrived.
     package borrowing func count(in received: inout [Int32: Int]?) {
         guard let descriptor = sourceFileDescriptor else { return }
-        received?[descriptor, default: 0] += count + 2  // a short frame's length and flags
+        let encryption = userNumber == nil ? 0 : Socket.encryptionSize
+        received?[descriptor, default: 0] += count + 2 + encryption  // with a short frame's length and flags
     }
 }
 
@@ -151,13 +153,5 @@ extension ConnectionWatch {
     package static var maxConnections: Int {
         let files = openFileLimit
         return max(1, files - min(256, max(48, files / 4)))
-    }
-}
-
-extension Endpoint {
-    /// The port of a TCP endpoint; nil for others.
-    fileprivate var port: UInt16? {
-        guard address.hasPrefix("tcp://") else { return nil }
-        return address.split(separator: ":").last.flatMap { UInt16($0) }
     }
 }

@@ -27,7 +27,9 @@ package struct ListeningSocket: ~Copyable {
     package mutating func bind(to endpoints: [Endpoint]) throws(ZeroMQError) {
         for endpoint in endpoints {
             try socket.bind(to: endpoint)
-            bound.append(try socket.lastEndpoint())
+            var resolved = endpoint
+            resolved.address = try socket.lastEndpoint().address
+            bound.append(resolved)
         }
     }
 
@@ -42,6 +44,12 @@ package struct ListeningSocket: ~Copyable {
         guard wasBound else { return }  // it opens when it was to
         bindsAt = lastReset.map { now - $0 < Self.period ? $0 + Self.period : now } ?? now
         lastReset = bindsAt
+    }
+
+    /// Closes the socket, so that all peers must show their keys again. `bindAgain` binds the new one without a delay.
+    package mutating func reopen() throws(ZeroMQError) {
+        socket = try open()
+        unbound = bound[...]
     }
 
     /// Binds what a reset closed, if it is time. libzmq frees an address some time after a socket closed, so this may need several

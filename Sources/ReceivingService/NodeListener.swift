@@ -11,7 +11,7 @@ package struct NodeListener: ~Copyable {
     private let context: Context
 
     /// - Parameters:
-    ///   - events: What to report of connections.
+    ///   - events: What to report of connections. With keys, `handshakeFailedProtocol` is reported, too.
     ///   - subscribe: Subscribes to heartbeats. Called again for each reset.
     package init(
         _ kind: Socket.Kind, at endpoints: [Endpoint], reporting events: Monitor.Events, in context: Context,
@@ -22,6 +22,7 @@ package struct NodeListener: ~Copyable {
             try subscribe(socket)
             return socket
         }
+        let events = endpoints.contains(where: \.security.hasKeys) ? events.union(.handshakeFailedProtocol) : events
         let monitor = try Monitor(of: listening.socket, events: events, in: context)
         try listening.bind(to: endpoints)
         self.listening = listening

@@ -6,13 +6,16 @@ import CZeroMQ
 /// working connections when the interval ends, and they connect again.
 enum HandshakeInterval {
     /// In milliseconds.
-    static let current: Int32 = {
-        var (major, minor, patch): (Int32, Int32, Int32) = (0, 0, 0)
-        zmq_version(&major, &minor, &patch)
-        return milliseconds(forVersion: (major, minor, patch))
-    }()
+    static let current = milliseconds(forVersion: libraryVersion)
 
     static func milliseconds(forVersion version: (major: Int32, minor: Int32, patch: Int32)) -> Int32 {
         version < (4, 3, 5) ? 120_000 : 3000
     }
+}
+
+/// The version of the libzmq that is loaded.
+package var libraryVersion: (major: Int32, minor: Int32, patch: Int32) {
+    var (major, minor, patch): (Int32, Int32, Int32) = (0, 0, 0)
+    zmq_version(&major, &minor, &patch)
+    return (major, minor, patch)
 }

@@ -45,6 +45,18 @@ package struct Message: ~Copyable {
         return descriptor < 0 ? nil : descriptor
     }
 
+    /// The `User-Id` that the ZAP handler gave the connection, read as a decimal number, without allocating. Nil without one.
+    /// On a connection without keys, the peer can choose it.
+    package var userNumber: UInt64? {
+        guard var digit = zmq_msg_gets(storage, "User-Id") else { return nil }
+        var number: UInt64 = 0
+        while digit.pointee != 0 {
+            number = number &* 10 &+ UInt64(truncatingIfNeeded: digit.pointee & 0xF)
+            digit += 1
+        }
+        return number
+    }
+
     /// A property of the connection, stated by the peer or its authentication: `User-Id`, `Peer-Address`, `Socket-Type`
     /// and so on.
     ///

@@ -60,6 +60,7 @@ extension Monitor {
         private init(_ number: Int32) { rawValue = UInt16(number) }
 
         package static let connected = Events(ZMQ_EVENT_CONNECTED)
+        package static let connectRetried = Events(ZMQ_EVENT_CONNECT_RETRIED)
         package static let listening = Events(ZMQ_EVENT_LISTENING)
         package static let accepted = Events(ZMQ_EVENT_ACCEPTED)
         package static let acceptFailed = Events(ZMQ_EVENT_ACCEPT_FAILED)  // value: errno, such as EMFILE

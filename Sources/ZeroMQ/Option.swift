@@ -35,6 +35,7 @@ extension Socket {
         // libzmq treats every negative value as no limit, even one from faulty arithmetic.
         let result = bytes < -1 ? -EINVAL : withUnsafeBytes(of: bytes) { apply(option, $0) }
         if result < 0 { throw option.error(-result, value: "\(bytes)") }
+        handle.maximumSize = bytes
     }
 
     private borrowing func apply(_ option: Option, _ value: UnsafeRawBufferPointer) -> Int32 {
@@ -107,6 +108,10 @@ extension Socket.Option {
     package static let xpublishVerbose = Self("ZMQ_XPUB_VERBOSE", ZMQ_XPUB_VERBOSE, takes: "0 or 1")
     /// 1: an XPUB's `send` returns false while a subscriber's queue is full, instead of dropping the message for it.
     package static let xpublishNoDrop = Self("ZMQ_XPUB_NODROP", ZMQ_XPUB_NODROP, takes: "0 or 1")
+    /// 1: an XPUB applies no subscription itself. `subscribe(to:)` applies one for the peer of the message that was received last.
+    package static let xpublishManual = Self("ZMQ_XPUB_MANUAL", ZMQ_XPUB_MANUAL, takes: "0 or 1")
+    /// A descriptor that listens already, for the next bind.
+    static let listener = Self("ZMQ_USE_FD", ZMQ_USE_FD, takes: "-1 (none), or a file descriptor")
     /// Bytes that identify this socket to routers.
     package static let routingID = Self(
         "ZMQ_ROUTING_ID", ZMQ_ROUTING_ID, takes: "1 to 255 bytes that do not begin with a zero byte")

@@ -20,26 +20,37 @@ package struct Socket: ~Copyable {
 
     /// Accepts peers at an endpoint. `lastEndpoint()` returns it with the port that libzmq chose.
     ///
-    /// - Throws: `bind` with the endpoint, if it is malformed, in use, or not on this machine.
+    /// - Throws: `bind` with the endpoint, if it is malformed, in use, not on this machine, or open to others without keys.
     package borrowing func bind(to endpoint: Endpoint) throws(ZeroMQError) {
-        if let code = LocalEndpoint.refusal(of: endpoint.address) {
-            throw ZeroMQError(code: code, operation: .bind, subject: endpoint.address)
+        guard let file = LocalEndpoint(endpoint.address) else { return try call(.bind, endpoint) { zmq_bind($0, $1) } }
+        let descriptor = try file.openListener(mode: endpoint.fileMode)
+        defer { try? set(.listener, to: -1) }
+        do throws(ZeroMQError) {
+            try set(.listener, to: descriptor)
+            try call(.bind, endpoint) { zmq_bind($0, $1) }
+        } catch {
+            close(descriptor)
+            throw error
         }
-        try call(.bind, endpoint.address) { zmq_bind($0, $1) }
     }
 
     /// Connects in the background, and reconnects as long as the socket lives. The peer need not exist yet.
     ///
-    /// - Throws: `connect` with the endpoint, if it is malformed. A host that does not resolve is not an error.
+    /// - Throws: `connect` with the endpoint, if it is malformed, or remote without keys. A host that does not resolve is not an error.
     package borrowing func connect(to endpoint: Endpoint) throws(ZeroMQError) {
-        try call(.connect, endpoint.address) { zmq_connect($0, $1) }
+        try call(.connect, endpoint) { zmq_connect($0, $1) }
     }
 
     /// Closes the connection to an endpoint, and begins another. Use it if the peer is silent: nothing else reveals a connection whose
     /// other end is gone.
     package borrowing func reconnect(to endpoint: Endpoint) throws(ZeroMQError) {
-        try call(.disconnect, endpoint.address) { zmq_disconnect($0, $1) }
+        disconnect(from: endpoint)
         try connect(to: endpoint)
+    }
+
+    /// It is no error if libzmq has given the endpoint up already.
+    borrowing func disconnect(from endpoint: Endpoint) {
+        _ = uninterrupted { zmq_disconnect(handle.pointer, endpoint.address) }
     }
 
     /// The endpoint last bound or connected to, with wildcard ports resolved; empty before the first.
@@ -52,12 +63,14 @@ package struct Socket: ~Copyable {
     }
 
     private borrowing func call(
-        _ operation: ZeroMQError.Operation, _ address: String,
+        _ operation: ZeroMQError.Operation, _ endpoint: Endpoint,
         _ function: (UnsafeMutableRawPointer, UnsafePointer<CChar>) -> Int32
     ) throws(ZeroMQError) {
+        let address = endpoint.address
         guard isReadAsWritten(address) else {
             throw ZeroMQError(code: EINVAL, operation: operation, subject: address)
         }
+        try applySecurity(of: endpoint, for: operation)
         let result = address.withCString { text in uninterrupted { function(handle.pointer, text) } }
         if result < 0 { throw ZeroMQError(code: -result, operation: operation, subject: address) }
     }
@@ -66,7 +79,7 @@ package struct Socket: ~Copyable {
 extension Socket {
     /// The type of a socket. Names are ZeroMQ's, spelled out.
     package enum Kind: Hashable, Sendable, CaseIterable {
-        case pair, publish, subscribe, request, reply, dealer, router, pull, push, xpublish, xsubscribe
+        case pair, publish, subscribe, request, reply, dealer, router, pull, push, xpublish, xsubscribe, stream
 
         var number: Int32 {
             switch self {
@@ -81,6 +94,7 @@ extension Socket {
             case .push: ZMQ_PUSH
             case .xpublish: ZMQ_XPUB
             case .xsubscribe: ZMQ_XSUB
+            case .stream: ZMQ_STREAM
             }
         }
     }

@@ -8,6 +8,8 @@ package final class SocketHandle {
     private(set) var context: Context?  // until closed: terminating a context waits for its sockets
     package private(set) var isOpen = true
     private(set) var isMonitored = false
+    var hasUsedKeys = false
+    var maximumSize: Int64 = -1  // bytes of a received frame; −1: no limit
 
     init(_ kind: Socket.Kind, in context: Context) throws(ZeroMQError) {
         guard let pointer = zmq_socket(context.handle, kind.number) else {

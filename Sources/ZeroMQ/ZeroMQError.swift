@@ -9,7 +9,6 @@ public struct ZeroMQError: Error, Hashable, Sendable, CustomStringConvertible {
         case open = "open a socket"
         case bind = "bind"
         case connect = "connect to"
-        case disconnect = "disconnect from"
         case setOption = "set"
         case getOption = "read"
         case subscribe = "subscribe"
@@ -32,6 +31,9 @@ public struct ZeroMQError: Error, Hashable, Sendable, CustomStringConvertible {
         (self.code, self.operation, self.subject, self.advice) = (code, operation, subject, advice)
     }
 
+    /// The code for an address beyond this machine without keys. libzmq does not use it.
+    static let needsKeys = EDESTADDRREQ
+
     /// Whether the context was shut down or the socket closed: no later call on it can succeed.
     package var isTerminated: Bool { code == zmqTerminated || code == ENOTSOCK }
 
@@ -47,6 +49,8 @@ public struct ZeroMQError: Error, Hashable, Sendable, CustomStringConvertible {
         case (ENOTSOCK, _): "this program has already closed the socket"
         case (EINVAL, .bind), (EINVAL, .connect):
             "not an endpoint; use for example tcp://127.0.0.1:7710, tcp://*:7710, or ipc:///run/phi.sock"
+        case (Self.needsKeys, _):
+            "an address beyond this machine needs keys; set Endpoint.security to keys, or to insecure if the network is trusted"
         case (EADDRINUSE, .bind): "the address is already in use"
         case (EEXIST, .bind): "a file with this name exists and is not a socket"
         case (EADDRNOTAVAIL, .bind), (ENODEV, .bind): "no such interface or address on this machine"
@@ -81,7 +85,7 @@ private let zmqIncompatible = Int32(ENOCOMPATPROTO)
 }
 
 /// Escapes control characters: an endpoint may come from anywhere, and the sentence goes to a terminal.
-private func printable(_ text: String) -> String {
+func printable(_ text: String) -> String {
     text.unicodeScalars.map { scalar in
         scalar.properties.generalCategory == .control ? scalar.escaped(asASCII: true) : String(scalar)
     }.joined()

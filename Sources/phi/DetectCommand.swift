@@ -4,13 +4,14 @@ import PhiAccrual
 import PhiConfiguration
 import Prober
 import Probes
+import ReceivingService
 
 struct DetectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "detect",
         abstract: "Run a detector: receive heartbeats, and publish which nodes are suspected.",
         discussion: """
-            By default, only programs on this machine can connect. With '*' as the port, the detector uses any free port, \
+            By default, only programs on this machine can connect; others need keys ('phi keygen'). With '*' as the port, the detector uses any free port, \
             and logs which one. SIGTERM and SIGINT stop the detector. SIGHUP makes it read the configuration file again: it \
             applies what it can, and logs which settings need a restart.
 
@@ -18,7 +19,7 @@ struct DetectCommand: AsyncParsableCommand {
             as PHI_RETENTION=24h. Options override variables, and both override the file. If the file or a variable \
             has an error, the command exits with status 2.
 
-            Example: phi detect --heartbeats 'tcp://*:7710' --level suspect=mistakes=1/7d,within=5s
+            Example: phi detect --level suspect=mistakes=1/7d,within=5s
             """)
 
     @OptionGroup var options: ServiceOptions
@@ -35,10 +36,13 @@ struct DetectCommand: AsyncParsableCommand {
             for sentence in configuration.timeoutForecast + configuration.timeoutTable {
                 Console.print("# \(sentence)")
             }
+            let access = try AccessControl(
+                configuration.security, logger: configuration.log.logger(label: "phi.detect"))
+            for warning in access.warnings(expecting: configuration.expected) { Console.note("phi: \(warning)") }
             try checkFolders(of: configuration)
             return
         }
-        var process = await DetectorProcess(effective, from: options, label: "phi.detect")
+        var process = try await DetectorProcess(effective, from: options, label: "phi.detect")
         process.onReady = { [logger = process.logger] in
             // In a task of its own, because it is slow in debug builds.
             Task.detached { for sentence in effective.configuration.timeoutForecast { logger.info("\(sentence)") } }

@@ -14,12 +14,13 @@ import UnixSignals
 struct DetectorProcess {
     var configuration: ServiceConfiguration
     let logger: Logger
+    let access: AccessControl
     var onReady: @Sendable () -> Void = {}
     private let options: ServiceOptions
     private let isHTTPRequired: Bool
     private let hangUps: UnixSignalsSequence
 
-    init(_ effective: EffectiveConfiguration, from options: ServiceOptions, label: String) async {
+    init(_ effective: EffectiveConfiguration, from options: ServiceOptions, label: String) async throws {
         (configuration, self.options, isHTTPRequired) = (effective.configuration, options, effective.isHTTPRequired)
         logger = configuration.log.logger(
             label: label, level: Logger.Level(rawValue: configuration.logLevel.rawValue) ?? .info)
@@ -27,6 +28,7 @@ struct DetectorProcess {
         hangUps = await UnixSignalsSequence(trapping: .sighup)
         for warning in effective.warnings { logger.warning("\(warning)") }
         raiseOpenFileLimit()
+        access = try AccessControl(configuration.security, logger: logger)
     }
 
     /// Runs until SIGTERM or SIGINT.
@@ -41,7 +43,9 @@ struct DetectorProcess {
         let (http, binding) = try await startHTTP()
         defer { http?.stop() }
         let service = try await startDetector(with: source, http: binding)
-        let reloads = ReloadOnHangUp(hangUps: hangUps, options: options, start: configuration, logger: logger) {
+        let reloads = ReloadOnHangUp(
+            hangUps: hangUps, options: options, start: configuration, access: access, logger: logger
+        ) {
             service.reload($0)
         }
         let health = HealthReports(monitor: service.monitor, http: http) { logReady(service.endpoints, address) }
@@ -60,7 +64,9 @@ struct DetectorProcess {
             do {
                 _ = try SocketThread(name: "phi-start") {
                     continuation.resume(
-                        with: Result { try DetectorService(configuration, with: source, http: http, logger: logger) })
+                        with: Result {
+                            try DetectorService(configuration, with: source, http: http, access: access, logger: logger)
+                        })
                 }
             } catch { continuation.resume(throwing: error) }
         }
@@ -69,7 +75,7 @@ struct DetectorProcess {
     private func startHTTP() async throws -> (HTTPServer?, HTTPBinding) {
         guard let address = configuration.http else { return (nil, .off) }
         do {
-            let server = try await HTTPServer(at: address)
+            let server = try await HTTPServer(at: address, access: access)
             return (server, .bound(address: server.address.description))
         } catch {
             if isHTTPRequired { throw error }
@@ -88,6 +94,7 @@ struct DetectorProcess {
             "profile": "\(configuration.profile ?? "none")",
             "levels": "\(configuration.levels.map { "\($0.name)=\($0.policy)" }.joined(separator: ","))",
         ]
+        ready["key"] = access.status.key.map { "\($0)" }
         ready["address"] = address.map { "\($0)" }
         logger.info("ready", metadata: ready)
         onReady()
@@ -127,6 +134,7 @@ private struct ReloadOnHangUp: Service {
     let hangUps: UnixSignalsSequence
     let options: ServiceOptions
     let start: ServiceConfiguration
+    let access: AccessControl
     let logger: Logger
     let apply: @Sendable (Reload) async throws -> Void
 
@@ -135,6 +143,7 @@ private struct ReloadOnHangUp: Service {
         for await _ in hangUps.cancelOnGracefulShutdown() {
             ServiceManager.notify(.reloading)
             defer { ServiceManager.notify(.ready) }
+            access.reload()
             do {
                 let effective = try options.read()
                 for warning in effective.warnings { logger.warning("\(warning)") }

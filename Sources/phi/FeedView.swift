@@ -21,6 +21,8 @@ final class FeedView: Sendable {
         var isConnected = false
         var isOver = false
         var isLive = false
+        /// The epoch in which the feed was last up to date; nil if it was interrupted since.
+        var liveEpoch: UInt64?
     }
 
     init(
@@ -31,6 +33,7 @@ final class FeedView: Sendable {
     }
 
     var isConnected: Bool { state.withLock { $0.isConnected } }
+    var isReceiving: Bool { state.withLock { $0.liveEpoch != nil } }
     var summary: String { state.withLock { $0.tally.summary } }
 
     func show(_ item: FeedSubscriber.Item) {
@@ -39,6 +42,10 @@ final class FeedView: Sendable {
             onError(problem)
         }
         guard state.withLock({ !$0.isOver }) else { return }
+        switch item {
+        case .feedSilent, .controlSilent, .gap, .rolledBack: state.withLock { $0.liveEpoch = nil }
+        default: break
+        }
         switch item {
         case .event(let message, let json):
             let isWanted = filter.admits(message)
@@ -51,7 +58,10 @@ final class FeedView: Sendable {
         case .unknown(let json):
             if text == nil { Console.print(json) }
         case .live(let epoch, let sequence):
-            Console.note("up to date at event \(sequence) of epoch \(epoch)")
+            // Not after each repair: a key that sees only some topics finds holes in the numbers all the time.
+            if state.withLock({ exchange(&$0.liveEpoch, with: epoch) }) != epoch {
+                Console.note("up to date at event \(sequence) of epoch \(epoch)")
+            }
             let hasNone = state.withLock { state in
                 defer { (state.isConnected, state.isLive) = (true, true) }
                 return !state.isLive && state.tally.isEmpty && filter != EventFilter()

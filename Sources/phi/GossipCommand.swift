@@ -6,6 +6,8 @@ import HeartbeatProtocol
 import Logging
 import PhiAccrual
 import PhiConfiguration
+import ReceivingService
+import Roles
 import ZeroMQ
 
 struct GossipCommand: AsyncParsableCommand {
@@ -55,6 +57,7 @@ struct GossipCommand: AsyncParsableCommand {
             "How much this agent sends at most, in bytes per second. In a large cluster, heartbeats become rarer instead.",
             valueName: "bytes"))
     var maxBytes = GossipAgent.Configuration().maxBytes
+    @OptionGroup var servers: ServerKeyOption
     @OptionGroup var confirmation: ConfirmOption
     @OptionGroup var options: ServiceOptions
 
@@ -78,16 +81,21 @@ struct GossipCommand: AsyncParsableCommand {
         let effective = try InvalidConfiguration.reported(options.read)
         let configuration = effective.configuration
         var gossip = try gossip
-        (gossip.isInsecure, gossip.settings.retention) = (configuration.isInsecure, configuration.retention.nanoseconds)
+        let security = configuration.security
+        try [bind].requireLocal(unless: security.key != nil || security.isInsecure)
+        gossip.settings.retention = configuration.retention.nanoseconds
         gossip.settings.maxNodes = min(gossip.settings.maxNodes, configuration.limits.nodes)
         if let mistake = gossip.mistake { throw ValidationError(mistake) }
         guard configuration.probe == nil else {
             throw ValidationError(
                 "an agent does not probe: run 'phi probe' beside it, with --to and its endpoint of heartbeats")
         }
-        var process = await DetectorProcess(effective, from: options, label: "phi.gossip")
+        var process = try await DetectorProcess(effective, from: options, label: "phi.gossip")
         process.configuration.confirmations = confirmation.confirm
-        let agent = try GossipService(gossip, logger: process.logger)
+        let (access, logger) = (process.access, process.logger)
+        gossip.join = try servers.secured(join, key: access.key, isInsecure: security.isInsecure)
+        let agent = try GossipService(gossip, access: access, logger: logger)
+        try gossip.join.reportSecurityProblems(as: .dealer, to: { logger.warning("\($0)") })
         // The others learn of the goodbye before this detector ends.
         try await process.run(with: agent.source, endingFirst: agent, agentAt: agent.address)
     }

@@ -57,7 +57,7 @@ struct HistoryCommand: ParsableCommand {
     }
 
     func run() throws {
-        var client = try ControlClient(endpoint: service.control)
+        var client = try service.makeClient()
         var request = try request(at: .now)
         let text = EventText(times: times.text())
         var isMemoryOnly = false

@@ -36,7 +36,8 @@ struct PauseCommand: ParsableCommand {
     var reason = ""
     @Option(
         help: ArgumentHelp(
-            "Your name, for the reason (default: your user name). The detector does not verify it.", valueName: "name"))
+            "Your name, for the reason (default: your user name). With --key, the detector names the key instead.",
+            valueName: "name"))
     var by = NSUserName()
     @Flag(help: "List the paused nodes.")
     var list = false
@@ -54,7 +55,7 @@ struct PauseCommand: ParsableCommand {
     }
 
     private func request(_ target: NodeTarget, at now: Timestamp) throws -> PauseRequest {
-        let author = by.isEmpty ? nil : "by \(by) (unverified)"
+        let author = by.isEmpty || service.keys.keyFile != nil ? nil : "by \(by) (unverified)"
         return try PauseRequest(
             target, for: duration(at: now), endsWhenHeard: untilHeard,
             reason: [reason.isEmpty ? nil : reason, author].compactMap(\.self).joined(separator: ", "))
@@ -88,7 +89,7 @@ struct PauseCommand: ParsableCommand {
     }
 
     private func printList() throws {
-        var client = try ControlClient(endpoint: service.control)
+        var client = try service.makeClient()
         let selection = try nodes.selection
         let paused = try client.nodes(within: service.timeout ?? .seconds(3)).filter {
             $0.pause != nil && selection.contains(group: $0.group, node: $0.node, labels: $0.labels)

@@ -20,7 +20,7 @@ struct Phi: AsyncParsableCommand {
             WatchCommand.self,
             ProbeCommand.self,
             StatusCommand.self, ExplainCommand.self, HistoryCommand.self,
-            TuneCommand.self, PlanCommand.self,
+            TuneCommand.self, PlanCommand.self, KeygenCommand.self, KeyCommand.self,
             PauseCommand.self, ResumeCommand.self, ForgetCommand.self, RecordCommand.self, ReplayCommand.self,
             CompareCommand.self, SimulateCommand.self, SimulateGossipCommand.self, FitCommand.self, DemoCommand.self,
             SuperviseCommand.self,

@@ -55,6 +55,7 @@ struct ProbeCommand: AsyncParsableCommand {
     var to: [Endpoint] = []
     @Option(help: ArgumentHelp("Format of the log on standard error: logfmt or json.", valueName: "format"))
     var log = LogFormat.logfmt
+    @OptionGroup(title: "Security") var keys: KeyOptions
 
     func validate() throws {
         guard [!urls.isEmpty, file != nil, manifest != nil].count(where: \.self) == 1 else {
@@ -96,10 +97,11 @@ struct ProbeCommand: AsyncParsableCommand {
             for problem in error.problems { Console.note("\(problem)") }
             throw ExitCode(2)
         }
-        configuration.connect = to.isEmpty ? ["tcp://127.0.0.1:7710"] : to
+        configuration.connect = try keys.secured(to.isEmpty ? ["tcp://127.0.0.1:7710"] : to)
         raiseOpenFileLimit()
         let logger = log.logger(label: "phi.probe")
         let prober = try Prober(configuration, logger: logger)
+        try configuration.connect.reportSecurityProblems(as: .publish, to: { logger.warning("\($0)") })
         let ready: Logger.Metadata = [
             "targets": "\(configuration.plan.targets.count)", "names": "\(configuration.plan.discoveries.count)",
             "to": "\(configuration.connect.joined(separator: ","))",

@@ -22,7 +22,7 @@ struct RecordCommand: AsyncParsableCommand {
             'node,seq,sent_ns,arrival_ns'. It skips damaged parts, reports them, and ends with exit status 1. An \
             unfinished last record does not count as damage.
 
-            Example: phi record --heartbeats 'tcp://*:7710' --for 1h recording
+            Example: phi record --for 1h recording
             Example: phi record --csv day.csv /var/lib/phi/recording
             """)
 
@@ -57,6 +57,7 @@ struct RecordCommand: AsyncParsableCommand {
             "Folder to record in. With --csv: recordings to read, as folders, or as files in the order in which they were written."
     )
     var paths: [String] = []
+    @OptionGroup(title: "Security") var roles: RolesOption
 
     func validate() throws {
         if turn != nil {
@@ -99,7 +100,9 @@ struct RecordCommand: AsyncParsableCommand {
         (configuration.events, configuration.control) = (["inproc://events"], ["inproc://control"])
         configuration.record = RecordingBounds(folder: folder)
         raiseOpenFileLimit()
-        let service = try DetectorService(configuration, logger: LogFormat.logfmt.logger(label: "phi.record"))
+        let logger = LogFormat.logfmt.logger(label: "phi.record")
+        let access = try await roles.access(with: detector.keys, at: heartbeats + connect, logger: logger)
+        let service = try DetectorService(configuration, access: access, logger: logger)
         Console.note(
             "recording heartbeats received at \(service.endpoints.heartbeats.joined(separator: ", ")) in \(folder)")
         await untilStopped { [time] in try? await Task.sleep(for: time ?? .forever) }

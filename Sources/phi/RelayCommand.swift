@@ -20,7 +20,7 @@ struct RelayCommand: AsyncParsableCommand {
             A relay sends several heartbeats in one TCP segment, so a detector can receive many times more of them. \
             docs/explanation/relays.md says when you need that, and what a relay costs.
 
-            Example: phi relay --from 'tcp://*:7720' --to tcp://10.0.0.5:7710 --to tcp://10.0.0.6:7710
+            Example: phi relay --from 'tcp://*:7720' --to tcp://10.0.0.5:7710 --key relay.key --roles roles --server-key detector.pub
             """)
 
     @Option(
@@ -42,6 +42,8 @@ struct RelayCommand: AsyncParsableCommand {
     var gather: Duration = HeartbeatRelay.Configuration().gather
     @Option(help: ArgumentHelp("Format of the log on standard error: logfmt or json.", valueName: "format"))
     var log = LogFormat.logfmt
+    @OptionGroup(title: "Security") var keys: KeyOptions
+    @OptionGroup(title: "Security") var roles: RolesOption
 
     func validate() throws {
         if let mistake = relay.mistake { throw ValidationError(mistake) }
@@ -56,7 +58,11 @@ struct RelayCommand: AsyncParsableCommand {
     func run() async throws {
         let logger = log.logger(label: "phi.relay")
         raiseOpenFileLimit()
-        let service = try HeartbeatRelay(relay, logger: logger)
+        var relay = relay
+        relay.to = try keys.secured(to)
+        let access = try await roles.access(with: keys, at: from, logger: logger)
+        let service = try HeartbeatRelay(relay, access: access, logger: logger)
+        try relay.to.reportSecurityProblems(as: .publish, to: { logger.warning("\($0)") })
         let ready: Logger.Metadata = [
             "from": "\(service.boundEndpoints.joined(separator: ","))", "to": "\(to.joined(separator: ","))",
         ]

@@ -16,15 +16,18 @@ struct RequestOptions: ParsableArguments {
     var timeout: Duration?
     @Flag(help: "Print one JSON object.")
     var json = false
+    @OptionGroup(title: "Security") var keys: KeyOptions
 
     private static let usualTimeout: Duration = .seconds(3)
+
+    func makeClient() throws -> ControlClient { try ControlClient(endpoint: keys.secured(control)) }
 
     /// Sends a request and prints the answer: as JSON or as text.
     /// - Parameter defaultTimeout: Timeout of the request unless the user set `--timeout`.
     func answer<Answer: Codable & Sendable>(
         _ request: DetectorRequest, defaultTimeout: Duration = usualTimeout, asText lines: (Answer) -> [String]
     ) throws {
-        var client = try ControlClient(endpoint: control)
+        var client = try makeClient()
         let within = timeout ?? defaultTimeout
         do {
             if within > Self.usualTimeout {

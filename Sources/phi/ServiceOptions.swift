@@ -32,6 +32,8 @@ struct ServiceOptions: ParsableArguments {
     @Option(help: .declared("--on-close", value: "off|time")) var onClose: String?
     @Option(help: .declared("--max-nodes", value: "number")) var maxNodes: String?
     @Option(help: .declared("--http", value: "host:port|off")) var http: String?
+    @Option(help: .declared("--key", value: "file")) var key: String?
+    @Option(help: .declared("--roles", value: "folder")) var roles: String?
     @Flag(help: .declared("--insecure")) var insecure = false
     @Option(help: .declared("--state", value: "folder")) var state: String?
     @Option(help: .declared("--record", value: "folder")) var record: String?

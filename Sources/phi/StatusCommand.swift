@@ -44,6 +44,7 @@ struct StatusCommand: AsyncParsableCommand {
     @OptionGroup var times: TimeOptions
     @Flag(help: "Print one JSON object.")
     var json = false
+    @OptionGroup(title: "Security") var keys: KeyOptions
 
     private struct Report: Encodable {
         var service: StatusAnswer
@@ -55,7 +56,7 @@ struct StatusCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        var client = try ControlClient(endpoint: control)
+        var client = try ControlClient(endpoint: keys.secured(control))
         while watch {
             do {
                 let lines = lines(try report(from: &client))
@@ -115,6 +116,18 @@ struct StatusCommand: AsyncParsableCommand {
         return lines
     }
 
+    private static func lines(_ security: SecurityStatus) -> [String] {
+        var lines = security.problems.map {
+            "invalid role file, whose old rules stay in effect: \($0.escapingControls)"
+        }
+        if security.insecure {
+            lines.append(security.key == nil ? "insecure: peers need no keys" : "insecure: HTTP needs no token")
+        }
+        let refused = security.refused.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+        if !refused.isEmpty { lines.append("refused for lack of a key or a right: \(refused.joined(separator: ", "))") }
+        return lines
+    }
+
     private static func lines(_ service: StatusAnswer) -> [String] {
         let levels = service.levels.map { "\($0.name) at \($0.policy)" }.joined(separator: ", ")
         var lines = [
@@ -125,6 +138,7 @@ struct StatusCommand: AsyncParsableCommand {
                 "; other policies for \(counted(overrides.groups, "group")) and \(counted(overrides.nodes, "single node"))"
         }
         if let gossip = service.gossip { lines += Self.lines(gossip) }
+        if let security = service.security { lines += Self.lines(security) }
         if let reason = service.httpFailure { lines.append("no HTTP: \(reason.escapingControls)") }
         for scope in service.holds ?? [] {
             let nodes = scope == "all" ? "all groups" : "group \(scope.escapingControls)"

@@ -70,6 +70,7 @@ struct SwarmCommand: AsyncParsableCommand {
     var time: Duration = .seconds(60)
     @Option(help: ArgumentHelp("CSV file for the times at which nodes start, crash, and leave.", valueName: "file"))
     var truth: String?
+    @OptionGroup(title: "Security") var keys: KeyOptions
 
     func validate() throws {
         _ = try Parsing.explained { try NodeIdentity(group: group, name: "node-1") }
@@ -100,11 +101,14 @@ struct SwarmCommand: AsyncParsableCommand {
         (settings.pause, settings.jitter, settings.loss) = (pauseFor, jitter ?? .zero, loss)
         settings.beginWithin = beginWithin ?? .zero
         let plan = try SwarmPlan(settings)
+        let (connect, bind) = try keys.secured(
+            connect: to.isEmpty && bind.isEmpty ? ["tcp://127.0.0.1:7710"] : to, bind: bind)
+        try connect.reportSecurityProblems(as: .publish)
         let ledger = try Ledger(path: truth)
         let (ended, continuation) = AsyncStream<Void>.makeStream()
         raiseOpenFileLimit()
         let swarm = try Swarm(
-            plan, connect: to.isEmpty && bind.isEmpty ? ["tcp://127.0.0.1:7710"] : to, bind: bind,
+            plan, connect: connect, bind: bind,
             connections: connections
         ) {
             ledger.write($0)

@@ -106,6 +106,7 @@ struct WatchCommand: AsyncParsableCommand {
         name: .customLong("for"), help: ArgumentHelp("Stop after this time.", valueName: "duration"),
         transform: Parsing.duration)
     var time: Duration?
+    @OptionGroup(title: "Security") var keys: KeyOptions
 
     enum Output: String, ExpressibleByArgument, CaseIterable { case text, json }
 
@@ -143,6 +144,7 @@ struct WatchCommand: AsyncParsableCommand {
 
     func run() async throws {
         let signals = await trapStopSignals()  // before the first command starts
+        let (from, control) = (try keys.secured(from), try keys.secured(control))
         let file = try cursor.map { try CursorFile(path: $0) }
         let known = try file?.read()
         let (problems, report) = AsyncStream<any Error>.makeStream()
@@ -159,6 +161,7 @@ struct WatchCommand: AsyncParsableCommand {
         let subscriber = try SubscriberThread(
             events: from, control: control, from: start ?? (file == nil ? .snapshot : .now), after: known
         ) { view.show($0) }
+        try [from].reportSecurityProblems(as: .subscribe, unless: { view.isReceiving })
         let first = FirstProblem()
         await untilStopped(by: signals) { [time, timeout, from] in
             await withTaskGroup { group in

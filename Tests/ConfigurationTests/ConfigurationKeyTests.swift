@@ -35,15 +35,16 @@ import Testing
     /// A key whose values a reload neither applies nor refuses would be ignored without a word.
     @Test func `are applied or refused by a reload`() throws {
         let changes = [
-            "heartbeats: tcp://*:1", "connect: tcp://a:1\nheartbeats: tcp://127.0.0.1:7710", "probe: p.yaml",
+            "heartbeats: tcp://localhost:1", "connect: ipc://a\nheartbeats: tcp://127.0.0.1:7710", "probe: p.yaml",
             "shard: 1/2",
-            "events: tcp://*:1", "control: tcp://*:1", "detector: normal", "profile: wifi", "levels: {a: phi=1}",
+            "events: tcp://localhost:1", "control: tcp://localhost:1", "detector: normal", "profile: wifi",
+            "levels: {a: phi=1}",
             "retention: 1h", "join_within: 1h", "interval: 10s", "groups: {a: {expect: b}}",
             "nodes: {a/b: {levels: suspect=phi=3}}",
             "maintenance: [{group: a, cron: 0 3 * * 0, for: 1h}]",
             "hold: off", "on_close: off", "damping: {}", "trust_again_after: 2", "state: s", "record: r",
             "limits: {events: 1}",
-            "http: off", "insecure: true", "log: json", "log_level: debug",
+            "http: off", "security: {ipc_mode: 0660}", "insecure: true", "log: json", "log_level: debug",
         ]
         let keys = changes.compactMap { $0.split(separator: ":").first.map(String.init) }
         #expect(keys == ConfigurationKey.all.map(\.name))

@@ -25,7 +25,7 @@ import Testing
         Mistake(
             "colour: red",
             #"phi.yaml:1: unknown key "colour": expected one of heartbeats, connect, probe, shard, events, control, detector, profile, "#
-                + "levels, retention, join_within, interval, groups, nodes, maintenance, hold, on_close, damping, trust_again_after, state, record, limits, http, insecure, log, log_level"
+                + "levels, retention, join_within, interval, groups, nodes, maintenance, hold, on_close, damping, trust_again_after, state, record, limits, http, security, insecure, log, log_level"
         ),
         Mistake("limits:\n  node: 5", #"phi.yaml:2: unknown key "node": did you mean "nodes"?"#),
         Mistake("hold: {sahre: 1}", #"phi.yaml:1: unknown key "sahre": did you mean "share"?"#),
@@ -69,7 +69,15 @@ import Testing
         Mistake(
             "heartbeats: {a: b}", "phi.yaml:1: heartbeats must be an endpoint or a list of endpoints, found a mapping"),
         Mistake("events: [[a]]", "phi.yaml:1: each item of events must be text, found a list"),
-        Mistake("events:\n  - tcp://*:1\n  -", "phi.yaml:3: each item of events must be text, found nothing"),
+        Mistake(
+            "security: {key: a.key}",
+            "phi.yaml:1: a key needs role files, which say who may connect: add --roles or security.roles; 'phi keygen --init DIR' makes both"
+        ),
+        Mistake(
+            "security: {key: a, roles: b, previous_key: c, previous_endpoints: 'ipc://d'}",
+            "phi.yaml:1: ipc://d is not an endpoint of this detector: add it to heartbeats, connect, events, or control"
+        ),
+        Mistake("events:\n  - tcp://localhost:1\n  -", "phi.yaml:3: each item of events must be text, found nothing"),
         Mistake(
             "levels: {a: {policy: phi=8}}",
             "phi.yaml:1: levels.a must be a policy such as mistakes=1/1d, found a mapping"),
@@ -110,7 +118,7 @@ import Testing
         Mistake(
             "http: '*:7780'",
             "phi.yaml:1: http 0.0.0.0:7780 lets other machines connect, and nothing authenticates them: "
-                + "add --insecure or 'insecure: true' if the network is trusted, or use 127.0.0.1"),
+                + "add --roles with a file of tokens, or --insecure if the network is trusted, or use 127.0.0.1"),
 
         // Values.
         Mistake("retention: 5", "phi.yaml:1: \"5\" is not a duration: \(durations)"),
@@ -149,7 +157,7 @@ import Testing
             "phi.yaml:2: profile needs the detector 'adaptive', but the detector is 'normal,window=1000,floor=0.1'"),
         Mistake("control: nonsense", "phi.yaml:1: \"nonsense\" is not an endpoint: '://' is missing; \(endpoints)"),
         Mistake(
-            "connect:\n  - tcp://*:1\n  - dove://x",
+            "connect:\n  - tcp://localhost:1\n  - dove://x",
             "phi.yaml:3: \"dove://x\" is not an endpoint: 'dove' is not a known transport; \(endpoints)"),
         Mistake("events: ipc://", "phi.yaml:1: \"ipc://\" is not an endpoint: nothing follows '://'; \(endpoints)"),
         Mistake(
@@ -218,14 +226,14 @@ import Testing
             "phi.yaml:1: \"edge/edge-?\" looks like a pattern, which groups, nodes, and expect do not take: write each name"
         ),
         Mistake(
-            "heartbeats: tcp://*:7710\nevents: tcp://*:7710",
-            "phi.yaml:2: tcp://*:7710 is in both heartbeats and events: each needs an endpoint of its own"),
+            "heartbeats: tcp://localhost:7710\nevents: tcp://localhost:7710",
+            "phi.yaml:2: tcp://localhost:7710 is in both heartbeats and events: each needs an endpoint of its own"),
         Mistake(
             "heartbeats: tcp://127.0.0.1:7712",
             "phi.yaml:1: tcp://127.0.0.1:7712 is in both heartbeats and control: each needs an endpoint of its own"),
         Mistake(
-            "events: [tcp://*:1, tcp://*:1]",
-            "phi.yaml:1: tcp://*:1 is twice in events: each needs an endpoint of its own"),
+            "events: [tcp://localhost:1, tcp://localhost:1]",
+            "phi.yaml:1: tcp://localhost:1 is twice in events: each needs an endpoint of its own"),
         Mistake(
             "groups: {edge: {expect: [a, b]}}\nlimits: {nodes: 1}",
             "phi.yaml:1: expect lists 2 nodes, but limits.nodes is only 1: raise the limit"),

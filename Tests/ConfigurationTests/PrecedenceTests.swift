@@ -14,8 +14,8 @@ import Testing
 
     @Test func `takes each key from the last source that sets it`() throws {
         let file = """
-            events: tcp://file:1
-            control: tcp://file:2
+            events: ipc://file:1
+            control: ipc://file:2
             retention: 1h
             join_within: 1h
             hold: {share: 0.1, min_excess: 3}
@@ -24,16 +24,16 @@ import Testing
             """
         let environment = [
             "PHI_RETENTION": "2h", "PHI_JOIN_WITHIN": "2h", "PHI_HOLD": "{share: 0.2}", "PHI_LIMITS": "{nodes: 11}",
-            "PHI_STATE": "", "PHI_CONTROL": "tcp://env:1 tcp://env:2",
+            "PHI_STATE": "", "PHI_CONTROL": "ipc://env:1 ipc://env:2",
         ]
         let options = [
             OptionSetting("--retention", "retention", text: "3h"), .init("--max-nodes", "limits", "nodes", text: "12"),
-            .init("--events", "events", list: ["tcp://option:1", "tcp://option:2"]),
+            .init("--events", "events", list: ["ipc://option:1", "ipc://option:2"]),
         ]
         let configuration = try read(file, environment: environment, options: options).configuration
         #expect(configuration.heartbeats == ServiceConfiguration().heartbeats)
-        #expect(configuration.control == ["tcp://env:1", "tcp://env:2"])
-        #expect(configuration.events == ["tcp://option:1", "tcp://option:2"])
+        #expect(configuration.control == ["ipc://env:1", "ipc://env:2"])
+        #expect(configuration.events == ["ipc://option:1", "ipc://option:2"])
         #expect(configuration.retention == .seconds(3 * 3600))
         #expect(configuration.joinWithin == .seconds(2 * 3600))
         #expect(configuration.hold == HoldRule(share: 0.2, minExcess: 3))
@@ -90,9 +90,9 @@ import Testing
     }
 
     @Test func `that connects to nodes binds no heartbeat endpoint by default`() throws {
-        #expect(try read("connect: tcp://node:1").configuration.heartbeats == [])
-        let both = try read("connect: tcp://node:1\nheartbeats: tcp://*:7710").configuration
-        #expect((both.heartbeats, both.connect) == (["tcp://*:7710"], ["tcp://node:1"]))
+        #expect(try read("connect: ipc://node:1").configuration.heartbeats == [])
+        let both = try read("connect: ipc://node:1\nheartbeats: tcp://localhost:7710").configuration
+        #expect((both.heartbeats, both.connect) == (["tcp://localhost:7710"], ["ipc://node:1"]))
     }
 
     @Test func `merges the expected nodes of all sources without duplicates`() throws {
@@ -152,7 +152,7 @@ import Testing
 
     @Test func `survives a round trip through YAML`() throws {
         let file = """
-            heartbeats: ["tcp://[::1]:7710", "ipc://a b,c", tcp://*:1]
+            heartbeats: ["tcp://[::1]:7710", "ipc://a b,c", tcp://localhost:1]
             levels: {suspect: "mistakes=1/30d,within=3s", "a: \\"odd\\" # one": phi=2.5, off: phi=9}
             groups: {"null": {levels: {off: phi=3}}, edge: {expect: ["-1", "é", "~", "x: y", "\\u200e"]}}
             nodes: {edge/edge-1: {levels: {suspect: price=1000}}}

@@ -35,8 +35,10 @@ import Testing
     }
 
     @Test(arguments: [
-        ("heartbeats: tcp://*:1", "heartbeats"), ("connect: tcp://a:1\nheartbeats: tcp://127.0.0.1:7710", "connect"),
-        ("events: tcp://*:1", "events"), ("control: tcp://*:1", "control"), ("detector: normal", "detector"),
+        ("heartbeats: tcp://localhost:1", "heartbeats"),
+        ("connect: ipc://a\nheartbeats: tcp://127.0.0.1:7710", "connect"),
+        ("events: tcp://localhost:1", "events"), ("control: tcp://localhost:1", "control"),
+        ("detector: normal", "detector"),
         ("profile: wifi", "profile"), ("retention: 1h", "retention"), ("state: s", "state"), ("record: r", "record"),
         ("limits: {nodes: 5}", "limits"), ("log: json", "log"),
     ]) func `refuses changes that need a restart, and reports them`(line: String, key: String) throws {

@@ -1,3 +1,4 @@
+import HeartbeatProtocol
 import PhiAccrual
 import Platform
 import ReceivingService
@@ -12,7 +13,7 @@ extension Instant {
     private typealias Observation = ConnectionGuard.Observation
 
     private func observation(
-        _ descriptor: Int32, at port: ConnectionGuard.Port = .heartbeats, received: Int = 0, confirmed: Int = 0,
+        _ descriptor: Int32, at port: ServicePort = .heartbeats, received: Int = 0, confirmed: Int = 0,
         unconfirmed: Int = 0
     ) -> Observation {
         Observation(
@@ -120,7 +121,7 @@ extension Instant {
             let observations = (1...100).map { observation(Int32($0), received: 30_000 * second) }
             let decision = guardian.check(observations, short(), at: .seconds(second))
             #expect(decision.cuts.isEmpty)
-            if decision.reset == ConnectionGuard.Port.heartbeats { resets.append(second) }
+            if decision.reset == ServicePort.heartbeats { resets.append(second) }
         }
         #expect(resets == [5, 10, 15])
     }

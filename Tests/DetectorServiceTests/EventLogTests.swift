@@ -18,27 +18,27 @@ import Testing
     @Test func `returns the events since a sequence number, page by page`() throws {
         var log = EventLog(epoch: 7, capacity: 100)
         for _ in 0..<5 { _ = try log.add("a", .trusted) }
-        let first = try #require(log.events(since: 1, prefix: "", limit: 2))
+        let first = try #require(log.events(since: 1, prefixes: [[]], limit: 2))
         #expect(first.events.map(\.sequence) == [2, 3])
         #expect(first.more && first.through == 3)
-        let second = try #require(log.events(since: 3, prefix: "", limit: 2))
+        let second = try #require(log.events(since: 3, prefixes: [[]], limit: 2))
         #expect(second.events.map(\.sequence) == [4, 5])
         #expect(!second.more && second.through == 5)
-        #expect(try #require(log.events(since: 5, prefix: "", limit: 2)).events.isEmpty)
+        #expect(try #require(log.events(since: 5, prefixes: [[]], limit: 2)).events.isEmpty)
     }
 
     @Test func `reports events that are gone or not yet there`() throws {
         var log = EventLog(epoch: 7, capacity: 3)
         for _ in 0..<5 { _ = try log.add("a", .trusted) }
-        #expect(log.events(since: 1, prefix: "", limit: 10) == nil)
-        #expect(log.events(since: 2, prefix: "", limit: 10)?.events.map(\.sequence) == [3, 4, 5])
-        #expect(log.events(since: 6, prefix: "", limit: 10) == nil)
+        #expect(log.events(since: 1, prefixes: [[]], limit: 10) == nil)
+        #expect(log.events(since: 2, prefixes: [[]], limit: 10)?.events.map(\.sequence) == [3, 4, 5])
+        #expect(log.events(since: 6, prefixes: [[]], limit: 10) == nil)
     }
 
     @Test func `filters by topic and still reports how far the page is complete`() throws {
         var log = EventLog(epoch: 7, capacity: 100)
         for node in ["node-1", "node-10", "node-1", "node-2"] { _ = try log.add(node, .trusted) }
-        let page = try #require(log.events(since: 0, prefix: "e1/suspect/g/node-1/", limit: 10))
+        let page = try #require(log.events(since: 0, prefixes: [Array("e1/suspect/g/node-1/".utf8)], limit: 10))
         #expect(page.events.map(\.sequence) == [1, 3])
         #expect(page.through == 4)
     }
@@ -46,8 +46,12 @@ import Testing
     @Test func `filters topics by their bytes`() throws {
         var log = EventLog(epoch: 7, capacity: 100)
         for node in ["\u{E9}", "e\u{301}x"] { _ = try log.add(node, .trusted) }
-        #expect(log.events(since: 0, prefix: "e1/suspect/g/\u{E9}", limit: 10)?.events.map(\.sequence) == [1])
-        #expect(log.events(since: 0, prefix: "e1/suspect/g/e", limit: 10)?.events.map(\.sequence) == [2])
+        #expect(
+            log.events(since: 0, prefixes: [Array("e1/suspect/g/\u{E9}".utf8)], limit: 10)?.events.map(\.sequence) == [
+                1
+            ])
+        #expect(
+            log.events(since: 0, prefixes: [Array("e1/suspect/g/e".utf8)], limit: 10)?.events.map(\.sequence) == [2])
     }
 
     @Test func `keeps the last event of each node as state, and drops forgotten nodes`() throws {
@@ -58,11 +62,11 @@ import Testing
         ] {
             _ = try log.add(node, verdict)
         }
-        let state = log.snapshot(since: 0, prefix: "", limit: 10)
+        let state = log.snapshot(since: 0, prefixes: [[]], limit: 10)
         #expect(state.events.map(\.sequence) == [3, 5])
         #expect(state.through == 6)
-        #expect(log.snapshot(since: 3, prefix: "", limit: 10).events.map(\.sequence) == [5])
-        let paged = log.snapshot(since: 0, prefix: "", limit: 1)
+        #expect(log.snapshot(since: 3, prefixes: [[]], limit: 10).events.map(\.sequence) == [5])
+        let paged = log.snapshot(since: 0, prefixes: [[]], limit: 1)
         #expect(paged.events.map(\.sequence) == [3])
         #expect(paged.more && paged.through == 3)
         #expect(try log.add("c", .learning).previous == 0)  // a node that comes back is new
@@ -84,7 +88,7 @@ import Testing
     @Test func `keeps its state small when one node changes forever`() throws {
         var log = EventLog(epoch: 7, capacity: 10)
         for index in 0..<5000 { _ = try log.add("a", index % 2 == 0 ? .suspected : .trusted) }
-        #expect(log.snapshot(since: 0, prefix: "", limit: 10).events.map(\.sequence) == [5000])
+        #expect(log.snapshot(since: 0, prefixes: [[]], limit: 10).events.map(\.sequence) == [5000])
         #expect(log.state.count <= 65)
     }
 

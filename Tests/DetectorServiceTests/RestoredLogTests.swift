@@ -88,15 +88,15 @@ import Testing
         let (log, restored) = (pair.log, try pair.restored(capacity: capacity))
         #expect(restored.epoch == log.epoch && restored.lastSequence == log.lastSequence)
         #expect(
-            sequences(restored.snapshot(since: 0, prefix: "", limit: 1000))
-                == sequences(log.snapshot(since: 0, prefix: "", limit: 1000)))
+            sequences(restored.snapshot(since: 0, prefixes: [[]], limit: 1000))
+                == sequences(log.snapshot(since: 0, prefixes: [[]], limit: 1000)))
         #expect(
-            restored.snapshot(since: 0, prefix: "", limit: 1000).events.map(\.json)
-                == log.snapshot(since: 0, prefix: "", limit: 1000).events.map(\.json))
+            restored.snapshot(since: 0, prefixes: [[]], limit: 1000).events.map(\.json)
+                == log.snapshot(since: 0, prefixes: [[]], limit: 1000).events.map(\.json))
         for since in Set((0..<20).map { _ in UInt64.random(in: 0...log.lastSequence + 1, using: &random) }) {
-            let before = log.events(since: since, prefix: "", limit: 1000)
+            let before = log.events(since: since, prefixes: [[]], limit: 1000)
             guard before != nil || since > log.lastSequence else { continue }  // the store may keep more events
-            #expect(sequences(restored.events(since: since, prefix: "", limit: 1000)) == sequences(before))
+            #expect(sequences(restored.events(since: since, prefixes: [[]], limit: 1000)) == sequences(before))
         }
         for level in ["suspect", "evict"] {
             #expect(
@@ -121,8 +121,8 @@ import Testing
         var pair = try Pair(capacity: 100)
         for level in ["suspect", "old"] { try pair.transition(of: "a", to: .trusted, at: level) }
         let log = try pair.restored(levels: ["suspect"], capacity: 100)
-        #expect(sequences(log.snapshot(since: 0, prefix: "", limit: 10)) == [1])
-        #expect(sequences(log.events(since: 0, prefix: "", limit: 10)) == [1, 2])
+        #expect(sequences(log.snapshot(since: 0, prefixes: [[]], limit: 10)) == [1])
+        #expect(sequences(log.events(since: 0, prefixes: [[]], limit: 10)) == [1, 2])
         #expect(log.counts["old"] == nil)
     }
 }

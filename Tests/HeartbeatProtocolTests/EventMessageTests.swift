@@ -119,7 +119,7 @@ import Testing
     @Test func `has this form for a notice`() throws {
         #expect(
             try json(notice(.unnamed, named: false)) == """
-                {"at":"2026-01-01T00:01:00.000000005Z","code":"unnamed","epoch":1767225600000,\
+                {"at":"2026-01-01T00:01:00.000000005Z","by":null,"code":"unnamed","epoch":1767225600000,\
                 "explanation":"Heartbeats with key 0000000000000abc arrive, but the node has not announced its name yet. \
                 The node is watched; its events are published once its name is known.",\
                 "group":null,"key":"0000000000000abc","kind":"notice","labels":{},"limit":null,"node":null,\

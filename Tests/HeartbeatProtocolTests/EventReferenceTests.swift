@@ -47,20 +47,22 @@ import Testing
 
     @Test func `has all codes`() throws {
         let policy = PolicyTable.EffectivePolicy(policy: .phi(8))
-        let notices: [ServiceNotice] = [
-            .started(away: nil), .stopped, .observed(.paused(.zero)), .observed(.overloaded),
-            .observed(.caughtUp(.zero)),
-            .observed(.machineSuspended(.zero)), .observed(.clockStepped(.zero)), .pausedRepeatedly(count: 1, .zero),
-            .restarted(count: 1), .unnamed(count: 1), .limitReached(.nodes, refused: 1), .socketReset("events"),
-            .feedBehind(.zero), .feedCaughtUp(.zero), .stateStoreLost(""), .recordingStopped(""),
-            .tuned(level: "suspect", scope: .everyone, .phi(8), effectivePolicy: policy),
-            .tuned(level: "suspect", scope: .everyone, nil, effectivePolicy: policy), .reloaded(""),
-            .holdReleased(group: nil), .duplicateAgent(try NodeIdentity(group: "a", name: "b")),
-        ]
+        let notices: [ServiceNotice] =
+            [
+                .started(away: nil), .stopped, .observed(.paused(.zero)), .observed(.overloaded),
+                .observed(.caughtUp(.zero)),
+                .observed(.machineSuspended(.zero)), .observed(.clockStepped(.zero)),
+                .pausedRepeatedly(count: 1, .zero),
+                .restarted(count: 1), .unnamed(count: 1), .limitReached(.nodes, refused: 1), .socketReset("events"),
+                .feedBehind(.zero), .feedCaughtUp(.zero), .stateStoreLost(""), .recordingStopped(""),
+                .tuned(level: "suspect", scope: .everyone, .phi(8), effectivePolicy: policy),
+                .tuned(level: "suspect", scope: .everyone, nil, effectivePolicy: policy), .reloaded(""),
+                .holdReleased(group: nil), .duplicateAgent(try NodeIdentity(group: "a", name: "b")),
+            ] + AccessNotice.Code.allCases.map { .access(AccessNotice($0, "")) }
         for notice in notices {
             switch notice {  // A new case does not compile here: add it to the list above, too.
             case .started, .stopped, .observed, .pausedRepeatedly, .restarted, .unnamed, .limitReached, .socketReset,
-                .feedBehind,
+                .feedBehind, .access,
                 .feedCaughtUp, .stateStoreLost, .recordingStopped, .tuned, .reloaded, .duplicateAgent, .holdReleased:
                 break
             }

@@ -13,7 +13,7 @@ import Testing
 
     @Test func `to explain has this JSON`() throws {
         let json = #"""
-            {"at":"2026-01-02T03:04:05.000000006Z","code":"restarted","epoch":7,"explanation":"Why.","group":"lab",\#
+            {"at":"2026-01-02T03:04:05.000000006Z","by":null,"code":"restarted","epoch":7,"explanation":"Why.","group":"lab",\#
             "key":null,"kind":"notice","labels":{},"limit":null,"node":"a","numbers":{},"prev":0,"scope":null,"sequence":18}
             """#
         let answer = ExplainAnswer(

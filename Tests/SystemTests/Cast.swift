@@ -98,7 +98,7 @@ extension TestBed {
 // A client belongs to one thread, and a waiting test may change threads: each request opens its own client.
 extension RunningDetector {
     func request<Answer: Codable & Sendable>(_ request: DetectorRequest) throws -> Answer {
-        var client = try ControlClient(endpoint: Endpoint(control))
+        var client = try ControlClient(endpoint: TestKeys.endpoint(control))
         return try client.request(request, within: testTimeout)
     }
     var status: StatusAnswer { get throws { try request(.status) } }

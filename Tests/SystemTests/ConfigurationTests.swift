@@ -101,6 +101,12 @@ extension SystemTests {
                           groups: 1000  # default
                           node_metrics: 1000  # default
                         http: 127.0.0.1:7780  # default
+                        security:
+                          key: none  # default
+                          roles: none  # default
+                          previous_key: none  # default
+                          previous_endpoints: []  # default
+                          ipc_mode: 0600  # default
                         insecure: false  # default
                         log: logfmt  # default
                         log_level: info  # default
@@ -174,6 +180,7 @@ extension SystemTests {
 
         @Test func `from the examples is valid`() async throws {
             try await TestBed.run { bed in
+                try await bed.phi("keygen", "--init", "keys").expectSuccess()
                 let program = try bed.phi("detect", "--check-config", "--config", TestBed.root + "/examples/phi.yaml")
                 #expect(try await program.exit() == 0, "\(program.errors)")
                 #expect(program.errors == [])

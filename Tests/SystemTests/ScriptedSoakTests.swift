@@ -13,12 +13,21 @@ extension SystemTests.Soaks {
     @Test(Soak.metrics.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `HTTP serves Prometheus, and withstands hostile clients`() async throws { try await runScript(of: .metrics) }
 
+    @Test(Soak.handshakes.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
+    func `attackers with and without keys change no node`() async throws { try await runScript(of: .handshakes) }
+
     private func runScript(of soak: Soak) async throws {
         try await TestBed.run { bed in
             let script = try bed.python(
                 .tool("soaks/\(soak.rawValue).py"), "--phi", try TestBed.phi, "--short", "--seed", "\(try soak.seed())")
-            let status = try await script.exit()
-            #expect(status == 0, "\((script.output + script.errors).joined(separator: "\n"))")
+            try await script.expectSuccess()
         }
+    }
+}
+
+extension RunningProgram {
+    func expectSuccess() async throws {
+        let status = try await exit()
+        #expect(status == 0, "\((output + errors).joined(separator: "\n"))")
     }
 }

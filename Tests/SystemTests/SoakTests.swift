@@ -149,7 +149,7 @@ extension SystemTests {
                 defer { cable.remove() }
                 let program = try bed.phi(
                     after: cable.entering(.near),
-                    ["detect", "--heartbeats", "tcp://\(CutCable.address):7710", "--level"]
+                    ["detect", "--insecure", "--heartbeats", "tcp://\(CutCable.address):7710", "--level"]
                         + ["suspect=mistakes=1/1h,within=3s", "--control", "ipc://\(bed.path("control"))"])
                 _ = try await program.note("ready") { $0.contains("message=ready") }
                 let detector = RunningDetector(
@@ -163,7 +163,8 @@ extension SystemTests {
                     _ = try bed.phi(
                         after: cable.entering(.far),
                         [
-                            "swarm", "--to", "tcp://\(CutCable.address):7710", "--group", group, "--nodes", "100",
+                            "swarm", "--insecure", "--to", "tcp://\(CutCable.address):7710", "--group", group,
+                            "--nodes", "100",
                             "--for", "10m",
                         ])
                 }
@@ -193,7 +194,7 @@ extension SystemTests {
 extension RunningDetector {
     fileprivate var nodes: [NodesAnswer.Node] {
         get throws {
-            var client = try ControlClient(endpoint: Endpoint(control))
+            var client = try ControlClient(endpoint: TestKeys.endpoint(control))
             return try client.nodes(within: testTimeout)
         }
     }

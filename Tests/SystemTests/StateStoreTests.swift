@@ -173,7 +173,7 @@ extension RunningDetector {
     }
     /// Sets policies one after the other, then sends `last` without waiting for its answer.
     func tune(_ policies: [Policy], andThen last: Policy? = nil) throws {
-        var client = try ControlClient(endpoint: Endpoint(control))
+        var client = try ControlClient(endpoint: TestKeys.endpoint(control))
         for policy in policies {
             let _: TuneAnswer = try client.request(.tune(.everyone(policy)), within: testTimeout)
         }

@@ -13,6 +13,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case frames  // sends mutated frames to all ports: 100,000 or ten million
     case gossip  // stops and kills agents: 6, or 60 beside those of Serf; simulates 30, or 1,000 and 10,000
     case groups  // freezes 20 groups of nodes that beat at very different intervals
+    case handshakes  // attacks each port with valid and invalid keys, 2,000 or 100,000 times; in full also their cost
     case hooks  // stops and kills a watcher that runs commands for 60 or 1,000 suspicions: 10 or 100 times each
     case jeromq  // watches a node that uses JeroMQ, beside a subscriber that does: for 10 s, or five minutes with a cut
     case kills  // kills a detector with persistent state again and again, in the middle of its work: 3 or 50 times

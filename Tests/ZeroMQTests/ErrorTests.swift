@@ -58,7 +58,7 @@ import ZeroMQ
         ),
     ]) func `explains what is wrong with an endpoint`(address: String, sentence: String) throws {
         let socket = try Socket(.publish, in: context)
-        let error = #expect(throws: ZeroMQError.self) { try socket.bind(to: Endpoint(address)) }
+        let error = #expect(throws: ZeroMQError.self) { try socket.bind(to: Endpoint(address, security: .insecure)) }
         #expect(error?.description == sentence)
     }
 

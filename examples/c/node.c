@@ -15,6 +15,8 @@
 #include <time.h>
 #include <zmq.h>
 
+#include "keys.h"
+
 /* Flags of a heartbeat. */
 enum { LEAVING = 1, LONG_FORM = 2 };
 
@@ -98,6 +100,7 @@ int main(int count, char **arguments) {
     };
     for (size_t at = 0; at < sizeof options / sizeof *options; at++)
         zmq_setsockopt(socket, options[at].name, &options[at].value, sizeof options[at].value);
+    use_keys(socket);
     if (zmq_connect(socket, arguments[1]) != 0) {
         fprintf(stderr, "cannot connect to %s: %s\n", arguments[1], zmq_strerror(zmq_errno()));
         return 1;

@@ -14,6 +14,8 @@
 #include <string.h>
 #include <zmq.h>
 
+#include "keys.h"
+
 #define note(...) (fprintf(stderr, __VA_ARGS__), fputc('\n', stderr))
 
 static void *control;       /* the socket for requests */
@@ -33,6 +35,7 @@ static void *connect_socket(void *context, int kind, const char *endpoint) {
     };
     for (size_t at = 0; at < sizeof options / sizeof *options; at++)
         zmq_setsockopt(socket, options[at][0], &options[at][1], sizeof(int));
+    use_keys(socket);
     if (zmq_connect(socket, endpoint) == 0) return socket;
     note("cannot connect to %s: %s", endpoint, zmq_strerror(zmq_errno()));
     exit(1);

@@ -1,4 +1,9 @@
-# A detector, and a web server whose sidecar sends heartbeats. Push the image to your registry first, and name it below.
+# A detector, and a web server whose sidecar sends heartbeats. Push the image to your registry first, and name it below. Make the keys:
+#   phi keygen --init keys && phi keygen --token keys/prometheus >> keys/roles/tokens
+#   kubectl create configmap phi-roles --from-file keys/roles
+#   kubectl create secret generic phi-detector --from-file keys/detector.key
+#   kubectl create secret generic phi-publisher --from-file keys/publisher.key --from-file keys/detector.pub
+#   kubectl create secret generic phi-prometheus --from-file keys/prometheus.token
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: phi}
@@ -6,8 +11,7 @@ data:
   phi.yaml: |
     heartbeats: tcp://*:7710
     http: 0.0.0.0:7780
-    # INSECURE until Phi has keys: every pod that reaches these ports can send heartbeats and read metrics.
-    insecure: true
+    security: {key: /run/keys/detector.key, roles: /run/roles}
     state: /var/lib/phi/state
     # Pods get new names, so dead ones never return.
     retention: 1h
@@ -48,9 +52,13 @@ spec:
           volumeMounts:
             - {name: configuration, mountPath: /etc/phi}
             - {name: state, mountPath: /var/lib/phi}
+            - {name: keys, mountPath: /run/keys}
+            - {name: roles, mountPath: /run/roles}
       volumes:
         - {name: configuration, configMap: {name: phi}}
         - {name: state, persistentVolumeClaim: {claimName: phi}}
+        - {name: keys, secret: {secretName: phi-detector, defaultMode: 288}}  # 0440
+        - {name: roles, configMap: {name: phi-roles}}
 ---
 apiVersion: v1
 kind: Service
@@ -72,13 +80,19 @@ spec:
   template:
     metadata: {labels: {app: web}}
     spec:
+      securityContext: {fsGroup: 10001}
+      volumes: [{name: keys, secret: {secretName: phi-publisher, defaultMode: 288}}]
       containers:
         - name: web
           image: nginx:1.28
           readinessProbe: {httpGet: {path: /, port: 80}}
         - name: heartbeats
           image: phi:0.2.0
-          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: PHI_KEY, value: /run/keys/publisher.key}
+            - {name: PHI_SERVER_KEY, value: /run/keys/detector.pub}
+          volumeMounts: [{name: keys, mountPath: /run/keys}]
           # Heartbeats begin when the server answers, and end without a goodbye when it no longer does.
           # The container runs on, because its end would take the pod out of service.
           command:

@@ -4,4 +4,4 @@ kind: ServiceMonitor
 metadata: {name: phi}
 spec:
   selector: {matchLabels: {app: phi}}
-  endpoints: [{port: http, interval: 15s}]
+  endpoints: [{port: http, interval: 15s, authorization: {credentials: {name: phi-prometheus, key: prometheus.token}}}]

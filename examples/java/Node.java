@@ -1,6 +1,8 @@
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.concurrent.CountDownLatch;
@@ -34,7 +36,28 @@ public class Node {
         socket.setDelayAttachOnConnect(true); // without a connection, nothing is queued: a late heartbeat is worthless
         socket.setSndHWM(16);
         socket.setLinger(500); // ms for the goodbye to leave
+        useKeys(socket);
         socket.connect(endpoint);
+    }
+
+    /**
+     * Encrypts and authenticates, if PHI_KEY and PHI_SERVER_KEY name files of 'phi keygen'. With JeroMQ 0.4 or later, call
+     * the three methods directly. The version in Debian 12 lacks them.
+     */
+    private static void useKeys(ZMQ.Socket socket) {
+        String key = System.getenv("PHI_KEY");
+        if (key == null) return;
+        try {
+            for (String[] setting : new String[][] {
+                {"setCurveSecretKey", key}, {"setCurvePublicKey", key.replaceAll("key$", "pub")},
+                {"setCurveServerKey", System.getenv("PHI_SERVER_KEY")},
+            }) {
+                byte[] text = Files.readAllLines(Path.of(setting[1])).get(1).getBytes(StandardCharsets.US_ASCII);
+                ZMQ.Socket.class.getMethod(setting[0], byte[].class).invoke(socket, (Object) text);
+            }
+        } catch (Exception error) {
+            throw new IllegalStateException("cannot use the keys: check their files, and that JeroMQ is 0.4 or later", error);
+        }
     }
 
     public static void main(String[] arguments) throws Exception {

@@ -4,6 +4,8 @@ import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Map;
 import org.zeromq.ZMQ;
 
@@ -44,6 +46,26 @@ public class Subscriber {
         requests = connect(ZMQ.DEALER, control);
     }
 
+    /**
+     * Encrypts and authenticates, if PHI_KEY and PHI_SERVER_KEY name files of 'phi keygen'. With JeroMQ 0.4 or later, call
+     * the three methods directly. The version in Debian 12 lacks them.
+     */
+    private static void useKeys(ZMQ.Socket socket) {
+        String key = System.getenv("PHI_KEY");
+        if (key == null) return;
+        try {
+            for (String[] setting : new String[][] {
+                {"setCurveSecretKey", key}, {"setCurvePublicKey", key.replaceAll("key$", "pub")},
+                {"setCurveServerKey", System.getenv("PHI_SERVER_KEY")},
+            }) {
+                byte[] text = Files.readAllLines(Path.of(setting[1])).get(1).getBytes(StandardCharsets.US_ASCII);
+                ZMQ.Socket.class.getMethod(setting[0], byte[].class).invoke(socket, (Object) text);
+            }
+        } catch (Exception error) {
+            throw new IllegalStateException("cannot use the keys: check their files, and that JeroMQ is 0.4 or later", error);
+        }
+    }
+
     private ZMQ.Socket connect(int type, String endpoint) {
         ZMQ.Socket socket = context.socket(type);
         socket.setReceiveTimeOut(1000); // ms
@@ -54,6 +76,7 @@ public class Subscriber {
             socket.subscribe(prefix.getBytes(StandardCharsets.UTF_8));
             socket.subscribe("b1/".getBytes(StandardCharsets.UTF_8)); // a beacon each second
         }
+        useKeys(socket);
         socket.connect(endpoint);
         return socket;
     }

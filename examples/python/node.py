@@ -6,11 +6,13 @@
 """
 
 import hashlib
+import os
 import signal
 import struct
 import sys
 import threading
 import time
+from pathlib import Path
 
 import zmq
 
@@ -26,6 +28,17 @@ def heartbeat(group, name, interval, incarnation, sequence, sent, leaving=False)
     )
 
 
+def use_keys(socket):
+    """Encrypts and authenticates, if PHI_KEY and PHI_SERVER_KEY name files of 'phi keygen'."""
+    def read(variable):
+        return Path(os.environ[variable]).read_bytes().split()[-1]
+
+    if os.environ.get("PHI_KEY"):
+        socket.curve_secretkey = read("PHI_KEY")
+        socket.curve_publickey = zmq.curve_public(read("PHI_KEY"))
+        socket.curve_serverkey = read("PHI_SERVER_KEY")
+
+
 def main(endpoint, group, name, interval):
     context = zmq.Context()
     socket = context.socket(zmq.PUB)
@@ -34,6 +47,7 @@ def main(endpoint, group, name, interval):
     socket.connect_timeout = 2000  # ms; by default, an attempt can take minutes
     socket.heartbeat_ivl = socket.heartbeat_timeout = 7000  # ms; replaces a connection whose other end is gone
     socket.linger = 500  # ms for the goodbye to leave
+    use_keys(socket)
     socket.connect(endpoint)
 
     stopped = threading.Event()

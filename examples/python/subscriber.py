@@ -11,14 +11,27 @@ connection breaks. The numbers of later events and beacons reveal that, and the 
 
 import itertools
 import json
+import os
 import signal
 import sys
+from pathlib import Path
 
 import zmq
 
 
 def note(text):
     print(text, file=sys.stderr, flush=True)
+
+
+def use_keys(socket):
+    """Encrypts and authenticates, if PHI_KEY and PHI_SERVER_KEY name files of 'phi keygen'."""
+    def read(variable):
+        return Path(os.environ[variable]).read_bytes().split()[-1]
+
+    if os.environ.get("PHI_KEY"):
+        socket.curve_secretkey = read("PHI_KEY")
+        socket.curve_publickey = zmq.curve_public(read("PHI_KEY"))
+        socket.curve_serverkey = read("PHI_SERVER_KEY")
 
 
 def connect(context, kind, endpoint):
@@ -28,6 +41,7 @@ def connect(context, kind, endpoint):
     if kind == zmq.DEALER:
         socket.immediate = True  # no request is queued for a detector that is gone
         socket.heartbeat_ivl = 5000  # ms; replaces a connection whose other end is gone
+    use_keys(socket)
     socket.connect(endpoint)
     return socket
 

@@ -62,7 +62,9 @@ extension Detector {
         if nodes.coldStates[slot].others.contender != nil {
             contender.observe(heartbeat, isForeign: newest.isForeign(heartbeat, interval: schedule))
         }
-        if isCopy { contender.isReplay = true }
+        if isCopy || nodes.coldStates[slot].former?.isRepeated(by: heartbeat, interval: schedule) == true {
+            contender.isReplay = true
+        }
         nodes.coldStates[slot].others.contender = contender
         if contender.turns >= WatchedNode.requiredConfirmations {
             emitDuplicateNode(slot, nodes.coldStates[slot].others.sharedName, at: now, into: &events)

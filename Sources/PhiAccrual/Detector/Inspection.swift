@@ -166,8 +166,9 @@ extension Detector {
     }
 
     /// Whether the node is known, and announced its name.
-    package func hasName(_ key: NodeKey) -> Bool {
-        nodes.slot(of: key).map { nodes.coldStates[$0].identity != nil } ?? false
+    package func hasName(_ key: NodeKey) -> Bool { identity(of: key) != nil }
+    package func identity(of key: NodeKey) -> NodeIdentity? {
+        nodes.slot(of: key).flatMap { nodes.coldStates[$0].identity }
     }
 
     package func knows(_ key: NodeKey) -> Bool { nodes.slot(of: key) != nil }

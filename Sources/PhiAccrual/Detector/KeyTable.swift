@@ -3,7 +3,7 @@ package struct KeyTable: Sendable {
     /// Key and slot side by side, so that a look-up costs one cache miss.
     private struct Bucket {
         var key: UInt64 = 0
-        var slot: Int32 = -1  // −1: empty
+        var slot = -1  // −1: empty
     }
     private var buckets = Array(repeating: Bucket(), count: 16)
     package private(set) var count = 0
@@ -31,7 +31,7 @@ package struct KeyTable: Sendable {
     package subscript(key: UInt64) -> Int? {
         var bucket = home(of: key)
         while buckets[bucket].slot >= 0 {
-            if buckets[bucket].key == key { return Int(buckets[bucket].slot) }
+            if buckets[bucket].key == key { return buckets[bucket].slot }
             bucket = (bucket + 1) & mask
         }
         return nil
@@ -40,7 +40,7 @@ package struct KeyTable: Sendable {
     /// - Precondition: `key` is not in the table.
     package mutating func insert(_ key: UInt64, slot: Int) {
         if count * 2 >= buckets.count { grow() }
-        put(key, slot: Int32(slot))
+        put(key, slot: slot)
         count += 1
     }
 
@@ -62,7 +62,7 @@ package struct KeyTable: Sendable {
         buckets[hole] = Bucket()
     }
 
-    private mutating func put(_ key: UInt64, slot: Int32) {
+    private mutating func put(_ key: UInt64, slot: Int) {
         var bucket = home(of: key)
         while buckets[bucket].slot >= 0 { bucket = (bucket + 1) & mask }
         buckets[bucket] = Bucket(key: key, slot: slot)

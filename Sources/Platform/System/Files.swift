@@ -38,3 +38,45 @@ package func writeAll(_ bytes: [UInt8], to descriptor: Int32) -> Int32? {
     }
     return nil
 }
+
+/// What the system knows about a file. It differs after every change of the file.
+package struct FileStatus: Hashable, Sendable {
+    package let permissions: UInt16
+    package let isRegular: Bool
+    package let isFolder: Bool
+    package let owner: UInt32
+    package let size: Int
+    private let version: SIMD3<Int>
+
+    /// Follows links. Nil with `errno` if there is no such file, or it cannot be reached.
+    package init?(of path: String) {
+        var status = stat()
+        guard stat(path, &status) == 0 else { return nil }
+        #if canImport(Darwin)
+            let changed = status.st_ctimespec
+        #else
+            let changed = status.st_ctim
+        #endif
+        (isRegular, isFolder) = (status.st_mode & S_IFMT == S_IFREG, status.st_mode & S_IFMT == S_IFDIR)
+        (permissions, owner, size) = (UInt16(status.st_mode & 0o777), status.st_uid, Int(status.st_size))
+        version = [Int(truncatingIfNeeded: status.st_ino), changed.tv_sec, changed.tv_nsec]
+    }
+}
+
+/// The text of a regular file, up to `size` bytes. Nil with `errno` if it cannot be read.
+package func readText(of path: String, size: Int) -> String? {
+    let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+    guard descriptor >= 0 else { return nil }
+    defer { close(descriptor) }
+    var bytes = [UInt8](repeating: 0, count: size)
+    let count = read(descriptor, &bytes, size)
+    return count < 0 ? nil : String(decoding: bytes[..<count], as: UTF8.self)
+}
+
+/// What `errno` says, for people.
+package var lastErrorText: String { String(cString: strerror(errno)) }
+
+/// The value of an environment variable; nil if it is not set, or empty.
+package func environmentValue(_ name: String) -> String? {
+    getenv(name).flatMap { $0.pointee == 0 ? nil : String(cString: $0) }
+}

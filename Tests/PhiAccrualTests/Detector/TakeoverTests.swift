@@ -114,6 +114,15 @@ import Testing
         }
         #expect(watch.verdict("a") == .suspected)
     }
+    @Test func `that repeats the start before the last one revives no node`() {
+        var watch = trusted()
+        watch.receive("a", 0, incarnation: 6, sent: .seconds(105), at: .seconds(105))
+        watch.advance(to: .seconds(200))
+        for number in 0..<100 as Range<Int64> {
+            watch.receive("a", UInt32(number), incarnation: 5, sent: .seconds(number), at: .seconds(200 + number))
+        }
+        #expect(watch.verdict("a") == .suspected)
+    }
     @Test func `of an earlier incarnation revives no node, after its clock was set back`() {
         var watch = trusted()
         watch.advance(to: .seconds(200))

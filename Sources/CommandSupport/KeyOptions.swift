@@ -1,0 +1,101 @@
+import ArgumentParser
+import EventLoop
+import PhiAccrual
+import Platform
+import ZeroMQ
+
+/// The options of every command that talks to a detector or a relay.
+package struct KeyOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "File with the secret key of this program, from 'phi keygen' (default: PHI_KEY).", valueName: "file"))
+    var key: String?
+    @OptionGroup var servers: ServerKeyOption
+    @Flag(help: "Use addresses beyond this machine without keys (default: PHI_INSECURE=true).")
+    var insecure = false
+
+    package init() {}
+
+    package var keyFile: String? { (key ?? environmentValue("PHI_KEY")).flatMap { $0 == "none" ? nil : $0 } }
+    package var isInsecure: Bool { insecure || environmentValue("PHI_INSECURE") == "true" }
+
+    /// The endpoints with the security that the options ask for.
+    package func secured(_ endpoints: [Endpoint]) throws -> [Endpoint] {
+        try servers.secured(endpoints, key: keyFile.map(CurveSecretKey.init(contentsOfFile:)), isInsecure: isInsecure)
+    }
+    package func secured(_ endpoint: Endpoint) throws -> Endpoint { try secured([endpoint])[0] }
+
+    /// The same for a command that both connects and binds.
+    package func secured(connect: [Endpoint], bind: [Endpoint]) throws -> (connect: [Endpoint], bind: [Endpoint]) {
+        let all = try secured(connect + bind)
+        return (Array(all[..<connect.count]), Array(all[connect.count...]))
+    }
+}
+
+package struct ServerKeyOption: ParsableArguments {
+    @Option(
+        parsing: .unconditionalSingleValue,  // a key may begin with a hyphen
+        help: ArgumentHelp(
+            "Public key of the other side, or its file: one for all endpoints, or one for each in order (default: PHI_SERVER_KEY).",
+            valueName: "file"))
+    var serverKey: [String] = []
+
+    package init() {}
+
+    package func secured(_ endpoints: [Endpoint], key: CurveSecretKey?, isInsecure: Bool) throws -> [Endpoint] {
+        let names = serverKey.isEmpty ? environmentValue("PHI_SERVER_KEY").map { [$0] } ?? [] : serverKey
+        guard let key else {
+            guard serverKey.isEmpty else {
+                throw ValidationError("--server-key needs --key: make one with 'phi keygen NAME'")
+            }
+            try endpoints.requireLocal(unless: isInsecure)
+            return endpoints.map { $0.with(isInsecure ? .insecure : .localOnly) }
+        }
+        guard names.count == 1 || names.count == endpoints.count else {
+            throw ValidationError(
+                names.isEmpty
+                    ? "--key needs --server-key: name the public key of the other side, such as detector.pub"
+                    : "found \(names.count) server keys for \(counted(endpoints.count, "endpoint")): give one for all, or one for each"
+            )
+        }
+        let servers = try names.map { name in
+            let isFile = FileStatus(of: name) != nil || name.utf8.count != 40 || name.hasSuffix(".pub")
+            return try isFile ? CurvePublicKey(contentsOfFile: name) : CurvePublicKey(name)
+        }
+        return endpoints.enumerated().map { $1.with(.keys(key, server: servers[$0 % servers.count])) }
+    }
+}
+
+extension [Endpoint] {
+    package func requireLocal(unless isAllowed: Bool) throws {
+        if !isAllowed, let remote = first(where: \.isRemote) { throw ValidationError(remote.missingKeysSentence) }
+    }
+
+    /// Reports endpoints that are insecure, and then, once a minute until the program ends, those whose keys do not fit.
+    /// - Parameters:
+    ///   - kind: Of the socket that connects to them.
+    ///   - isWorking: Whether that socket has a connection. If it has, no further ones are made.
+    package func reportSecurityProblems(
+        as kind: Socket.Kind, unless isWorking: @escaping @Sendable () -> Bool = { false },
+        to report: @escaping @Sendable (String) -> Void = Console.note
+    ) throws {
+        for endpoint in self {
+            if endpoint.security == .insecure, endpoint.isRemote {
+                report("running with --insecure: messages to and from \(endpoint) can be read and forged")
+            }
+            _ = try SocketThread(name: "phi-trial") { [count] in
+                usleep(1_500_000)
+                // Among several endpoints, one may fail while another works.
+                var isCovered = count == 1
+                var pause: UInt32 = 1  // s
+                while true {
+                    let trial = isCovered && isWorking() ? .unknown : TrialHandshake(as: kind, with: endpoint)
+                    if case .failed(let failure) = trial { report("\(failure); still trying") }
+                    isCovered = isCovered || trial == .succeeded
+                    pause = trial == .unknown ? Swift.min(60, 2 * pause) : 60
+                    sleep(pause)
+                }
+            }
+        }
+    }
+}

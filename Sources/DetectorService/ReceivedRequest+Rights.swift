@@ -1,0 +1,49 @@
+import HeartbeatProtocol
+import PhiAccrual
+import ReceivingService
+import Roles
+
+extension ReceivedRequest {
+    /// The request to carry out. With keys, a change is recorded before it is made.
+    /// - Throws: If it is invalid, or `forbidden`.
+    func authorized(audit: AuditTrail) throws(ControlError) -> ControlRequest {
+        let request = try request.get()
+        guard let sender else { return request }
+        if let right = sender.rights.missingRight(for: request) {
+            let action = ControlFrame(request).action
+            let reason = sender.lapse ?? "it needs the right '\(right.rawValue)' in the file 'operators'"
+            audit.refuse(
+                .request, by: sender.name, "Refused the request \"\(action)\" of key \(sender.name): \(reason).")
+            throw ControlError(.forbidden, "the request \"\(action)\" is forbidden for key \(sender.name): \(reason)")
+        }
+        guard case .detector(let change) = request, let (phrase, scope) = change.effect else { return request }
+        let explanation =
+            "Key \(sender.name) at \(address ?? "localhost") asked to \(phrase.escapingControls.cut(to: 500))."
+        audit.record(AccessNotice(.operatorRequest, explanation, by: sender.name, about: scope))
+        guard case .pause(let pause) = change else { return request }
+        return .detector(.pause(try pause.signed(by: sender.name)))
+    }
+}
+
+extension DetectorRequest {
+    /// What it changes, and for which nodes; nil if it only reads.
+    fileprivate var effect: (phrase: String, scope: PolicyScope)? {
+        switch self {
+        case .tune(let tuning):
+            (
+                tuning.policy.map { "set level \(tuning.level) for \(tuning.scope) to \($0)" }
+                    ?? "remove the tuned policy of level \(tuning.level) for \(tuning.scope)", tuning.scope
+            )
+        case .pause(let pause):
+            ("pause \(pause.target) for \(pause.duration.nanoseconds.seconds.formattedDuration)", pause.target.scope)
+        case .resume(let target): ("resume \(target)", target.scope)
+        case .forget(let target): ("forget \(target)", target.scope)
+        case .record(let isOn): (isOn ? "start recording" : "stop recording", .everyone)
+        case .status, .nodes, .node, .explain, .policies, .whatIf: nil
+        }
+    }
+}
+
+extension NodeTarget {
+    fileprivate var scope: PolicyScope { if case .node(let identity) = self { .node(identity) } else { .everyone } }
+}

@@ -1,0 +1,134 @@
+import EventLoop
+import HeartbeatProtocol
+import Logging
+import PhiAccrual
+import Roles
+import Synchronization
+import ZeroMQ
+
+/// The keys of a service and the rules in force, for all its threads. It follows the role files on a thread of its own.
+package final class AccessControl: Sendable {
+    package let settings: SecuritySettings
+    /// Nil if the sockets use no keys.
+    package let key: CurveSecretKey?
+    package let audit: AuditTrail
+    private let previousKey: CurveSecretKey?
+    /// Locked while files are read, so no thread that serves peers waits for it.
+    private let folder: Mutex<RoleFolder?>
+    private let current = Mutex((rules: AccessRules(), problems: [String]()))
+    private let changes = Atomic(0)
+    private let revocations = Atomic(0)
+
+    /// How often the files are looked at. A change applies at the second look.
+    private static let interval: Duration = .milliseconds(150)
+
+    /// For a service without keys, on this machine only.
+    package static var localOnly: AccessControl {
+        AccessControl(SecuritySettings(), keys: (nil, nil), nil, Logger(label: "phi.access"))
+    }
+
+    /// Reads the keys and the role files.
+    /// - Throws: `InvalidKey` or `InvalidSecurity`.
+    package convenience init(_ settings: SecuritySettings, logger: Logger) throws {
+        if let mistake = settings.mistake { throw InvalidSecurity(mistake) }
+        let read = CurveSecretKey.init(contentsOfFile:)
+        let (keys, folder) = try (
+            (settings.key.map(read), settings.previousKey.map(read)), settings.roles.map(RoleFolder.init)
+        )
+        if settings.key == nil, let folder, folder.files.contains(where: { $0 != .tokens && !$1.lines.isEmpty }) {
+            throw InvalidSecurity(
+                "the role files in \(folder.path.escapingControls) list keys, but this service has none: add --key or security.key"
+            )
+        }
+        self.init(settings, keys: keys, folder, logger)
+        if settings.isInsecure {
+            audit.record(
+                AccessNotice(
+                    .insecure,
+                    key == nil
+                        ? "Running with --insecure: every peer that reaches a port can read, forge heartbeats, and change policies."
+                        : "Running with --insecure: HTTP needs no token."))
+        }
+        guard let folder else { return }
+        current.withLock { $0.rules.apply(folder.files, at: Self.now) }
+        let loop = EventLoop(until: try WakeUp())
+        _ = try SocketThread(name: "phi-roles", owning: loop) { [weak self] loop in
+            var loop = loop
+            while self?.update(readingAll: false) != nil { try? loop.wait(until: MonotonicClock.now + Self.interval) }
+        }
+    }
+
+    private init(
+        _ settings: SecuritySettings, keys: (CurveSecretKey?, CurveSecretKey?), _ folder: RoleFolder?, _ logger: Logger
+    ) {
+        (self.settings, key, previousKey, audit) = (settings, keys.0, keys.1, AuditTrail(logger: logger))
+        self.folder = Mutex(folder)
+    }
+
+    package var rules: AccessRules { current.withLock { $0.rules } }
+    /// Rises after `rules` has changed.
+    package var version: Int { changes.load(ordering: .acquiring) }
+    /// Rises after a key has lost a topic, and before `audit` has the notice of it.
+    package var revokedWatchers: Int { revocations.load(ordering: .acquiring) }
+
+    package var status: SecurityStatus {
+        var status = SecurityStatus()
+        (status.key, status.insecure) = (key?.publicKey.fingerprint, settings.isInsecure)
+        (status.refused, status.problems) = (audit.refusals, current.withLock { $0.problems })
+        return status
+    }
+
+    /// The endpoints with the security of this service. It is the server of CURVE, whether it binds or connects.
+    package func secured(_ endpoints: [Endpoint], as port: ServicePort) -> [Endpoint] {
+        endpoints.map { endpoint in
+            let key = settings.previousEndpoints.contains(endpoint) ? previousKey : key
+            var secured = endpoint.with(key.map { .server($0, domain: port.rawValue) } ?? withoutKeys)
+            secured.fileMode = settings.ipcMode
+            return secured
+        }
+    }
+    package var withoutKeys: Endpoint.Security { settings.isInsecure ? .insecure : .localOnly }
+
+    /// Who sent a message, with the rights of this instant; nil if the service uses no keys.
+    package func sender(of message: borrowing Message) -> AccessRules.Holder? {
+        guard key != nil else { return nil }
+        return rules[Peer(of: message)?.key] ?? .nobody
+    }
+
+    /// Reads the role files now.
+    package func reload() { update(readingAll: true) }
+
+    package func warnings(expecting nodes: [NodeIdentity]) -> [String] {
+        folder.withLock { $0?.warnings(at: Self.now, nodes: nodes) } ?? []
+    }
+
+    private static var now: Timestamp { Timestamp(unixNanoseconds: WallClock.now) }
+
+    private func update(readingAll: Bool) {
+        folder.withLock { folder in
+            let (old, now) = (current.withLock { $0 }, Self.now)
+            var new = old
+            if readingAll || folder?.hasSettledChange() == true {
+                new.problems = folder?.read() ?? []
+            } else if old.rules.validity.contains(now.unixNanoseconds) {
+                return
+            }
+            new.rules.apply(folder?.files ?? [:], at: now)
+            current.withLock { $0 = new }
+            changes.add(1, ordering: .releasing)
+            if new.rules.hidesTopics(after: old.rules) { revocations.add(1, ordering: .releasing) }
+            for problem in new.problems where readingAll || !old.problems.contains(problem) {
+                audit.record(
+                    AccessNotice(.rolesInvalid, "A role file is invalid, and its old rules stay in effect: \(problem).")
+                )
+            }
+            report(new.rules.changes(after: old.rules))
+        }
+    }
+
+    private func report(_ changes: [String]) {
+        guard !changes.isEmpty else { return }
+        let listed = changes.prefix(20) + (changes.count > 20 ? [counted(changes.count - 20, "more change")] : [])
+        audit.record(AccessNotice(.rolesChanged, "Roles changed: \(listed.joined(separator: "; "))."))
+    }
+}

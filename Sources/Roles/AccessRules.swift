@@ -1,0 +1,87 @@
+import HeartbeatProtocol
+
+/// Who may do what at one time. A value that is given role files and the time.
+package struct AccessRules: Sendable {
+    /// The holder of a key or a token.
+    package struct Holder: Hashable, Sendable {
+        package var name: String
+        package var rights = Rights()
+        /// Why one of its lines does not apply at this time; nil if all do.
+        package var lapse: String?
+
+        /// Stands for the sender of a message that has no key.
+        package static let nobody = Holder(name: "none")
+    }
+    /// By the number of the key. A removed key keeps its number and has no rights, so no number ever stands for two keys.
+    package private(set) var holders: [Holder] = []
+    private var numbers: [[UInt8]: Int] = [:]
+    private var tokens: [(hash: [UInt8], value: Holder)] = []
+    /// The time in which no line starts or expires, in Unix nanoseconds.
+    package private(set) var validity = Int64.min..<Int64.max
+
+    package init() {}
+
+    package func number(of key: [UInt8]) -> Int? { numbers[key] }
+    package subscript(number: Int?) -> Holder? { number.flatMap { holders.indices.contains($0) ? holders[$0] : nil } }
+    package subscript(token: BearerToken) -> Holder? { token.find(in: tokens) }
+
+    /// Replaces all rights with those of these files.
+    package mutating func apply(_ files: [Role: RoleFile], at now: Timestamp) {
+        (holders, tokens, validity) = (holders.map { Holder(name: $0.name) }, [], Int64.min..<Int64.max)
+        for role in Role.allCases {
+            for line in files[role]?.lines ?? [] {
+                for change in [line.validity.lowerBound, line.validity.upperBound] {
+                    validity = validity.clamped(
+                        to: change > now.unixNanoseconds ? Int64.min..<change : change..<Int64.max)
+                }
+                var holder = Holder(name: line.name, lapse: line.lapse(in: role, at: now))
+                if holder.lapse == nil { holder.rights = line.rights }
+                if role == .tokens { tokens.append((line.credential, holder)) } else { add(holder, line.credential) }
+            }
+        }
+    }
+
+    private mutating func add(_ holder: Holder, _ key: [UInt8]) {
+        guard let number = numbers[key] else {
+            numbers[key] = holders.count
+            return holders.append(holder)
+        }
+        holders[number].rights.formUnion(holder.rights)
+        (holders[number].name, holders[number].lapse) = (holder.name, holder.lapse ?? holders[number].lapse)
+    }
+
+    /// Whether a key no longer sees a topic that it saw under the earlier rules.
+    package func hidesTopics(after earlier: AccessRules) -> Bool {
+        zip(holders, earlier.holders).contains { !$0.rights.seesAll(of: $1.rights) }
+    }
+
+    /// A phrase for each key or token whose rights differ from those in the earlier rules.
+    package func changes(after earlier: AccessRules) -> [String] {
+        let (old, new) = (earlier.holdersByCredential, holdersByCredential)
+        return old.merging(new) { $1 }.compactMap { credential, holder in
+            switch (old[credential]?.rights ?? Rights(), new[credential]?.rights ?? Rights()) {
+            case (let before, let after) where before == after: nil
+            case (Rights(), _): "added \(holder.name)"
+            case (_, Rights()): holder.lapse.map { "removed \(holder.name), because \($0)" } ?? "removed \(holder.name)"
+            default: "changed the rights of \(holder.name)"
+            }
+        }.sorted()
+    }
+
+    private var holdersByCredential: [[UInt8]: Holder] {
+        numbers.mapValues { holders[$0] }.merging(tokens.map { ($0.hash, $0.value) }) { $1 }
+    }
+}
+
+extension RoleFile.Line {
+    /// Why the line does not apply at this time; nil if it does.
+    package func lapse(in role: Role, at now: Timestamp) -> String? {
+        func seconds(_ time: Int64) -> String { Timestamp(unixNanoseconds: time).description.prefix(19) + "Z" }
+        if now.unixNanoseconds >= validity.upperBound {
+            return "line \(number) of \(role.rawValue) expired at \(seconds(validity.upperBound))"
+        }
+        guard now.unixNanoseconds < validity.lowerBound else { return nil }
+        return
+            "line \(number) of \(role.rawValue) starts at \(seconds(validity.lowerBound)), and the clock is before that"
+    }
+}

@@ -1,0 +1,37 @@
+import ZeroMQ
+
+/// How a service protects its ports, as its user stated it.
+package struct SecuritySettings: Hashable, Sendable {
+    /// The file with the secret key of the service; nil: its sockets use no keys.
+    package var key: String?
+    /// The folder with the role files.
+    package var roles: String?
+    /// The file with the key that `previousEndpoints` have, while peers change to `key`.
+    package var previousKey: String?
+    package var previousEndpoints: [Endpoint] = []
+    /// Permissions of `ipc://` sockets.
+    package var ipcMode: UInt16 = 0o600
+    /// Whether other machines may connect without keys and tokens.
+    package var isInsecure = false
+
+    package init() {}
+
+    /// Why the settings do not fit together; nil if they do.
+    package var mistake: String? {
+        if key != nil, roles == nil {
+            return
+                "a key needs role files, which say who may connect: add --roles or security.roles; 'phi keygen --init DIR' makes both"
+        }
+        if (previousKey == nil) != previousEndpoints.isEmpty || previousKey != nil && key == nil {
+            return
+                "security.previous_key needs security.key, and security.previous_endpoints with the endpoints that keep the old key"
+        }
+        return nil
+    }
+}
+
+/// Keys, role files, or settings that a service cannot use.
+package struct InvalidSecurity: Error, Hashable, Sendable, CustomStringConvertible {
+    package let description: String
+    package init(_ description: String) { self.description = description }
+}

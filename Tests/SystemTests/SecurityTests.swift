@@ -1,0 +1,26 @@
+import TestSupport
+import Testing
+
+extension SystemTests {
+    /// The assertions are in `Scripts/keys.py`, whose peers share no code with Phi.
+    @Suite(.enabled(if: TestBed.hasPython, TestBed.withoutPython))
+    struct `Keys and roles` {
+        @Test func `are required beyond this machine, and their files are checked`() async throws {
+            try await run("files", "keyless")
+        }
+        @Test func `limit each peer to its rights`() async throws {
+            try await run("strangers", "impostors", "publishers", "operators", "topics", "tokens", "relays")
+        }
+        @Test(.tags(.slow)) func `change while peers go on, and replays achieve nothing`() async throws {
+            try await run("clients", "watchers", "agents", "rotation", "replays")
+        }
+
+        /// Side by side, because they wait most of the time.
+        private func run(_ parts: String...) async throws {
+            try await TestBed.run { bed in
+                let scripts = try parts.map { try bed.python(.own("keys"), "--phi", try TestBed.phi, "--short", $0) }
+                for script in scripts { try await script.expectSuccess() }
+            }
+        }
+    }
+}
