@@ -20,6 +20,11 @@ let computing: [SwiftSetting] =
     let pkgConfigOfSodium: String? = "libsodium"
 #endif
 
+// Lets libzmq find the function of `CRandomFill`. Only for the programs: the libraries must have no unsafe flags.
+let exportingRandomFill: [LinkerSetting] = [
+    .unsafeFlags(["-Xlinker", "--export-dynamic-symbol=_ZnwmRKSt9nothrow_t"], .when(platforms: [.linux]))
+]
+
 let package = Package(
     name: "phi",
     platforms: [.macOS(.v26)],
@@ -269,7 +274,7 @@ let package = Package(
                 "CommandSupport", "HeartbeatProtocol", "NodeCommands",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
-            swiftSettings: strict),
+            swiftSettings: strict, linkerSettings: exportingRandomFill),
         .executableTarget(
             name: "phi",
             dependencies: [
@@ -285,7 +290,7 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ],
-            swiftSettings: strict),
+            swiftSettings: strict, linkerSettings: exportingRandomFill),
 
         // Tests. Only ZeroMQTests, EventLoopTests, HeartbeatRelayTests, DetectorServiceTests, and SystemTests use
         // real sockets.

@@ -21,7 +21,7 @@ import Testing
         let option = try #require(ConfigurationOption.all.first { $0.name == name })
         let settings = try option.settings([option.example])
         #expect(settings.count == 1)
-        let effective = try read(options: settings, lateness: { _ in try .bare() })
+        let effective = try read("security: {key: a, roles: b}", options: settings, lateness: { _ in try .bare() })
         #expect(effective.yaml.contains { $0.hasSuffix("# \(name)") }, "\(effective.yaml)")
         #expect(try option.settings([]).isEmpty)
     }

@@ -116,6 +116,7 @@ private enum Compiler {
                 "-swift-version", "6", "-package-name", package, "-parse-as-library", "-emit-sil", "-o", "/dev/null",
                 "-I", modules.path,
             ]
+            + ["-I", modules.deletingLastPathComponent().appending(path: "CRandomFill.build").path]
             + modulesOfC.flatMap { ["-I", $0.path] } + [file.path]
         (process.standardOutput, process.standardError) = (output, output)
         try process.run()
