@@ -146,6 +146,7 @@ extension SystemTests {
                 let declared = ConfigurationOption.all.map(\.name)
                 #expect(Set(offered) == Set(declared + ["--config", "--check-config", "--version"]))
 
+                try await bed.phi("keygen", "--init", ".").expectSuccess()
                 let program = try bed.phi(
                     ["detect", "--check-config"]
                         + ConfigurationOption.all.flatMap { $0.example == "true" ? [$0.name] : [$0.name, $0.example] })
