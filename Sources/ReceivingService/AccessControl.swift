@@ -98,10 +98,6 @@ package final class AccessControl: Sendable {
     /// Reads the role files now.
     package func reload() { update(readingAll: true) }
 
-    package func warnings(expecting nodes: [NodeIdentity]) -> [String] {
-        folder.withLock { $0?.warnings(at: Self.now, nodes: nodes) } ?? []
-    }
-
     private static var now: Timestamp { Timestamp(unixNanoseconds: WallClock.now) }
 
     private func update(readingAll: Bool) {

@@ -1,10 +1,13 @@
 import ArgumentParser
 import CommandSupport
+import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
+import Platform
 import Prober
 import Probes
 import ReceivingService
+import Roles
 
 struct DetectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -36,9 +39,7 @@ struct DetectCommand: AsyncParsableCommand {
             for sentence in configuration.timeoutForecast + configuration.timeoutTable {
                 Console.print("# \(sentence)")
             }
-            let access = try AccessControl(
-                configuration.security, logger: configuration.log.logger(label: "phi.detect"))
-            for warning in access.warnings(expecting: configuration.expected) { Console.note("phi: \(warning)") }
+            try checkSecurity(of: configuration)
             try checkFolders(of: configuration)
             return
         }
@@ -50,6 +51,18 @@ struct DetectCommand: AsyncParsableCommand {
         let probes = try plan.map { try Prober.local($0, logger: process.logger) }
         // What the prober says after the detector has ended is not heard.
         try await process.run(with: probes?.source, endingLast: probes?.prober)
+    }
+
+    /// Fails if a key or a role file cannot be used.
+    private func checkSecurity(of configuration: ServiceConfiguration) throws {
+        // systemd sets MAINPID for a reload, which reads no key, and hides the credentials of the service from it.
+        if environmentValue("MAINPID") == nil {
+            _ = try AccessControl(configuration.security, logger: configuration.log.logger(label: "phi.detect"))
+        }
+        let roles = try configuration.security.roles.map(RoleFolder.init)
+        for warning in roles?.warnings(at: .now, nodes: configuration.expected) ?? [] {
+            Console.note("phi: \(warning)")
+        }
     }
 
     /// Fails if a folder that the detector writes to cannot be used.

@@ -94,6 +94,7 @@ class Run(contextlib.ExitStack):
         program = Program(arguments, cwd=self.folder, **options)
         self.callback(program.wait)
         self.callback(program.kill)
+        self.push(lambda failure, *_: failure and print(program.args, f"has status {program.poll()}", *(line for _, line in program.lines[-5:]), sep="\n  "))
         return program
 
     def output(self, *arguments):

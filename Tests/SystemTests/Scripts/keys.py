@@ -46,6 +46,7 @@ def files(run):
     run.start(run.phi, *check, "--expect=edge/a").line("publishers:3: the pattern egde/* matches no node")
     key.chmod(0o640)
     fails(run, *check, says=f"chmod 600 {key}")
+    assert run.start(run.phi, *check, env={**os.environ, "MAINPID": "1"}).wait() == 0, "a reload by systemd needs no key"
 
 
 def keyless(run):
