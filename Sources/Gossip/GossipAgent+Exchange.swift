@@ -45,10 +45,11 @@ extension GossipAgent {
     // MARK: Content
 
     /// The agent's own counter; with its name and address if the receiver may not know them.
-    func addMyself(to message: inout GossipMessage, at now: Instant, room: inout Int) {
-        if announcesItself(at: now) {
-            message.newPeers.append(.init(peer: me, counter: counter))
-            room -= message.newPeers[0].size
+    func addMyself(to message: inout GossipMessage, forNewcomer: Bool = false, at now: Instant, room: inout Int) {
+        if forNewcomer || announcesItself(at: now) {
+            let myself = GossipMessage.NewPeer(peer: me, counter: counter)
+            message.newPeers.append(myself)
+            room -= myself.size
         } else if room >= GossipMessage.Entry.size, message.entries.count < GossipMessage.maxEntries {
             message.entries.append(.init(key: key, counter: counter))
             room -= GossipMessage.Entry.size

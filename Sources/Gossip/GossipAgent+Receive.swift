@@ -63,7 +63,9 @@ extension GossipAgent {
         }
         if message.wantsAnswer {
             changes.drop(olderThan: configuration.round, at: Tick(now))
-            addMyself(to: &answer, at: now, room: &room)
+            // An agent that joins knows only an address. Without the name behind it, it could ask no one about the others.
+            let isNewcomer = message.newPeers.contains { $0.peer.announcement.key == message.sender }
+            addMyself(to: &answer, forNewcomer: isNewcomer, at: now, room: &room)
             addChanges(to: &answer, except: covered, room: &room)
         }
         guard let sender = knownNumber(of: message.sender) else { return }

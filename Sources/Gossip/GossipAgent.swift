@@ -179,9 +179,9 @@ package struct GossipAgent: Sendable {
     /// Notes the civil time, in seconds. A clock may be set only after the agent has started.
     package mutating func note(unixTime: Int64, at now: Instant) { civilTime = (unixTime, now) }
 
-    /// Whether peers may not know the name and the address of the agent: it is young, or nothing reaches it.
+    /// Whether peers may not know the name and the address of the agent: it is alone or young, or nothing reaches it.
     func announcesItself(at now: Instant) -> Bool {
-        now - start < .nanoseconds(10 * configuration.every)
+        nodeCount == 0 || now - start < .nanoseconds(10 * configuration.every)
             || now - lastMessage > .nanoseconds(3 * configuration.every)
     }
 }

@@ -45,6 +45,21 @@ import Testing
         #expect(effects.arrivals.map(\.counter.version) == [12])
     }
 
+    @Test mutating func `learns all others when it joins through an agent that has run for long`() throws {
+        var (seed, newcomer) = (try Self.agent("seed"), try Self.agent("new"))
+        let now = Self.at(100)
+        seed.receive(Self.message(try Self.peer("other"), Self.counter(5), isNew: true), at: now, into: &effects)
+        var message = Self.message(try Self.peer("new"), Self.counter(0), isNew: true)
+        message.wantsAnswer = true
+        for _ in 0..<2 {
+            seed.receive(message, at: now, into: &effects)
+            let answer = try #require(effects.messages.last).message
+            newcomer.receive(answer, at: now, into: &effects)
+            message = try #require(effects.messages.last).message
+        }
+        #expect(newcomer.nodeCount == 2)
+    }
+
     @Test mutating func `counts a counter that jumps as one heartbeat`() throws {
         let other = try Self.peer("b")
         var (agent, heartbeats) = (try Self.agent("a"), GossipHeartbeats())

@@ -15,7 +15,7 @@ ANY_PORT = "tcp://127.0.0.1:*"
 
 def heartbeat(node, sequence, incarnation=1, interval=3600, flags=0, labels=b"{}"):
     """A frame of docs/reference/protocol.md. Without labels, it is the compact form. Flag 1 is a goodbye, and 4 a failure."""
-    sent = incarnation % 1000 * 10**13 + int(sequence * min(interval, 1) * 1e9)
+    sent = incarnation % 1000 * 10**15 + int(sequence * interval * 1e9)
     frame = struct.pack("<2s8sBBfIIq", b"PH", hashlib.sha256(node.encode()).digest()[:8], 1, flags | (2 if labels else 0), interval,
                         incarnation, sequence, sent)
     if not labels:
@@ -104,8 +104,8 @@ class Detector:
     def status(self):
         return ask(self.admin, "status")["ok"]
 
-    def refused(self, kind):
-        return self.status()["security"]["refused"].get(kind, 0)
+    def refused(self, *kinds):
+        return sum(count for kind, count in self.status()["security"]["refused"].items() if kind in kinds)
 
     def received(self):
         return sum(self.status()["heartbeats"].values())

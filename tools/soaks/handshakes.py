@@ -30,8 +30,8 @@ def descriptors(run):
             sent += 1
         peer.close(60_000)
         most = max(most, detector.program.descriptors - before)
-    detector.until("all heartbeats", lambda: detector.received() + detector.refused("heartbeat") >= 2 * sent)
-    received, refused = detector.received(), detector.refused("heartbeat")
+    detector.until("all heartbeats", lambda: detector.received() + detector.refused("heartbeat", "unnamed") >= 2 * sent)
+    received, refused = detector.received(), detector.refused("heartbeat", "unnamed")
     print(f"  {count} connections on {most} descriptors in {time.time() - start:.0f} s: of {sent} heartbeats each, {received} own ones received, {refused} forged ones refused")
     run.expect(received == refused == sent and all(detector.node(f"g/{name}")["incarnation"] == 1 for name in "ab"), "each key counts for its own node")
 

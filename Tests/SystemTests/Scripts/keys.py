@@ -314,6 +314,7 @@ def agents(run):
     """agents with their own keys find each other, and drop a removed one"""
     fleet = Fleet(run, peers=dict.fromkeys("abc", "gossip"))
     first = agent(fleet, "a", "--hold=off")
+    first.until("the end of its youth", lambda: first.status()["uptime_seconds"] > 2)
     second, third, _ = (agent(fleet, name, "--join", first.at["address"], "--server-key=a.pub") for name in ["b", "c", "stranger"])
     second.event(node="c", to="trusted")
     third.event(node="b", to="trusted")
