@@ -49,7 +49,7 @@ import Testing
         var (seed, newcomer) = (try Self.agent("seed"), try Self.agent("new"))
         let now = Self.at(100)
         seed.receive(Self.message(try Self.peer("other"), Self.counter(5), isNew: true), at: now, into: &effects)
-        var message = Self.message(try Self.peer("new"), Self.counter(0), isNew: true)
+        var message = Self.message(try Self.peer("new"), Self.counter(1), isNew: true)
         message.wantsAnswer = true
         for _ in 0..<2 {
             seed.receive(message, at: now, into: &effects)

@@ -25,7 +25,8 @@ extension SystemTests {
                     return program.output
                 }
                 let all = try await history()
-                #expect(all.first?.contains("detector-started") == true, "\(all)")
+                // First heartbeats are counted by the second, which may begin before the start.
+                #expect(all.first { !$0.contains("first heartbeats") }?.contains("detector-started") == true, "\(all)")
                 #expect(all.contains { $0.contains("lab/n") && $0.contains("trusted → suspected") })
                 #expect(all.contains { $0.contains("detector-started") && $0.contains("it was away for") }, "\(all)")
                 #expect(all.count { $0.contains("detector-stopped") } == 1)
