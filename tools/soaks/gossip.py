@@ -133,6 +133,23 @@ def plan(run):
     print("  per agent:", {key: round(value / size, 5) for key, value in row.items() if key.endswith("per_second")})
 
 
+def hub(run):
+    """the processor time that 'phi plan' gives a hub, and that of a running one"""
+    if run.short:
+        return
+    for nodes in (200, 1000):
+        answer = json.loads(run.output("plan", "--nodes", nodes, "--every=1s", "--warm-up=10", "--heartbeats=10", "--json"))
+        planned = next(row for row in answer["topologies"] if row["topology"] == "hub")
+        detector = run.start(run.phi, "detect", "--http=off", "--heartbeats=tcp://127.0.0.1:*", *run.endpoints(nodes)[1:])
+        swarm = run.start(run.phi, "swarm", "--to", detector.ready()["heartbeats"], "--nodes", nodes, "--connections", nodes, "--for=72s")
+        time.sleep(10)
+        start = detector.cpu_seconds
+        time.sleep(60)
+        print(f"  {nodes} nodes: {(detector.cpu_seconds - start) / 60:.3%} of a core; planned:", {k: v for k, v in planned.items() if "cpu" in k})
+        swarm.wait()
+        detector.kill()
+
+
 def simulated(run):
     """joins and crashes in large clusters"""
     for agents, detectors in [(30, 5)] if run.short else [(1000, 1000), (10_000, 50)]:
@@ -141,4 +158,4 @@ def simulated(run):
         run.expect("missed 0 of" in table, "every detector finds every crash")
 
 
-Run(__doc__).main(live, plan, simulated)
+Run(__doc__).main(live, plan, hub, simulated)
