@@ -100,9 +100,6 @@ package final class DetectorService: Service {
     /// Applies another configuration, as far as that is possible without a restart.
     package func reload(_ reload: Reload) { requests.put(.reload(reload)) }
 
-    /// For a process with many services and no hostile peers: each service would examine the connections of all.
-    package func stopWatchingConnections() { connectionWatch.stop() }
-
     /// Runs until the task is cancelled or the service group shuts down, and then stops.
     /// - Throws: The error that ended a thread before that.
     package func run() async throws {

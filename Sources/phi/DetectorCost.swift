@@ -22,8 +22,9 @@ struct DetectorCost {
     private static let maxNodes = 1000
     private static let maxRate = 20_000.0  // heartbeats per second
     private static let maxAgents = 60
-    private static let warmUp: UInt32 = 2  // s
-    private static let duration: UInt32 = 2  // s
+    /// Until the nodes are trusted: their first events cost more than their heartbeats.
+    private static let warmUp: UInt32 = 4  // s
+    private static let duration: UInt32 = 4  // s
 
     init(_ detector: PlannedDetector, every interval: Int64) {
         self.interval = interval
@@ -43,22 +44,20 @@ struct DetectorCost {
     /// The nodes are another process, whose time does not count. Fewer nodes that send more often stand in for many.
     private func detector(nodes: Int, connections: Int) throws -> Plan.Cost {
         let rate = Double(nodes) / interval.seconds
-        let (senders, sent) = (min(nodes, Self.maxNodes, openFileLimit / 4), min(rate, Self.maxRate))
+        let (senders, sent) = (
+            min(nodes, Int(rate.rounded(.up)), Self.maxNodes, openFileLimit / 4), min(rate, Self.maxRate)
+        )
         let service = try DetectorService(configuration, logger: logger)
         defer { service.stop() }
-        let swarm = Process()
-        swarm.executableURL = URL(fileURLWithPath: try ChildProcess.ownProgram)
-        swarm.arguments = [
+        let swarm = try Self.start([
             "swarm", "--to", service.endpoints.heartbeats[0].address, "--nodes", "\(senders)",
             "--connections", "\(min(connections, senders))", "--every",
             "\(Int((Double(senders) / sent * 1000).rounded()))ms",
-            "--for", "\(Self.warmUp + Self.duration)s",
-        ]
-        (swarm.standardOutput, swarm.standardError) = (FileHandle.nullDevice, FileHandle.nullDevice)
-        try swarm.run()
+            "--for", "\(Self.warmUp + Self.duration + 1)s",
+        ])
         let cores = Self.cores()
         swarm.waitUntilExit()
-        guard swarm.terminationStatus == 0 else { throw NoLoad() }
+        guard swarm.terminationStatus == 0 else { throw NoLoad(command: "swarm") }
         return Plan.Cost(
             cores: cores * rate / sent, source: senders == nodes && sent == rate ? .measured : .extrapolated)
     }
@@ -66,25 +65,45 @@ struct DetectorCost {
     /// An agent exchanges as many messages in a cluster of any size, and those take most of its time.
     private func agent(of agents: Int) throws -> Plan.Cost {
         let every = max(interval, GossipAgent.Configuration.intervals.lowerBound)
-        // Each pair of agents needs some file descriptors, and shorter intervals need more of the machine.
-        let possible = min(
-            Int((Double(openFileLimit) / 5).squareRoot()) - 3, Int(Double(Self.maxAgents) * min(1, every.seconds)))
-        let count = max(2, min(agents, possible))
-        var running: [(agent: GossipService, detector: DetectorService)] = []
+        // Shorter intervals need more of the machine.
+        let count = max(2, min(agents, Int(Double(Self.maxAgents) * min(1, every.seconds))))
+        let announcement = try NodeAnnouncement(identity: NodeIdentity(group: "nodes", name: "node-0"))
+        var gossip = GossipConfiguration(cluster: "plan", announcement: announcement, bind: "tcp://127.0.0.1:*")
+        gossip.settings.every = every
+        let agent = try GossipService(gossip, logger: logger)
+        let detector = try DetectorService(configuration, with: agent.source, logger: logger)
         defer {
-            DispatchQueue.concurrentPerform(iterations: running.count) { [running] in running[$0].agent.stop() }
-            for (_, detector) in running { detector.stop() }
+            agent.stop()
+            detector.stop()
         }
-        for number in 0..<count {
-            let announcement = try NodeAnnouncement(identity: NodeIdentity(group: "nodes", name: "node-\(number)"))
-            var gossip = GossipConfiguration(cluster: "plan", announcement: announcement, bind: "tcp://127.0.0.1:*")
-            (gossip.settings.every, gossip.join) = (every, running.suffix(1).map(\.agent.bound))
-            let agent = try GossipService(gossip, logger: logger)
-            running.append((agent, try DetectorService(configuration, with: agent.source, logger: logger)))
-            running.last?.detector.stopWatchingConnections()
+        // In processes of their own: agents that share one need half the time.
+        let ports = ["bind", "heartbeats", "events", "control"].map { "'--\($0)=tcp://127.0.0.1:*'" }.joined(
+            separator: " ")
+        let script = """
+            for n in $(seq \(count - 1)); do "$PROGRAM" gossip --cluster=plan --group=nodes --node=node-$n --every=\(every)ns --http=off \
+            --join=\(agent.bound.address) \(ports) & done; wait
+            """
+        let others = try Self.start(["supervise", "--parent", "\(getpid())", script])
+        defer {
+            kill(others.processIdentifier, SIGTERM)
+            others.waitUntilExit()
         }
-        sleep(UInt32(count / 6))  // until each agent has connected to all others
-        return Plan.Cost(cores: Self.cores() / Double(count), source: count == agents ? .measured : .extrapolated)
+        sleep(UInt32(count / 4))  // until each agent has connected to all others
+        let cores = Self.cores()
+        guard others.isRunning else { throw NoLoad(command: "gossip") }
+        return Plan.Cost(cores: cores, source: count == agents ? .measured : .extrapolated)
+    }
+
+    /// Runs this program, without the user's settings for a real detector.
+    private static func start(_ arguments: [String]) throws -> Process {
+        let (process, program) = (Process(), try ChildProcess.ownProgram)
+        (process.executableURL, process.arguments) = (URL(fileURLWithPath: program), arguments)
+        process.environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("PHI_") }.merging([
+            "PROGRAM": program
+        ]) { $1 }
+        (process.standardOutput, process.standardError) = (FileHandle.nullDevice, FileHandle.nullDevice)
+        try process.run()
+        return process
     }
 
     /// Processor time per second of this process, after a warm-up.
@@ -96,6 +115,7 @@ struct DetectorCost {
     }
 
     private struct NoLoad: Error, CustomStringConvertible {
-        var description: String { "cannot measure a detector, because 'phi swarm' failed: add --no-timing" }
+        let command: String
+        var description: String { "cannot measure a detector, because 'phi \(command)' failed: add --no-timing" }
     }
 }

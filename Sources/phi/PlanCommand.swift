@@ -71,7 +71,7 @@ struct PlanCommand: AsyncParsableCommand {
     var heartbeats = 20_000
     @Option(help: ArgumentHelp("Seed for random choices: equal seeds give equal results.", valueName: "number"))
     var seed: UInt64 = 1
-    @Flag(inversion: .prefixedNo, help: "Run detectors on loopback for half a minute, to measure their processor time.")
+    @Flag(inversion: .prefixedNo, help: "Run detectors on loopback for a minute, to measure their processor time.")
     var timing = true
     @Flag(help: "Print one JSON object.")
     var json = false
@@ -126,7 +126,7 @@ struct PlanCommand: AsyncParsableCommand {
             relays: relays ?? (nodes - 1) / Self.nodesPerRelay + 1,
             gather: HeartbeatRelay.Configuration().gather.nanoseconds)
         let cost = timing ? DetectorCost(detectors[0], every: interval) : nil
-        if timing { Console.note("phi: measuring detectors for half a minute; --no-timing skips this") }
+        if timing { Console.note("phi: measuring detectors for a minute; --no-timing skips this") }
         let plan = try Plan(
             network: trace ?? "profile \(known?.name ?? "none")", fleet: fleet, sample: sample, forecasts: forecasts,
             size: size,
