@@ -116,8 +116,11 @@ let package = Package(
             name: "Comparison", dependencies: ["CMath", "Evaluation", "PhiAccrual", "Traces"], swiftSettings: computing),
         .target(name: "Charts", dependencies: ["CMath"], swiftSettings: strict),
         .target(
+            name: "ArrivalReport", dependencies: ["Charts", "CMath", "Evaluation", "HeartbeatProtocol", "PhiAccrual"],
+            swiftSettings: strict),
+        .target(
             name: "ComparisonReport",
-            dependencies: ["Charts", "Comparison", "Evaluation", "HeartbeatProtocol", "PhiAccrual"],
+            dependencies: ["ArrivalReport", "Charts", "Comparison", "Evaluation", "HeartbeatProtocol", "PhiAccrual"],
             swiftSettings: strict),
 
         // What is probed, and what the results mean.
@@ -241,7 +244,7 @@ let package = Package(
             name: "DetectorHTTP",
             dependencies: [
                 "PhiConfiguration", "DetectorService", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform",
-                "ReceivingService", "Roles",
+                "ArrivalReport", "Charts", "Evaluation", "ReceivingService", "Roles",
                 .product(name: "HTTPTypes", package: "swift-http-types"),
                 .product(name: "HummingbirdCore", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
@@ -249,7 +252,8 @@ let package = Package(
                 .product(name: "NIOHTTPTypes", package: "swift-nio-extras"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
-            swiftSettings: strict),
+            exclude: ["Page"], swiftSettings: strict, plugins: ["EmbedPage"]),
+        .plugin(name: "EmbedPage", capability: .buildTool(), path: "Sources/EmbedPage"),
 
         // The two programs, and what they share.
         .target(
@@ -279,7 +283,8 @@ let package = Package(
             name: "phi",
             dependencies: [
                 "ChildProcesses", "Comparison", "ComparisonReport", "DetectorService", "Evaluation", "EventLoop",
-                "CommandSupport", "DetectorHTTP", "Gossip", "GossipService", "GossipSimulation", "NodeCommands",
+                "ArrivalReport", "CommandSupport", "DetectorHTTP", "Gossip", "GossipService", "GossipSimulation",
+                "NodeCommands",
                 "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
                 "PhiAccrual", "PhiClient", "Planning", "Platform", "Prober", "Probes", "ProfileFitting",
                 "ReceivingService", "Recordings",
@@ -346,7 +351,9 @@ let package = Package(
             name: "ChartsTests", dependencies: ["Charts", "PhiAccrual", "TestSupport"], swiftSettings: strict),
         .testTarget(
             name: "ComparisonReportTests",
-            dependencies: ["Comparison", "ComparisonReport", "PhiAccrual", "TestSupport"],
+            dependencies: [
+                "ArrivalReport", "Comparison", "ComparisonReport", "Evaluation", "PhiAccrual", "TestSupport",
+            ],
             swiftSettings: strict),
         .testTarget(
             name: "StateStoreTests",

@@ -8,7 +8,7 @@ package enum ChartStyle {
         :root{color-scheme:light dark;--paper:#fff;--text:#1b1f24;--pale:#5b6570;--line:#c9ced6;--grid:#e9ecf0;\
         --accent:#0060c0;--o0:#7a7f87;--o1:#e0701a;--o2:#d6246e;--o3:#00897b;--o4:#8a7f14;--o5:#9a4fb5;--o6:#7d4a1e;\
         --o7:#b3261e}
-        @media(prefers-color-scheme:dark){:root{--paper:#14171b;--text:#e6e9ed;--pale:#9aa4af;--line:#4a525c;\
+        @media screen and (prefers-color-scheme:dark){:root{--paper:#14171b;--text:#e6e9ed;--pale:#9aa4af;--line:#4a525c;\
         --grid:#272c33;--accent:#5cb3ff;--o0:#a3a9b1;--o1:#f59a4d;--o2:#ff7eb0;--o3:#3fc4b4;--o4:#c9bb4a;--o5:#cf95e6;\
         --o6:#c99468;--o7:#ff8a80}}
         .chart{font:12px system-ui,-apple-system,"Segoe UI",Roboto,"DejaVu Sans",sans-serif;max-width:100%}

@@ -22,6 +22,7 @@ package enum PageStyle {
         th{font-weight:400}
         thead th{color:var(--pale);vertical-align:bottom;border-color:var(--line)}
         th:first-child,td.name{text-align:left}
+        .words{text-align:left;white-space:normal}
         th[colspan]{text-align:center}
         thead th:first-child{white-space:normal}
         .better{color:var(--accent);font-weight:600}
@@ -35,7 +36,9 @@ package enum PageStyle {
         figure{margin:0;min-width:0;max-width:40rem}
         figcaption{font-size:.95rem;font-weight:600;margin-bottom:.2rem;overflow-wrap:anywhere}
         .chart{display:block;width:100%;height:auto}
-        @media print{section{break-inside:avoid}}
+        @media print{body{padding:0;font-size:10pt}nav{display:none}figure,tr{break-inside:avoid}h2,h3,h4,.facts{break-after:avoid}\
+        .charts{grid-template-columns:1fr 1fr}.wide{overflow:visible}table{font-size:8pt}th,td{white-space:normal}\
+        ::details-content{content-visibility:visible}}
         """
 }
 

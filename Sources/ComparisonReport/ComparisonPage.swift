@@ -1,3 +1,4 @@
+import ArrivalReport
 import Charts
 import Comparison
 import HeartbeatProtocol
@@ -26,11 +27,45 @@ package struct ComparisonPage: Sendable {
             "<a href=\"#\(section.anchor)\">\(section.diagnostics.name.shown)</a>\n"
         }
         let body: Markup = """
+            \(choice)<h2>How the detectors are compared</h2>
             \(Self.announcement)\(summaries)\(Self.legend)<nav>
             \(links)</nav>
             \(sections.map(\.markup))
             """
         return Markup.document(title: "Failure detectors compared", body).text
+    }
+
+    /// What most readers came for.
+    private var choice: Markup {
+        let rows = sections.flatMap { section in
+            section.diagnostics.policies.filter { $0.quality.samples > 0 }.enumerated().map {
+                index, outcome -> Markup in
+                let (quality, policy) = (outcome.quality, outcome.policy.description)
+                let trace: Markup = """
+                    <th scope="rowgroup" rowspan="\(section.diagnostics.policies.count)"><a href="#\(section.anchor)">\(section.diagnostics.name.shown)</a></th>
+                    """
+                return """
+                    <tr>\(index == 0 ? trace : "")<td class="name">\(outcome.isDefault ? "<b>\(policy)</b> (default)" : "\(policy)" as Markup)</td>\
+                    <td>\(quality.detectionTime?.formattedDuration ?? "-")</td><td>\(quality.detectionTimeP99?.formattedDuration ?? "-")</td>\
+                    <td>\(NumberFormatting.perMonth(quality.mistakes, in: quality.observedTime))</td>\
+                    <td>\(quality.mistakes) in \(quality.observedTime.formattedDuration)</td></tr>
+
+                    """
+            }
+        }
+        guard !rows.isEmpty else { return "" }
+        return """
+            <h2>Which policy, how fast, how often wrong</h2>
+            <p>Choose the last policy of a trace that detects a crash soon enough for you. Rates are for one node, and are \
+            extrapolated from the trace. “Below” and “unknown” mean that it has no false suspicion, and is too short to say more.</p>
+            <div class="wide"><table>
+            <thead><tr><th scope="col">trace</th><th scope="col" class="words">policy</th><th scope="col">crash detected after, mean</th>\
+            <th scope="col">99 %</th><th scope="col">false suspicions a month</th><th scope="col">in the trace</th></tr></thead>
+            <tbody>
+            \(rows)</tbody>
+            </table></div>
+
+            """
     }
 
     private var summaries: [Markup] {

@@ -1,3 +1,4 @@
+import ArrivalReport
 import Charts
 import Comparison
 import HeartbeatProtocol
@@ -6,11 +7,7 @@ import HeartbeatProtocol
 enum EpisodeChart {
     static func chart(_ episode: Episode, _ diagnostics: TraceDiagnostics) -> Chart {
         let (from, to) = (episode.shown.lowerBound, episode.shown.upperBound)
-        let unit = TimeUnit(of: to - from)
-        let x = Axis(
-            .linear, from: from, to: to, label: "time since the last heartbeat before the mistake",
-            ticks: Tick.linear(from: from / unit.seconds, to: to / unit.seconds) { unit.label($0) }
-                .map { Tick($0.value * unit.seconds, $0.label) })
+        let x = Axis(secondsFrom: from, to: to, label: "time since the last heartbeat before the mistake")
 
         let highest = highestPhi(episode)
         let lane = highest * 0.09
@@ -42,16 +39,4 @@ enum EpisodeChart {
         let reached = episode.tracks.first?.phi.map(\.phi).max() ?? 0
         return min(max(4, (reached * 1.25).rounded(.up)), 20)
     }
-}
-
-/// The unit in which to label a span of time.
-private struct TimeUnit {
-    let seconds: Double
-
-    init(of length: Double) {
-        let units: [Double] = [86_400, 3600, 60, 1, 1e-3, 1e-6]
-        seconds = units.first { length > 2.5 * $0 } ?? 1e-9
-    }
-
-    func label(_ count: Double) -> String { count == 0 ? "0" : NumberFormatting.tick(count * seconds) }
 }

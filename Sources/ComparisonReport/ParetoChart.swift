@@ -1,3 +1,4 @@
+import ArrivalReport
 import Charts
 import Comparison
 import HeartbeatProtocol
@@ -7,9 +8,13 @@ enum ParetoChart {
     static func chart(_ diagnostics: TraceDiagnostics) -> Chart? {
         let curves = diagnostics.curves
         guard let range = Range(curves, samples: diagnostics.samples) else { return nil }
-        let x = Axis(
-            .logarithmic, from: range.shortest, to: range.longest, label: "mean timeout after the last heartbeat",
-            ticks: Tick.durations(from: range.shortest, to: range.longest, label: NumberFormatting.tick))
+        let label = "mean timeout after the last heartbeat"
+        let x =
+            range.longest < 3 * range.shortest
+            ? Axis(secondsFrom: range.shortest, to: range.longest, label: label)
+            : Axis(
+                .logarithmic, from: range.shortest, to: range.longest, label: label,
+                ticks: Tick.durations(from: range.shortest, to: range.longest, about: 9, label: NumberFormatting.tick))
         let shares = Tick.logarithmic(from: range.fewest * 3, to: 1, label: NumberFormatting.share)
         let y = Axis(
             .logarithmic, from: range.fewest, to: range.most, label: "mistakes per heartbeat",
@@ -73,8 +78,9 @@ enum ParetoChart {
                 curve.points.map(\.rate).min().flatMap(curve.strictTimeout)
             }
             guard let shortest, let last = ends.max() else { return nil }
-            self.shortest = shortest * 0.9
-            longest = max(2 * shortest, min(last, 4 * (judged ?? last))) * 1.1
+            // On a LAN, all that happens within a few percent of the interval.
+            let width = max(shortest / 1000, min(last - shortest, 4 * ((judged ?? last) - shortest)))
+            (self.shortest, longest) = (shortest - min(shortest, width) / 10, shortest + width * 1.1)
         }
     }
 }

@@ -1,3 +1,4 @@
+import ArrivalReport
 import Charts
 import Comparison
 import HeartbeatProtocol

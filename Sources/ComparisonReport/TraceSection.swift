@@ -1,3 +1,4 @@
+import ArrivalReport
 import Charts
 import Comparison
 import HeartbeatProtocol
@@ -40,8 +41,7 @@ struct TraceSection {
     }
 
     private func figure(_ chart: Chart?, _ caption: String) -> Markup {
-        guard let chart else { return "" }
-        return "<figure><figcaption>\(caption)</figcaption>\n\(chart.svg)</figure>\n"
+        chart?.figure(caption) ?? ""
     }
 
     private var episodes: Markup {

@@ -8,6 +8,7 @@ package struct HTTPAddress: Hashable, Sendable, CustomStringConvertible {
     package var port: UInt16
 
     package static let standard = HTTPAddress(host: "127.0.0.1", port: 7780)
+    package static let anyPort = HTTPAddress(host: "127.0.0.1", port: 0)
 
     package var isLoopback: Bool { InternetAddress(host)?.isLoopback ?? false }
     package var description: String { (host.contains(":") ? "[\(host)]" : host) + (port == 0 ? ":*" : ":\(port)") }

@@ -1,4 +1,5 @@
 import HTTPTypes
+import HeartbeatProtocol
 import NIOCore
 import NIOHTTPTypes
 import Synchronization
@@ -8,13 +9,14 @@ import Synchronization
 /// A new connection displaces an old one, and does not wait behind it: idle connections must not lock out a health check.
 final class ConnectionTable: Sendable {
     enum Refusal: String, CaseIterable, Sendable {
-        case malformed, timeout, displaced
+        case malformed, timeout, displaced, listeners
         case tooLarge = "too-large"
         case unknownPath = "unknown-path"
         case unknownMethod = "unknown-method"
     }
     struct Statistics: Sendable {
         var open = 0
+        var listeners = 0
         var refusals: [Refusal: Int] = [:]
     }
     private struct Connection {
@@ -23,12 +25,20 @@ final class ConnectionTable: Sendable {
     }
     /// The oldest first.
     private let connections = Mutex<[Connection]>([])
+    /// Of server-sent events, the oldest first. No request displaces them.
+    private let listeners = Mutex<[any Channel]>([])
     private let refusals = Mutex<[Refusal: Int]>([:])
     private let capacity: Int
 
+    static let maxListeners = 2000
+
     init(capacity: Int) { self.capacity = max(1, capacity) }
 
-    var statistics: Statistics { Statistics(open: connections.withLock(\.count), refusals: refusals.withLock { $0 }) }
+    var statistics: Statistics {
+        Statistics(
+            open: connections.withLock(\.count), listeners: listeners.withLock(\.count),
+            refusals: refusals.withLock { $0 })
+    }
 
     func count(_ refusal: Refusal) { refusals.withLock { $0[refusal, default: 0] += 1 } }
 
@@ -52,7 +62,37 @@ final class ConnectionTable: Sendable {
         }
     }
 
-    fileprivate func remove(_ channel: any Channel) { connections.withLock { $0.removeAll { $0.channel === channel } } }
+    /// Lets a connection stay for as long as its client reads.
+    /// - Throws: `busy` if there are too many.
+    func addListener(_ channel: any Channel, spareDescriptors: Int) async throws {
+        try await channel.eventLoop.submit { [self] in
+            let room = room(spareDescriptors)
+            guard channel.isActive, listeners.withLock(\.count) < room else {
+                count(.listeners)
+                throw ControlError(.busy, "\(room) listeners are the maximum: try again later")
+            }
+            try channel.pipeline.syncOperations.handler(type: ConnectionLimits.self).beginStream(on: channel)
+            remove(channel)
+            listeners.withLock { $0.append(channel) }
+        }.get()
+    }
+
+    /// Ends the newest listeners when nodes need their file descriptors.
+    func limitListeners(spareDescriptors: Int) {
+        for channel in listeners.withLock({ $0.dropFirst(room(spareDescriptors)) }) {
+            count(.listeners)
+            channel.close(promise: nil)
+        }
+    }
+
+    private func room(_ spareDescriptors: Int) -> Int {
+        min(Self.maxListeners, max(capacity / 8, spareDescriptors / 2))
+    }
+
+    fileprivate func remove(_ channel: any Channel, isListener: Bool = false) {
+        connections.withLock { $0.removeAll { $0.channel === channel } }
+        if isListener { listeners.withLock { $0.removeAll { $0 === channel } } }
+    }
 }
 
 /// Limits one connection to one request, in size and in time.
@@ -65,10 +105,14 @@ final class ConnectionLimits: ChannelInboundHandler, RemovableChannelHandler {
     private static let headerTime = TimeAmount.seconds(5)
     /// From the header until the client has read the response.
     private static let responseTime = TimeAmount.seconds(15)
+    /// The same for a what-if or a change, which may concern all nodes.
+    private static let changeTime = TimeAmount.seconds(75)
+    /// What the system may keep for a listener, in bytes. By itself, it would keep megabytes.
+    private static let streamBuffer: SocketOptionValue = 131_072
 
     private let table: ConnectionTable
     private var timeout: Scheduled<Void>?
-    private var (hasRequest, isRefused) = (false, false)
+    private var (hasRequest, isRefused, isStream) = (false, false, false)
     private var bodySize = 0
 
     init(in table: ConnectionTable) { self.table = table }
@@ -82,7 +126,7 @@ final class ConnectionLimits: ChannelInboundHandler, RemovableChannelHandler {
     func channelInactive(context: ChannelHandlerContext) {
         timeout?.cancel()
         timeout = nil
-        table.remove(context.channel)
+        table.remove(context.channel, isListener: isStream)
         context.fireChannelInactive()
     }
 
@@ -92,15 +136,31 @@ final class ConnectionLimits: ChannelInboundHandler, RemovableChannelHandler {
         case .head(var head):
             guard !hasRequest else { return refuseAsTooLarge(context) }
             hasRequest = true
-            close(context.channel, after: Self.responseTime)
+            close(context.channel, after: head.method == .post ? Self.changeTime : Self.responseTime)
             head.headerFields[.connection] = "close"
             context.fireChannelRead(wrapInboundOut(.head(head)))
         case .body(let bytes):
-            // No path needs a body.
             bodySize += bytes.readableBytes
-            if bodySize > Self.maxSize { refuseAsTooLarge(context) }
+            if bodySize > Self.maxSize { refuseAsTooLarge(context) } else { context.fireChannelRead(data) }
         case .end: context.fireChannelRead(data)
         }
+    }
+
+    fileprivate func beginStream(on channel: any Channel) {
+        isStream = true
+        timeout?.cancel()
+        try? channel.syncOptions?.setOption(.socketOption(.so_sndbuf), value: Self.streamBuffer)
+    }
+
+    func channelWritabilityChanged(context: ChannelHandlerContext) {
+        if isStream {
+            if context.channel.isWritable {
+                timeout?.cancel()
+            } else {
+                close(context.channel, after: Self.responseTime)
+            }
+        }
+        context.fireChannelWritabilityChanged()
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {

@@ -7,14 +7,12 @@ import PhiConfiguration
 import Platform
 import ReceivingService
 
-/// Serves the metrics and health checks of a detector service. It shares no thread with the service, so no client delays a heartbeat.
+/// Serves the page, the API, the metrics, and the health checks of a detector service. It shares no thread with the service, so no client delays a heartbeat.
 package final class HTTPServer: Sendable {
     /// With the port resolved.
     package let address: HTTPAddress
     private let detector = ServedDetector()
     private let task: Task<Void, Never>
-
-    private static let threads = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
     /// Binds, and answers that the service is starting.
     package init(at address: HTTPAddress, access: AccessControl) async throws(CannotServeHTTP) {
@@ -23,7 +21,7 @@ package final class HTTPServer: Sendable {
         let (ports, continuation) = AsyncThrowingStream<Int?, any Error>.makeStream()
         let server = Server(
             childChannelSetup: Self.channel(
-                Routes(of: detector, connections, TokenCheck(access, at: address)), connections),
+                Routes(of: detector, connections, Admission(access, at: address)), connections),
             configuration: ServerConfiguration(
                 address: .hostname(address.host, port: Int(address.port)), backlog: 1024),
             onServerRunning: { channel in
@@ -33,8 +31,9 @@ package final class HTTPServer: Sendable {
                         AcceptBackoffHandler(shouldForwardIOErrorCaught: false), position: .first)
                 }.get()
                 continuation.yield(channel.localAddress?.port)
-            }, eventLoopGroup: Self.threads, logger: Logger(label: "phi.http") { _ in SwiftLogNoOpLogHandler() })
-        task = Task {
+            }, eventLoopGroup: HTTPThread.shared.group,
+            logger: Logger(label: "phi.http") { _ in SwiftLogNoOpLogHandler() })
+        task = Task(executorPreference: HTTPThread.shared) {
             do { try await server.run() } catch { continuation.finish(throwing: error) }
         }
         var bound = address
@@ -50,8 +49,9 @@ package final class HTTPServer: Sendable {
         let size = ConnectionLimits.maxSize
         return HTTP1Channel(
             responder: { (request, writer: consuming ResponseWriter, channel) in
+                let body = request.method == .post ? Array(buffer: try await request.body.collect(upTo: size)) : []
                 connections.set(awaitsResponse: true, of: channel)
-                let response = await routes.response(to: request.head, from: channel.remoteAddress?.ipAddress)
+                let response = await routes.response(to: request.head, body: body, on: channel)
                 defer { connections.set(awaitsResponse: false, of: channel) }
                 try await writer.write(response: response.head, body: request.method == .head ? .init() : response.body)
             },
@@ -63,10 +63,27 @@ package final class HTTPServer: Sendable {
 
     /// The service has started.
     package func serve(_ monitor: ServiceMonitor) { detector.state.withLock { $0 = (.running, monitor) } }
+    /// The configuration was read.
+    /// - Parameter pending: What a reload could not apply.
+    package func show(yaml: [String], pending: [String] = []) {
+        detector.configuration.withLock {
+            $0 = ConfigurationDocument(yaml: yaml.joined(separator: "\n") + "\n", pending: pending)
+        }
+    }
     /// The service is stopping.
     package func drain() { detector.state.withLock { $0.phase = .draining } }
     /// Closes the port, without waiting for clients.
     package func stop() { task.cancel() }
+}
+
+/// The one thread of the sockets and tasks of HTTP. However busy clients keep it, the threads of the service go first.
+final class HTTPThread: TaskExecutor {
+    static let shared = HTTPThread()
+    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+
+    private init() { group.next().execute { lowerPriorityOfCurrentThread() } }
+
+    func enqueue(_ job: UnownedJob) { group.next().execute { job.runSynchronously(on: self.asUnownedTaskExecutor()) } }
 }
 
 /// The address for HTTP cannot be bound.

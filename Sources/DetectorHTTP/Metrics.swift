@@ -176,8 +176,10 @@ extension Exposition {
     }
 
     fileprivate mutating func addProcess(_ process: ProcessUsage, _ http: ConnectionTable.Statistics) {
-        gauge("phi_http_connections", "Number of open HTTP connections.")
+        gauge("phi_http_connections", "Number of open HTTP connections, without listeners.")
         add(http.open)
+        gauge("phi_http_listeners", "Number of listeners of server-sent events, such as open pages.")
+        add(http.listeners)
         counter("phi_http_refusals_total", "HTTP requests and connections that were refused or closed.")
         for reason in ConnectionTable.Refusal.allCases { add(http.refusals[reason] ?? 0, ["reason": reason.rawValue]) }
         gauge("phi_build_info", "Always 1. The label has the version of the program.")

@@ -10,6 +10,7 @@ import Synchronization
 /// The service of this process, which starts after its HTTP server and ends before it.
 final class ServedDetector: Sendable {
     let state = Mutex<(phase: Health.Phase, monitor: ServiceMonitor?)>((.starting, nil))
+    let configuration = Mutex(ConfigurationDocument())
     private let start = MonotonicClock.now
 
     var monitor: ServiceMonitor? { state.withLock { $0.monitor } }
@@ -21,13 +22,50 @@ final class ServedDetector: Sendable {
 
 /// What each path answers. `docs/reference/http.md` describes them.
 struct Routes: Sendable {
+    private enum Route {
+        case live, ready, metrics, events, unknown
+        case page(PageFile), file(PageFile), api(API.Operation)
+
+        init(_ path: Substring) {
+            let (file, operation) = (
+                PageFile.all[String(path)], API.Operation(rawValue: String(path.trimmingPrefix("/api/v1/")))
+            )
+            switch path {
+            case "/livez": self = .live
+            case "/readyz": self = .ready
+            case "/metrics": self = .metrics
+            case "/api/v1/events": self = .events
+            default: self = file.map(path == "/" ? Route.page : Route.file) ?? operation.map(Route.api) ?? .unknown
+            }
+        }
+
+        var need: Admission.Need {
+            switch self {
+            case .live, .ready: .nothing
+            case .metrics: .allTopics  // they say no more than all events do
+            case .events: .someTopics
+            case .page: .page
+            case .file: .ownSite
+            case .api(let operation): operation.need
+            case .unknown: .read
+            }
+        }
+        var methods: [HTTPRequest.Method] {
+            if case .api(let operation) = self, operation.hasBody { [.post] } else { [.get, .head] }
+        }
+    }
     private let detector: ServedDetector
     private let connections: ConnectionTable
     private let scrapes: Scrapes
-    private let tokens: TokenCheck
+    private let admission: Admission
+    private let api: API
+    private let broadcasts: Broadcasts
 
-    init(of detector: ServedDetector, _ connections: ConnectionTable, _ tokens: TokenCheck) {
-        (self.detector, self.connections, self.tokens) = (detector, connections, tokens)
+    init(of detector: ServedDetector, _ connections: ConnectionTable, _ admission: Admission) {
+        (self.detector, self.connections, self.admission, api) = (
+            detector, connections, admission, API(detector: detector)
+        )
+        broadcasts = Broadcasts(of: api, connections)
         scrapes = Scrapes { [start = WallClock.now] in
             Metrics(
                 process: ProcessUsage(start: start), http: connections.statistics,
@@ -35,48 +73,77 @@ struct Routes: Sendable {
         }
     }
 
-    func response(to request: HTTPRequest, from address: String?) async -> Response {
-        if let (status, reason) = tokens.refusal(of: request, from: address) {
-            var response = Response(status, line: reason)
-            if status == .unauthorized { response.headers[.wwwAuthenticate] = "Bearer" }
+    func response(to request: HTTPRequest, body: [UInt8], on channel: any Channel) async -> Response {
+        let route = Route((request.path ?? "").prefix { $0 != "?" })
+        do { return try await answer(route, request, body, channel) } catch {
+            let failure = Failure(error)
+            guard failure.status == .unauthorized, case .page(let page) = route else { return failure.response }
+            // A browser sends no token by itself. The page contains no data, and asks for one.
+            var response = page.response(.unauthorized)
+            response.headers[.wwwAuthenticate] = "Bearer"
             return response
-        }
-        guard request.method == .get || request.method == .head else {
-            connections.count(.unknownMethod)
-            var response = Response(.methodNotAllowed, line: "this method is not allowed: use GET or HEAD")
-            response.headers[.allow] = "GET, HEAD"
-            return response
-        }
-        switch request.path?.prefix(while: { $0 != "?" }) {
-        case "/livez": return Response(failure: detector.health.livenessFailure)
-        case "/readyz": return Response(failure: detector.health.readinessFailure)
-        case "/metrics":
-            let format = ExpositionFormat(accepting: request.headerFields[.accept])
-            return Response(.ok, format.contentType, await scrapes.body(in: format))
-        case "/api/v1/status": return await answer(.status)
-        default:
-            connections.count(.unknownPath)
-            return Response(.notFound, line: "unknown path: use /metrics, /livez, /readyz, or /api/v1/status")
         }
     }
 
-    private func answer(_ request: DetectorRequest) async -> Response {
-        switch await detector.monitor?.answer(request) {
-        case .success(let json): Response(.ok, "application/json", ByteBuffer(bytes: json))
-        case .failure(let error): Response(failure: "\(error)")
-        case nil: Response(failure: "the detector does not answer: it is starting or stalled")
+    private func answer(_ route: Route, _ request: HTTPRequest, _ body: [UInt8], _ channel: any Channel) async throws
+        -> Response
+    {
+        let address = channel.remoteAddress?.ipAddress
+        let sender = try admission.admit(request, needing: route.need, from: address)
+        guard route.methods.contains(request.method) else {
+            connections.count(.unknownMethod)
+            let methods = route.methods.map(\.rawValue)
+            var response = Failure(
+                .methodNotAllowed, .unknownRequest,
+                "this method is not allowed: use \(methods.joined(separator: " or "))"
+            ).response
+            response.headers[.allow] = methods.joined(separator: ", ")
+            return response
         }
+        switch route {
+        case .live: return Response(failure: detector.health.livenessFailure)
+        case .ready: return Response(failure: detector.health.readinessFailure)
+        case .metrics:
+            let format = ExpositionFormat(accepting: request.headerFields[.accept])
+            return Response(.ok, format.contentType, await scrapes.body(in: format))
+        case .page(let file), .file(let file): return file.response()
+        case .api(let operation):
+            return Response(
+                json: try await api.answer(operation, Parameters(of: request.path), body: body, of: sender, at: address)
+            )
+        case .events: return try await listen(request, channel)
+        case .unknown:
+            connections.count(.unknownPath)
+            throw ControlError(
+                .unknownRequest, "unknown path: use /, /metrics, /livez, /readyz, or one of /api/v1/openapi.yaml")
+        }
+    }
+
+    private func listen(_ request: HTTPRequest, _ channel: any Channel) async throws -> Response {
+        let (monitor, address) = (try detector.monitor.answered(), channel.remoteAddress?.ipAddress)
+        let options = try StreamOptions(
+            Parameters(of: request.path), lastID: request[field: "Last-Event-ID"], levels: monitor.levels)
+        let stream = try EventStream(options, from: broadcasts, hasTokens: admission.hasTokens) {
+            try admission.admit(request, needing: options.views.isEmpty ? .someTopics : .read, from: address)?.rights
+        }
+        if request.method == .get {
+            try await connections.addListener(channel, spareDescriptors: monitor.spareDescriptors)
+        }
+        var response = Response(
+            .ok, "text/event-stream",
+            ResponseBody { writer in
+                var stream = stream
+                try await stream.run { try await writer.write($0) }
+            })
+        if let buffering = HTTPField.Name("X-Accel-Buffering") { response.headers[buffering] = "no" }  // for nginx
+        return response
     }
 }
 
 extension Response {
-    fileprivate init(_ status: HTTPResponse.Status, _ type: String, _ body: ByteBuffer) {
+    fileprivate init(failure: String?) {
         self.init(
-            status: status, headers: [.contentType: type, .cacheControl: "no-store", .connection: "close"],
-            body: .init(byteBuffer: body))
+            failure == nil ? .ok : .serviceUnavailable, "text/plain; charset=utf-8",
+            ByteBuffer(string: (failure ?? "ok") + "\n"))
     }
-    fileprivate init(_ status: HTTPResponse.Status, line: String) {
-        self.init(status, "text/plain; charset=utf-8", ByteBuffer(string: line + "\n"))
-    }
-    fileprivate init(failure: String?) { self.init(failure == nil ? .ok : .serviceUnavailable, line: failure ?? "ok") }
 }

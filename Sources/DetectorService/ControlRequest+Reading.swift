@@ -17,6 +17,27 @@ extension ControlFrame {
         }
     }
 
+    /// Parses the body of an HTTP request.
+    /// - Parameter keys: All that it may have. With a `node` that is misspelled or null, a request would change all nodes.
+    package init(_ action: Action, reading body: [UInt8], keys: [String]) throws(ControlError) {
+        struct Ignored: Decodable { init(from decoder: any Decoder) {} }
+        let found: [String: Ignored?]
+        do {
+            found = try WireJSON.decode([String: Ignored?].self, from: body)
+            let fields = body.drop { $0 != UInt8(ascii: "{") }.dropFirst()
+            self = try WireJSON.decode(
+                Self.self, from: Array("{\"do\":\"\(action.rawValue)\"\(found.isEmpty ? "" : ",")".utf8) + fields)
+        } catch {
+            throw ControlError(.malformed, "invalid body (\(counted(body.count, "byte"))): \(Self.reason(error))")
+        }
+        if let key = keys.first(where: { if case .some(.none) = found[$0] { true } else { false } }) {
+            throw ControlError(.malformed, "invalid body: \"\(key)\" is null; give it a value, or leave it out")
+        }
+        if let unknown = found.keys.filter({ !keys.contains($0) }).min() {
+            throw ControlError(unknown: "field", unknown, expected: keys)
+        }
+    }
+
     private static func reason(_ error: any Error) -> String {
         switch error {
         case DecodingError.keyNotFound(let key, _): "\"\(key.stringValue)\" is missing"
@@ -36,6 +57,7 @@ extension ControlFrame {
         case "unset", "on", "until_heard": "\"\(key)\" must be true or false"
         case "from", "to": "\"\(key)\" must be a time in UTC, such as \"2026-01-31T23:59:59Z\""
         case "labels": "\"labels\" must be an array of texts, such as [\"zone=eu-1\"]"
+        case "fields": "\"fields\" must be an array of texts, such as [\"phi\"]"
         default: "\"\(key)\" must be text"
         }
     }

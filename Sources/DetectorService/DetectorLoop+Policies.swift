@@ -64,10 +64,7 @@ struct PolicySurvey: Sendable {
 
     /// Answers from a background task, since sorting many timeouts takes long.
     func answer(through publisher: Mailbox<EventPublisherInput>) {
-        Task.detached {
-            let json = Result { try self.json }
-            for sink in sinks { publisher.put(.reply(Reply(content: .answer { try json.get() }, sink: sink))) }
-        }
+        publisher.answerInBackground(sinks) { try json }
     }
 
     private var json: [UInt8] {

@@ -46,6 +46,12 @@ extension DetectorLoop {
         }
     }
 
+    /// Up to the present; nil if none are kept.
+    mutating func recentInputs(at now: Instant) -> RecentInputs<Model>? {
+        if let records = detector.dequeueRecords(at: now) { recorder?.write(records) }
+        return detector.recent
+    }
+
     // MARK: Requests
 
     mutating func record(_ isOn: Bool, at now: Instant) throws(ControlError) -> RecordAnswer {
@@ -64,7 +70,7 @@ extension DetectorLoop {
         return RecordAnswer(folder: bounds.folder, file: recorder?.path)
     }
 
-    /// Answers from a background task, since the answer takes long.
+    /// Answers from another thread, since the answer takes long.
     mutating func whatIf(_ request: WhatIfRequest, to sink: ReplySink, at now: Instant) throws(ControlError) {
         let policies = detector.detector.policies
         let level =
@@ -73,23 +79,14 @@ extension DetectorLoop {
         var proposed = policies
         proposed.set(request.policy, level: level, from: Origin(.tune, for: request.scope))
         try check(proposed)
-        if let records = detector.dequeueRecords(at: now) { recorder?.write(records) }
-        guard let recent = detector.recent else {
+        guard let recent = recentInputs(at: now) else {
             throw ControlError(
                 .refused,
                 "cannot answer what-if: the detector watches too many nodes to keep their recent heartbeats; "
                     + "record them with --record DIR, and use 'phi replay DIR --policy \(request.policy)'")
         }
-        guard whatIfGate.begin() else {
-            throw ControlError(
-                .refused, "cannot answer what-if: another what-if request is running; try again in a minute")
-        }
         let question = WhatIf(
             recent: recent, request: request, level: level, policies: policies, proposed: proposed, now: now)
-        let (publisher, whatIfGate) = (publisher, whatIfGate)
-        Task.detached(priority: .background) {
-            publisher.put(.answer(question.answer(), to: sink))
-            whatIfGate.end()
-        }
+        try whatIfThread.run(question.answer) { [publisher] in publisher.put(.answer($0, to: sink)) }
     }
 }

@@ -13,6 +13,8 @@ enum DetectorLoopInput: Sendable {
     /// Peers filled the memory of the socket to which nodes connect.
     case reset
     case census(PendingCensus)
+    case overview(OverviewSurvey)
+    case arrivals(ArrivalsRequest)
 }
 
 extension DetectorLoopInput {
@@ -32,6 +34,8 @@ extension DetectorLoop {
         switch request {
         case .reload(let reload): apply(reload, at: now)
         case .stateStoreLost: learnedStateSchedule = nil
+        case .overview(let survey): longRequests.append(.fleet(survey))
+        case .arrivals(let request): do { try answer(request, at: now) } catch { request.deliver(.failure(error)) }
         case .reset, .census: break  // `receiveRequests` takes them out
         case .request(let request, let sink):
             do throws(ControlError) {
@@ -54,6 +58,18 @@ extension DetectorLoop {
         case .nodes(let cursor, let limit):
             let (page, next) = detector.detector.statuses(from: cursor, limit: min(limit, Self.maxDescribed), at: now)
             return .nodes(NodesAnswer(nodes: page.map { describe($0, at: now) }, cursor: next), to: sink)
+        case .matchingNodes(let filter, let cursor, let limit):
+            try begin(NodeSearch(filter: filter, limit: min(limit, Self.maxDescribed), sink: sink), from: cursor)
+            return nil
+        case .groups(let offset, let limit):
+            try begin(GroupSurvey(offset: offset, limit: limit, sink: sink))
+            return nil
+        case .overview(let request):
+            let survey = OverviewSurvey(request) { [publisher] overview, _ in
+                publisher.answerInBackground([sink]) { try WireJSON.encode(overview) }
+            }
+            try begin(survey)
+            return nil
         case .node(let identity):
             let status = try status(of: identity, at: now)
             return .nodes(NodesAnswer(nodes: [describe(status, at: now)], cursor: nil), to: sink)
@@ -114,7 +130,7 @@ extension DetectorLoop {
         return status
     }
 
-    private func explain(_ status: NodeStatus, at now: Instant) -> ExplainAnswer {
+    func explain(_ status: NodeStatus, at now: Instant) -> ExplainAnswer {
         let node = describe(status, at: now)
         return ExplainAnswer(
             node: node, levels: levelStatuses(status, at: now), verdicts: [],
@@ -145,7 +161,7 @@ extension DetectorLoop {
     /// Nodes on one page: two or three milliseconds, in which no deadline is handled. More would count as an expensive request.
     private static var maxDescribed: Int { 100 }
 
-    private func describe(_ status: NodeStatus, at now: Instant) -> NodesAnswer.Node {
+    func describe(_ status: NodeStatus, at now: Instant) -> NodesAnswer.Node {
         var node = NodesAnswer.Node(
             group: status.identity?.group, node: status.identity?.name, key: status.key.description,
             state: status.levels[status.mainLevel].state.rawValue, late: status.isLate(at: now),

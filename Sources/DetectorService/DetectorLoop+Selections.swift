@@ -34,6 +34,9 @@ struct SelectionPause: Sendable {
 enum LongRequest: Sendable {
     case change(BulkChange)
     case survey(PolicySurvey)
+    case fleet(any FleetSurvey, from: Int = 0)
+
+    var isFleetSurvey: Bool { if case .fleet = self { true } else { false } }
 
     /// Whether all nodes must have their new policies first.
     func needsPolicies(at now: Instant) -> Bool {
@@ -92,12 +95,14 @@ extension DetectorLoop {
         }
     }
 
-    /// Does the next step of the first request that can go on.
+    /// Does the next step of the first request that can go on. Views of the fleet come last.
     mutating func continueLongRequest(at now: Instant) {
         let isChanging = detector.detector.isChangingPolicies
-        guard let index = longRequests.firstIndex(where: { !isChanging || !$0.needsPolicies(at: now) }) else { return }
+        let urgent = longRequests.firstIndex { !$0.isFleetSurvey && (!isChanging || !$0.needsPolicies(at: now)) }
+        guard let index = urgent ?? longRequests.firstIndex(where: \.isFleetSurvey) else { return }
         switch longRequests.remove(at: index) {
         case .change(let change): proceed(with: change, at: now)
+        case .fleet(var survey, let cursor): proceed(with: &survey, from: cursor)
         case .survey(var survey):
             if survey.advance(in: detector.detector) {
                 longRequests.prepend(.survey(survey))

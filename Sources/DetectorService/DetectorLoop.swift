@@ -31,14 +31,14 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     let shard: Shard
     var detector: RecordingDetector<Model>
     var loop: EventLoop
-    private let requests: Mailbox<DetectorLoopInput>
+    let requests: Mailbox<DetectorLoopInput>
     private let requestSlot: Int
     private let agentSlot: Int?
     /// Drained from the mailbox, and not answered yet.
     private var pendingRequests: Deque<DetectorLoopInput> = []
     private var answersFrom = MonotonicClock.now
     let publisher: Mailbox<EventPublisherInput>
-    private let report: LoopReport
+    let report: LoopReport
     let logger: Logger
     let clocks: ServiceClocks
 
@@ -67,8 +67,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     /// replays report the same times.
     private(set) var wallOffset: Int64
     private var lastFlush = MonotonicClock.now
-    /// Admits one what-if request at a time.
-    let whatIfGate = WhatIfGate()
+    let whatIfThread = ReplayThread(), arrivalsThread = ReplayThread()
     /// Nodes that should be heard, and how long each may take to join.
     var expected: Set<NodeIdentity> = []
     var joinWithin: JoinTimes

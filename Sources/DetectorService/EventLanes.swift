@@ -49,7 +49,7 @@ struct EventLanes {
                 let pending = PendingEvent(event: event, wallOffset: wallOffset, decided: decided)
                 if event.isUrgent { verdicts.append(pending) } else { others.append(.event(pending)) }
             }
-        case .status, .nodes, .explanation, .reply: replies.append((verdicts.added, others.added, input))
+        case .status, .reading, .request, .reply: replies.append((verdicts.added, others.added, input))
         case .notice, .tuned, .learned, .changed, .reset: others.append(.other(input))
         }
     }

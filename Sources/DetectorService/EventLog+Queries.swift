@@ -1,6 +1,17 @@
 import HeartbeatProtocol
 import Roles
 
+/// Some events of the log, in order.
+package struct EventPage: Sendable {
+    package var epoch: UInt64
+    /// The sequences after which the log has all events.
+    package var available: ClosedRange<UInt64>
+    package var events: [StoredEvent]
+    /// Complete up to and including this sequence.
+    package var through: UInt64
+    package var more: Bool
+}
+
 extension EventLog {
     /// The JSON that answers a query.
     /// - Parameter rights: Of the client; nil if it sees all topics.
@@ -10,7 +21,7 @@ extension EventLog {
         )
     }
 
-    private func page(_ query: EventQuery, _ prefixes: [[UInt8]]) throws(ControlError) -> Page {
+    func page(_ query: EventQuery, _ prefixes: [[UInt8]]) throws(ControlError) -> EventPage {
         if let other = query.epoch, other != epoch {
             throw ControlError(
                 .otherEpoch,
@@ -33,7 +44,7 @@ extension EventLog {
     }
 
     /// An `EventsAnswer` with the bytes that were published.
-    private func json(of page: Page) -> [UInt8] {
+    private func json(of page: EventPage) -> [UInt8] {
         let head = "{\"epoch\":\(epoch),\"events\":["
         let tail = "],\"more\":\(page.more),\"through\":\(page.through)}"
         var json = Array(head.utf8)

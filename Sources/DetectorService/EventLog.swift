@@ -99,7 +99,7 @@ struct EventLog: Sendable {
     }
 
     /// All events later than `sequence`; nil if some of them are no longer kept.
-    func events(since sequence: UInt64, prefixes: [[UInt8]], limit: Int) -> Page? {
+    func events(since sequence: UInt64, prefixes: [[UInt8]], limit: Int) -> EventPage? {
         guard sequence <= lastSequence, sequence + 1 >= (recent.first?.sequence ?? lastSequence + 1) else { return nil }
         return page(recent, since: sequence, prefixes: prefixes, limit: limit) { _ in true }
     }
@@ -113,7 +113,7 @@ struct EventLog: Sendable {
     }
 
     /// The last event per topic, of those later than `sequence`. Notices are not part of the state.
-    func snapshot(since sequence: UInt64, prefixes: [[UInt8]], limit: Int) -> Page {
+    func snapshot(since sequence: UInt64, prefixes: [[UInt8]], limit: Int) -> EventPage {
         page(state, since: sequence, prefixes: prefixes, limit: limit) { !$0.isSuperseded }
     }
 
@@ -146,18 +146,12 @@ struct EventLog: Sendable {
         return found.reversed()
     }
 
-    struct Page: Sendable {
-        var events: [StoredEvent]
-        /// Complete up to and including this sequence.
-        var through: UInt64
-        var more: Bool
-    }
-
     private func page<Events: RandomAccessCollection<StoredEvent>>(
         _ events: Events, since sequence: UInt64, prefixes: [[UInt8]], limit: Int,
         where isCurrent: (StoredEvent) -> Bool
-    ) -> Page where Events.Index == Int {
-        var page = Page(events: [], through: lastSequence, more: false)
+    ) -> EventPage where Events.Index == Int {
+        var page = EventPage(
+            epoch: epoch, available: firstInMemory - 1...lastSequence, events: [], through: lastSequence, more: false)
         for (examined, event) in events[events.firstLater(than: sequence)...].enumerated() where isCurrent(event) {
             // The next request continues here.
             if examined >= Self.maxExamined {

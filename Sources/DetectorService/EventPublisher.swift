@@ -69,7 +69,7 @@ struct EventPublisher: ~Copyable {
         sockets.add(to: &loop)
         self.sockets = sockets
         (self.log, self.levels, self.endpoints) = (log, levels, endpoints)
-        (self.labels, counter) = (labels, FeedCounter(feed))
+        (self.labels, counter) = (labels, FeedCounter(feed, at: started))
         operatorLog = OperatorLog(logger: logger)
         self.store = store
         (self.inputs, self.detectorLoop, self.report, self.limits) = (inputs, detectorLoop, report, limits)
@@ -90,7 +90,8 @@ struct EventPublisher: ~Copyable {
                 try publishLimits(at: now)
                 operatorLog.logSum(at: now)
                 counter.note(
-                    pending: lanes.count, verdicts: log.counts[levels[0].name] ?? [:], store: store?.statistics)
+                    pending: lanes.count, verdicts: log.counts[levels[0].name] ?? [:], store: store?.statistics, at: now
+                )
                 try sendBeacon()
             }
             if !sockets.isBound { sockets.bindAgain(at: MonotonicClock.now) }
@@ -136,28 +137,15 @@ struct EventPublisher: ~Copyable {
         limits.refused(sockets.sendReplies(), by: .replies, at: MonotonicClock.now)
     }
 
-    private func reply(to input: EventPublisherInput) {
+    private mutating func reply(to input: EventPublisherInput) {
         switch input {
         case .events, .notice, .tuned, .learned, .changed, .reset: break
         case .status(let status, let sink): reply(to: .answer(describe(status), to: sink))
-        case .nodes(var answer, let sink):
-            for index in answer.nodes.indices { complete(&answer.nodes[index]) }
-            reply(to: .reply(Reply(content: .answer { [answer] in answer.json }, sink: sink)))
-        case .explanation(var answer, let identity, let sink):
-            complete(&answer.node)
-            for index in answer.levels.indices {
-                answer.levels[index].since = answer.node.levels[answer.levels[index].name]?.since
-            }
-            answer.verdicts = log.lastEvents(of: identity, limit: ExplainAnswer.verdictLimit)
-            reply(to: .answer(answer, to: sink))
+        case .reading(let read):
+            read(FeedState(log: log, labels: labels, levels: levels, mistakes: counter.recentMistakes))
+        case .request(let request): answer(request)
         case .reply(let reply): reply.deliver()
         }
-    }
-
-    /// Adds what only this thread knows of a node.
-    private func complete(_ node: inout NodesAnswer.Node) {
-        node.labels = labels[node.group, node.node]
-        log.complete(&node, levels: levels)
     }
 
     // MARK: Events
@@ -170,7 +158,7 @@ struct EventPublisher: ~Copyable {
             try number(.tuned(level: level, scope: scope, policy, effectivePolicy: effectivePolicy), at: now)
         case .reset(let port): try reset(port)
         case .changed(let changes): self.changes += changes
-        case .events, .status, .nodes, .explanation, .reply, .learned: break  // they take other ways
+        case .events, .status, .reading, .request, .reply, .learned: break  // they take other ways
         }
     }
 
@@ -333,21 +321,24 @@ struct EventPublisher: ~Copyable {
         for _ in 0..<Self.requestsPerTurn
         where lanes.replyCount < Self.requestsPerTurn && MonotonicClock.now - start < Self.requestTimePerTurn {
             guard let incoming = try sockets.receive() else { break }
-            guard case .request(let received) = incoming else { continue }
-            do throws(ControlError) {
-                switch try received.authorized(audit: sockets.access.audit) {
-                case .events(let query):
-                    received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
-                case .history(let request): received.sink.put(.success(history(request).json))
-                case .detector(let request):
-                    try forward(request, received.sink)
-                    if received.sender == nil { operatorLog.log(request, from: received.address) }
-                }
-            } catch {
-                received.sink.put(.failure(error))
-            }
+            if case .request(let received) = incoming { answer(received) }
         }
         sendReplies()
+    }
+
+    private mutating func answer(_ received: ReceivedRequest) {
+        do throws(ControlError) {
+            switch try received.authorized(audit: sockets.access.audit) {
+            case .events(let query):
+                received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
+            case .history(let request): received.sink.put(.success(history(request).json))
+            case .detector(let request):
+                try forward(request, received.sink)
+                if received.sender == nil { operatorLog.log(request, from: received.address) }
+            }
+        } catch {
+            received.sink.put(.failure(error))
+        }
     }
 
     private func forward(_ request: DetectorRequest, _ sink: ReplySink) throws(ControlError) {

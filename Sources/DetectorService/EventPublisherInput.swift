@@ -1,3 +1,4 @@
+import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
 import StateStore
@@ -15,15 +16,41 @@ enum EventPublisherInput: Sendable {
     /// Peers filled the memory of the socket for events or requests.
     case reset(ServicePort)
     case status(DetectorStatus, to: ReplySink)
-    case nodes(NodesAnswer, to: ReplySink)
-    case explanation(ExplainAnswer, of: NodeIdentity, to: ReplySink)
+    /// Runs on the publisher's thread, after all events before it are published.
+    case reading(@Sendable (borrowing FeedState) -> Void)
+    /// From HTTP.
+    case request(ReceivedRequest)
     case reply(Reply)
 
     static func answer(_ answer: some Codable & Sendable, to sink: ReplySink) -> EventPublisherInput {
         .reply(Reply(content: .answer { try WireJSON.encode(answer) }, sink: sink))
     }
+    static func nodes(_ answer: NodesAnswer, fields: Set<String>? = nil, to sink: ReplySink) -> EventPublisherInput {
+        .reading { feed in
+            var answer = answer
+            for index in answer.nodes.indices { feed.complete(&answer.nodes[index]) }
+            sink.put(.success(answer.json(fields: fields)))
+        }
+    }
+    static func explanation(_ answer: ExplainAnswer, of node: NodeIdentity, to sink: ReplySink) -> EventPublisherInput {
+        .reading { feed in
+            var answer = answer
+            feed.complete(&answer, of: node)
+            Reply(content: .answer { [answer] in try WireJSON.encode(answer) }, sink: sink).deliver()
+        }
+    }
     static func refusal(_ error: ControlError, to sink: ReplySink) -> EventPublisherInput {
         .reply(Reply(content: .refusal(error), sink: sink))
+    }
+}
+
+extension Mailbox<EventPublisherInput> {
+    /// For answers that take so long to make that they would delay events.
+    func answerInBackground(_ sinks: [ReplySink], with encode: @escaping @Sendable () throws -> [UInt8]) {
+        Task.detached {
+            let json = Result(catching: encode)
+            for sink in sinks { self.put(.reply(Reply(content: .answer { try json.get() }, sink: sink))) }
+        }
     }
 }
 

@@ -1,3 +1,4 @@
+import DequeModule
 import Evaluation
 import HeartbeatProtocol
 import PhiAccrual
@@ -44,9 +45,13 @@ struct FeedCounter {
     private var endings: [SuspicionEndings<NodeIdentity>]
     /// The instants of transitions that are not published yet.
     private var unpublished: [Instant] = []
+    private var lastDay: MistakeWindow
 
-    init(_ report: FeedReport) {
-        self.report = report
+    /// At most a second old.
+    var recentMistakes: MistakeCount { lastDay.count }
+
+    init(_ report: FeedReport, at now: Instant) {
+        (self.report, lastDay) = (report, MistakeWindow(at: now))
         endings = report.statistics.withLock(\.levels).map { _ in SuspicionEndings() }
     }
 
@@ -77,7 +82,26 @@ struct FeedCounter {
         unpublished.removeAll(keepingCapacity: true)
     }
 
-    func note(pending: Int, verdicts: [Verdict: Int], store: FeedStatistics.Store?) {
+    mutating func note(pending: Int, verdicts: [Verdict: Int], store: FeedStatistics.Store?, at now: Instant) {
+        lastDay.note(total: endings[0].mistakes, afterClosing: endings[0].closingMistakes, at: now)
         report.statistics.withLock { ($0.pending, $0.verdicts, $0.store) = (pending, verdicts, store) }
+    }
+}
+
+/// Counts the false suspicions of the last day, to the minute.
+struct MistakeWindow {
+    private var totals: Deque<(at: Instant, all: Int, afterClosing: Int)>
+    private(set) var count = MistakeCount()
+
+    init(at start: Instant) { totals = [(start, 0, 0)] }
+
+    /// - Parameter total: Since the start, with those after a closed connection.
+    mutating func note(total: Int, afterClosing: Int, at now: Instant) {
+        if now - totals[totals.count - 1].at >= .seconds(60) { totals.append((now, total, afterClosing)) }
+        while totals.count > 1, now - totals[1].at >= .seconds(86_400) { totals.removeFirst() }
+        let closings = afterClosing - totals[0].afterClosing
+        count = MistakeCount(
+            count: total - totals[0].all - closings, afterClosing: closings,
+            seconds: (now - totals[0].at).nanoseconds.seconds)
     }
 }

@@ -1,4 +1,5 @@
 import EventLoop
+import HeartbeatProtocol
 import PhiAccrual
 import Synchronization
 
@@ -11,6 +12,8 @@ final class LoopReport: Sendable {
         var listening: Listening
         /// Groups whose suspicions are held; nil stands for all nodes.
         var heldGroups: [String?] = []
+
+        var warnings: [String] { listening.warnings(heldGroups: heldGroups) }
     }
     private let last: Mutex<Turn>
 

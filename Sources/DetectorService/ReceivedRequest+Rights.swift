@@ -11,7 +11,7 @@ extension ReceivedRequest {
         guard let sender else { return request }
         if let right = sender.rights.missingRight(for: request) {
             let action = ControlFrame(request).action
-            let reason = sender.lapse ?? "it needs the right '\(right.rawValue)' in the file 'operators'"
+            let reason = sender.lapse ?? "it needs the right '\(right.rawValue)' in the file '\(role.rawValue)'"
             audit.refuse(
                 .request, by: sender.name, "Refused the request \"\(action)\" of key \(sender.name): \(reason).")
             throw ControlError(.forbidden, "the request \"\(action)\" is forbidden for key \(sender.name): \(reason)")
@@ -39,7 +39,7 @@ extension DetectorRequest {
         case .resume(let target): ("resume \(target)", target.scope)
         case .forget(let target): ("forget \(target)", target.scope)
         case .record(let isOn): (isOn ? "start recording" : "stop recording", .everyone)
-        case .status, .nodes, .node, .explain, .policies, .whatIf: nil
+        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf: nil
         }
     }
 }

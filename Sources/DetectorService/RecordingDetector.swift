@@ -1,3 +1,4 @@
+import Evaluation
 import PhiAccrual
 import Recordings
 
@@ -10,6 +11,8 @@ struct RecordingDetector<Model: ArrivalModel> {
     private(set) var recent: RecentInputs<Model>?
     /// Whether a recorder needs the records.
     var isRecorded = false
+    /// The nodes that the live page shows.
+    var followed = FollowedNodes()
 
     /// - Parameter start: The first instant of the detector.
     init(_ detector: Detector<Model>, at start: Instant) {
@@ -31,6 +34,7 @@ struct RecordingDetector<Model: ArrivalModel> {
     /// The most frequent input does not go through `apply`.
     mutating func receive(_ batch: Span<Heartbeat>, at now: Instant, into events: inout [Event]) {
         if isRecording { records.append(batch, at: now) }
+        guard followed.isEmpty else { return followed.pass(batch, to: &detector, at: now, into: &events) }
         detector.receive(batch, at: now, into: &events)
     }
     mutating func advance(to now: Instant, into events: inout [Event]) {

@@ -44,4 +44,6 @@ struct ReceivedRequest: Sendable {
     let address: String?
     /// Nil if the service uses no keys.
     let sender: AccessRules.Holder?
+    /// The file that has the rights of the sender.
+    var role = Role.operators
 }

@@ -3,6 +3,7 @@ import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
 import ReceivingService
+import Roles
 
 /// The view of a running service from other threads. It never blocks a thread of the service, and works if one of them hangs.
 package struct ServiceMonitor: Sendable {
@@ -17,6 +18,8 @@ package struct ServiceMonitor: Sendable {
 
     /// Less than the ten seconds for which Prometheus waits.
     private static let timeout: Duration = .seconds(5)
+    /// A replay or a change of all nodes takes longer.
+    private static let requestTimeout: Duration = .seconds(60)
 
     /// When the detection loop last turned.
     package var lastTurn: Instant { loop.turn(at: MonotonicClock.now).at }
@@ -37,19 +40,68 @@ package struct ServiceMonitor: Sendable {
             security: access.status)
     }
 
-    /// Answers a request as the control socket does: with JSON, or a refusal. Nil if the service does not answer in time.
-    package func answer(_ request: DetectorRequest) async -> Result<[UInt8], ControlError>? {
-        guard requests.count < DetectorLoopInput.maxPending else { return .failure(.tooManyRequests) }
-        return await reply { requests.put(.request(request, ReplySink($0))) }
+    /// Why verdicts are delayed at present, one sentence each.
+    package var warnings: [String] { loop.turn(at: MonotonicClock.now).warnings }
+
+    /// How many file descriptors the connections of nodes and subscribers leave, beyond the reserve of the service.
+    package var spareDescriptors: Int {
+        let used = limits.status(at: MonotonicClock.now).first { $0.name == ServiceLimit.connections.rawValue }?.used
+        return ConnectionWatch.maxConnections - (used ?? 0)
     }
 
-    private func reply<Value: Sendable>(to send: (@escaping @Sendable (Value) -> Void) -> Void) async -> Value? {
+    // The following are nil if the service does not answer in time.
+
+    /// Answers a request as the control socket does: with JSON, or a refusal.
+    /// - Parameter sender: Nil if it may do anything.
+    package func answer(_ request: ControlRequest, of sender: AccessRules.Holder?, at address: String?) async -> Result<
+        [UInt8], ControlError
+    >? {
+        await reply(within: Self.requestTimeout) {
+            inputs.put(
+                .request(
+                    ReceivedRequest(
+                        request: .success(request), sink: ReplySink($0), address: address, sender: sender, role: .tokens
+                    )))
+        }
+    }
+
+    package func events(_ query: EventQuery) async -> Result<EventPage, ControlError>? {
+        await reply(needsLoop: false) { deliver in
+            inputs.put(
+                .reading { feed in
+                    do throws(ControlError) { deliver(.success(try feed.log.page(query, [[]]))) } catch {
+                        deliver(.failure(error))
+                    }
+                })
+        }
+    }
+
+    package func overview(_ request: OverviewRequest, updating cells: FleetCells?) async -> (
+        OverviewAnswer, FleetCells?
+    )? {
+        await reply(within: Self.requestTimeout) { deliver in
+            requests.put(.overview(OverviewSurvey(request, cells: cells) { deliver(($0, $1)) }))
+        }
+    }
+
+    package func arrivals(of node: NodeIdentity, followingFor time: Duration) async -> Result<
+        NodeArrivals, ControlError
+    >? {
+        await reply(within: Self.requestTimeout) {
+            requests.put(.arrivals(ArrivalsRequest(node: node, time: time, deliver: $0)))
+        }
+    }
+
+    private func reply<Value: Sendable>(
+        within timeout: Duration = timeout, needsLoop: Bool = true,
+        to send: (@escaping @Sendable (Value) -> Void) -> Void
+    ) async -> Value? {
         // Requests would accumulate before a loop that hangs.
-        guard loop.turn(at: MonotonicClock.now).listening != .stalled else { return nil }
+        guard !needsLoop || loop.turn(at: MonotonicClock.now).listening != .stalled else { return nil }
         let (replies, continuation) = AsyncStream<Value>.makeStream()
         send { continuation.yield($0) }
         let timer = Task {
-            try await Task.sleep(for: Self.timeout)
+            try await Task.sleep(for: timeout)
             continuation.finish()
         }
         defer { timer.cancel() }

@@ -1,16 +1,6 @@
 import Evaluation
 import HeartbeatProtocol
 import PhiAccrual
-import Synchronization
-
-/// Admits one what-if request at a time, since each takes much work.
-final class WhatIfGate: Sendable {
-    private let isTaken = Atomic(false)
-
-    /// - Returns: False if another request is being answered.
-    func begin() -> Bool { isTaken.compareExchange(expected: false, desired: true, ordering: .relaxed).exchanged }
-    func end() { isTaken.store(false, ordering: .relaxed) }
-}
 
 /// Applies the recent inputs twice: under the present policies, and with another policy among them. If policies were
 /// tuned in that time, neither run repeats the decisions made then.

@@ -3,7 +3,7 @@ import PhiAccrual
 /// The arrivals of one node as far as its next mistake depends on them. `MistakeRule` says what is a mistake.
 struct NodeRecord: Sendable {
     private var arrivals = 0
-    private var last: Int64 = 0  // ns, arrival
+    private(set) var last: Int64 = 0  // ns, arrival
     private var rule = MistakeRule()
     private var lastMistake: Int64?  // ns, start
     private var gaps: Int128 = 0  // ns, sum of the gaps between numbered heartbeats

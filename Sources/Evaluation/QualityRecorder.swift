@@ -1,3 +1,5 @@
+import PhiAccrual
+
 /// Records the deadlines of a detector, heartbeat by heartbeat, and computes its quality of service.
 ///
 /// Every node is assumed to be up from its first to its last arrival. Sums are whole nanoseconds in 128 bits: they
@@ -21,10 +23,13 @@ package struct QualityRecorder: Sendable {
     package init(warmUp: Int = 0) { self.warmUp = warmUp }
 
     /// Records one fresh arrival. Arrivals of one node must be in order; nodes may be interleaved in any way.
-    package mutating func record(_ arrival: JudgedArrival) {
+    /// - Returns: The gap that it ends; nil during the warm-up, and if it neither follows a heartbeat of the same start nor is a mistake.
+    @discardableResult
+    package mutating func record(_ arrival: JudgedArrival) -> JudgedGap? {
+        let (last, mistakesBefore) = (nodes[arrival.node]?.last, mistakes.count)
         let isSample = nodes[arrival.node, default: NodeRecord()].record(arrival, warmUp: warmUp, into: &mistakes)
         isEveryDelayKnown = isEveryDelayKnown && arrival.delay != nil
-        guard isSample else { return }
+        guard isSample else { return nil }
 
         samples += 1
         lost += Int128(max(arrival.step ?? 1, 1)) - 1
@@ -38,6 +43,14 @@ package struct QualityRecorder: Sendable {
             phis += 1
             for (index, level) in Calibration.levels.enumerated() where phi > Double(level) { exceedances[index] += 1 }
         }
+        let isMistake = mistakes.count > mistakesBefore
+        guard let last, arrival.step != nil || isMistake else { return nil }
+        return JudgedGap(
+            end: arrival.at, seconds: max(0, arrival.at.subtractingSaturated(last)).seconds,
+            lost: max(arrival.step ?? 1, 1) - 1,
+            phi: arrival.phi,
+            timeout: arrival.previousDeadline.map { MistakeRule.timeout(from: last, until: $0).seconds },
+            isMistake: isMistake)
     }
 
     /// The quality of everything recorded so far.

@@ -62,10 +62,12 @@ package struct RecordingReplay<Model: ArrivalModel> {
                 try judged?.apply(input, by: &accumulator) { heard in
                     let name = names[heard.key] ?? heard.key.description
                     let arrival = heard.at.nanoseconds.addingSaturated(wallOffset)
+                    var gap = heard.gap
+                    gap?.end = arrival
                     try onStep(
                         Step(
                             node: name, sequence: Int64(heard.sequence), arrival: arrival, phi: heard.phi,
-                            deadline: heard.deadline?.nanoseconds.addingSaturated(wallOffset)))
+                            deadline: heard.deadline?.nanoseconds.addingSaturated(wallOffset), gap: gap))
                 }
             }
             guard let levels = judged?.detector.levels else { continue }

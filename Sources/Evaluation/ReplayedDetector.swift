@@ -11,6 +11,7 @@ package struct ReplayedDetector<Model: ArrivalModel> {
         package var phi: Double?
         /// When the node is suspected without a further heartbeat; nil while undefined.
         package var deadline: Instant?
+        package var gap: JudgedGap?
     }
     package private(set) var detector: Detector<Model>
     private let level: Int
@@ -65,8 +66,9 @@ package struct ReplayedDetector<Model: ArrivalModel> {
         let deadlineBefore = detector.deadline(of: key, level: level)
         guard detector.receive(heartbeat, at: now, into: &events).isNew, isJudged(key) else { return }
         let deadline = detector.deadline(of: key, level: level)
-        accumulator.record(heartbeat, at: now, phi: phi, deadlineBefore: deadlineBefore, deadline: deadline)
-        try onHeartbeat(JudgedHeartbeat(key: key, sequence: heartbeat.sequence, at: now, phi: phi, deadline: deadline))
+        let gap = accumulator.record(heartbeat, at: now, phi: phi, deadlineBefore: deadlineBefore, deadline: deadline)
+        try onHeartbeat(
+            JudgedHeartbeat(key: key, sequence: heartbeat.sequence, at: now, phi: phi, deadline: deadline, gap: gap))
     }
 }
 
@@ -85,13 +87,13 @@ package struct QualityAccumulator {
 
     mutating func record(
         _ heartbeat: Heartbeat, at now: Instant, phi: Double?, deadlineBefore: Instant?, deadline: Instant?
-    ) {
+    ) -> JudgedGap? {
         let before = last[heartbeat.key]
         let number = before?.number ?? last.count
         last[heartbeat.key] = Last(
             number: number, incarnation: heartbeat.incarnation, sequence: heartbeat.sequence)
         let ahead = before.map { Int64(Int32(bitPattern: heartbeat.sequence &- $0.sequence)) }
-        quality.record(
+        return quality.record(
             JudgedArrival(
                 node: number, at: now.nanoseconds,
                 step: before?.incarnation == heartbeat.incarnation ? ahead.map { max(1, $0) } : nil,

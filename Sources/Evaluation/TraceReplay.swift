@@ -15,6 +15,7 @@ package struct TraceReplay<Model: ArrivalModel> {
         package var phi: Double?
         /// When the node is suspected without a further heartbeat; nil while undefined.
         package var deadline: Int64?  // ns
+        package var gap: JudgedGap?
     }
 
     private var detector: Detector<Model>
@@ -76,7 +77,7 @@ package struct TraceReplay<Model: ArrivalModel> {
 
             let deadline = detector.deadline(of: key)?.nanoseconds
             let isAfterHole = lastArrivals[row.node] < lastHole
-            quality.record(
+            let gap = quality.record(
                 JudgedArrival(
                     node: row.node, at: row.arrival,
                     step: isAfterHole ? nil : lastFresh[row.node].map { max(1, row.sequence.subtractingSaturated($0)) },
@@ -86,7 +87,7 @@ package struct TraceReplay<Model: ArrivalModel> {
             try onStep(
                 Step(
                     node: trace.nodes[row.node], sequence: row.sequence, arrival: row.arrival, phi: phi,
-                    deadline: deadline))
+                    deadline: deadline, gap: gap))
         }
     }
 

@@ -6,7 +6,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package enum Action: String, Hashable, Sendable, CaseIterable {
         case status, nodes, events, snapshot, explain, tune
         case whatIf = "what-if"
-        case pause, resume, forget, record, history
+        case pause, resume, forget, record, history, overview, groups
     }
     /// An integer that is returned with the reply; 0 if the request has none.
     package var id: Int64
@@ -47,10 +47,16 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var reason: String?
     /// `record`: true starts a recording, false ends it.
     package var on: Bool?
+    /// `nodes`: only nodes in this state.
+    package var state: String?
+    /// `nodes`: only these fields of each node.
+    package var fields: [String]?
+    /// `overview`: what the nodes are sorted by.
+    package var order: String?
 
     private enum CodingKeys: String, CodingKey {
         case id, since, epoch, prefix, cursor, limit, node, group, level, policy, unset, seconds, reason, on
-        case from, to, nodes, labels
+        case from, to, nodes, labels, state, fields, order
         case untilHeard = "until_heard"
         case action = "do"
     }
@@ -79,5 +85,8 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         nodes = try object.decodeIfPresent(String.self, forKey: .nodes)
         labels = try object.decodeIfPresent([String].self, forKey: .labels)
         untilHeard = try object.decodeIfPresent(Bool.self, forKey: .untilHeard)
+        state = try object.decodeIfPresent(String.self, forKey: .state)
+        fields = try object.decodeIfPresent([String].self, forKey: .fields)
+        order = try object.decodeIfPresent(String.self, forKey: .order)
     }
 }

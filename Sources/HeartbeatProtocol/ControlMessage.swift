@@ -20,6 +20,8 @@ public struct ControlError: Codable, Hashable, Sendable, Error, CustomStringConv
         case invalidPolicy = "invalid-policy"
         /// The key of the client lacks the right for this request.
         case forbidden
+        /// Other requests occupy what this one needs. Try again later.
+        case busy
         /// The request is valid, but was not carried out. The message gives the reason.
         case refused
     }
@@ -223,7 +225,8 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
             (self.missing, self.discarded, self.samples) = (missing, discarded, samples)
             (self.labels, self.levels) = (labels, levels)
         }
-        private enum CodingKeys: String, CodingKey {
+        static let fields = CodingKeys.allCases.map(\.rawValue)
+        private enum CodingKeys: String, CodingKey, CaseIterable {
             case group, node, key, state, since, cause, late, incarnation, life, restarts, sequence, phi, missing, lost
             case discarded, samples, labels, levels, pause
             case silenceIsMinimum = "silence_is_minimum"

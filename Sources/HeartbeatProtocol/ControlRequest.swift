@@ -16,6 +16,9 @@ package enum DetectorRequest: Hashable, Sendable {
     case status
     /// All nodes, one page at a time.
     case nodes(from: Int, limit: Int)
+    case matchingNodes(NodeFilter, from: Int, limit: Int)
+    case overview(OverviewRequest)
+    case groups(from: Int, limit: Int)
     case node(NodeIdentity)
     case explain(NodeIdentity)
     /// The effective policies: the global ones with all overrides, or those of this node.
@@ -177,7 +180,17 @@ extension ControlFrame {
         case .status: return .detector(.status)
         case .nodes:
             if node != nil { return .detector(.node(try identity())) }
+            let filter = try nodeFilter()
+            if filter != NodeFilter() {
+                return .detector(.matchingNodes(filter, from: cursor ?? 0, limit: boundedLimit))
+            }
             return .detector(.nodes(from: cursor ?? 0, limit: boundedLimit))
+        case .overview:
+            let order = try OverviewRequest.Order(order ?? "worst", as: "order")
+            return .detector(
+                .overview(
+                    OverviewRequest(order: order, nodes: try selection(labels: labels ?? []), limit: boundedLimit)))
+        case .groups: return .detector(.groups(from: max(0, cursor ?? 0), limit: boundedLimit))
         case .events: return .events(query(.all))
         case .snapshot: return .events(query(.snapshot))
         case .history: return .history(try historyRequest())
@@ -222,6 +235,16 @@ extension ControlFrame {
 
     private func selection(labels: [String] = []) throws(ControlError) -> NodeSelection {
         try NodeSelection(groups: group.map { [$0] } ?? [], nodes: nodes.map { [$0] } ?? [], labels: labels)
+    }
+
+    private func nodeFilter() throws(ControlError) -> NodeFilter {
+        if let unknown = fields?.first(where: { !NodesAnswer.Node.fields.contains($0) }) {
+            throw ControlError(unknown: "field", unknown, expected: NodesAnswer.Node.fields)
+        }
+        return NodeFilter(
+            nodes: try selection(labels: labels ?? []),
+            state: try state.map { text throws(ControlError) in try NodeStatus.State(text, as: "state") },
+            fields: fields.map(Set.init))
     }
 
     private func historyRequest() throws(ControlError) -> HistoryRequest {
@@ -292,86 +315,26 @@ extension NodeIdentity {
     }
 }
 
+extension ControlError {
+    package init(unknown what: String, _ text: String, expected: [String]) {
+        let choice = expected.isEmpty ? "none" : "one of \(expected.joined(separator: ", "))"
+        self.init(.malformed, "unknown \(what) \"\(text.escapingControls)\": expected \(choice)")
+    }
+}
+
+extension RawRepresentable<String> where Self: CaseIterable {
+    /// - Parameter what: Names the value in the error.
+    package init(_ text: String, as what: String) throws(ControlError) {
+        guard let value = Self(rawValue: text) else {
+            throw ControlError(unknown: what, text, expected: Self.allCases.map(\.rawValue))
+        }
+        self = value
+    }
+}
+
 extension PolicyScope {
     /// - Throws: If the name is not valid for a group.
     package init(groupNamed name: String) throws(InvalidName) {
         self = .group(try NodeIdentity(group: name, name: "any").group)
-    }
-}
-
-// MARK: Encoding
-
-extension ControlFrame {
-    /// The frame whose `request()` is this request.
-    package init(id: Int64 = 0, _ request: ControlRequest) {
-        switch request {
-        case .events(let query): self.init(id: id, query)
-        case .history(let request): self.init(id: id, request)
-        case .detector(let request): self.init(id: id, request)
-        }
-    }
-
-    private init(id: Int64, _ request: DetectorRequest) {
-        switch request {
-        case .status: self.init(id: id, do: .status)
-        case .nodes(let cursor, let limit):
-            self.init(id: id, do: .nodes)
-            (self.cursor, self.limit) = (cursor, limit)
-        case .node(let node): self.init(id: id, do: .nodes, about: .node(node))
-        case .explain(let node): self.init(id: id, do: .explain, about: .node(node))
-        case .policies(let node): self.init(id: id, do: .tune, about: node.map { .node($0) } ?? .everyone)
-        case .tune(let tuning):
-            self.init(id: id, do: .tune, about: tuning.scope)
-            (level, policy) = (tuning.level, tuning.policy?.description)
-            if tuning.policy == nil { unset = true }
-        case .whatIf(let question):
-            self.init(id: id, do: .whatIf, about: question.scope)
-            (level, policy) = (question.level, question.policy.description)
-        case .pause(let pause):
-            self.init(id: id, do: .pause, to: pause.target)
-            if pause.endsWhenHeard { untilHeard = true }
-            seconds = pause.duration.nanoseconds.seconds
-            if !pause.reason.isEmpty { reason = pause.reason }
-        case .resume(let target): self.init(id: id, do: .resume, to: target)
-        case .forget(let target): self.init(id: id, do: .forget, to: target)
-        case .record(let isOn):
-            self.init(id: id, do: .record)
-            on = isOn
-        }
-    }
-
-    private init(id: Int64, do action: Action, to target: NodeTarget) {
-        self.init(id: id, action: action.rawValue)
-        switch target {
-        case .node(let identity): node = identity.description
-        case .all(let selection):
-            (nodes, group) = (selection.patterns.first?.description, selection.groups.first)
-            if !selection.labels.isEmpty { labels = selection.labels.map(\.description) }
-        }
-    }
-
-    private init(id: Int64, do action: Action, about scope: PolicyScope = .everyone) {
-        self.init(id: id, action: action.rawValue)
-        switch scope {
-        case .everyone: break
-        case .group(let name): group = name
-        case .node(let identity): node = identity.description
-        }
-    }
-
-    private init(id: Int64, _ request: HistoryRequest) {
-        self.init(id: id, do: .history)
-        (from, to, level, group) = (request.from, request.to, request.level, request.nodes.groups.first)
-        nodes = request.nodes.patterns.first?.description
-        if request.cursor != 0 { cursor = request.cursor }
-    }
-
-    private init(id: Int64, _ query: EventQuery) {
-        switch query.selection {
-        case .all: self.init(id: id, do: .events)
-        case .snapshot: self.init(id: id, do: .snapshot)
-        }
-        (since, epoch, limit) = (query.since, query.epoch, query.limit)
-        if !query.prefix.isEmpty { prefix = query.prefix }
     }
 }

@@ -333,8 +333,3 @@ extension NoticeMessage {
         explanation = Explanation.of(hold)
     }
 }
-
-extension Int64 {
-    /// Converts nanoseconds to seconds.
-    package var seconds: Double { Double(self) / 1e9 }
-}

@@ -46,8 +46,16 @@ package struct NodePattern: Hashable, Sendable, CustomStringConvertible {
     private let group: String?
     private let name: String
 
-    /// - Throws: If the text is empty, or has more than one slash, or nothing beside it.
+    /// In bytes: the longest name with every byte escaped. The time of a match grows with it.
+    private static let maxLength = 257
+
+    /// - Throws: If the text is empty or too long, or has more than one slash, or nothing beside it.
     package init(_ text: String) throws(ControlError) {
+        guard text.utf8.count <= Self.maxLength else {
+            throw ControlError(
+                .malformed,
+                "invalid pattern of nodes (\(text.utf8.count) bytes): the maximum is \(Self.maxLength) bytes")
+        }
         let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         guard (1...2).contains(parts.count), !parts.contains("") else {
             throw ControlError(

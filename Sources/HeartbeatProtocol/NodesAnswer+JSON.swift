@@ -1,50 +1,61 @@
 extension NodesAnswer {
     /// The same bytes as `WireJSON.encode`, some ten times faster: `phi status` asks for all nodes.
-    package var json: [UInt8] {
+    package var json: [UInt8] { json(fields: nil) }
+
+    /// - Parameter fields: Of each node; nil for all.
+    package func json(fields: Set<String>?) -> [UInt8] {
         var line = JSONLine()
         line.add("cursor", ifPresent: cursor)
         line.begin("nodes")
-        line.add(nodes) { $0.write(to: &$1) }
+        line.add(nodes) { $0.write(fields, to: &$1) }
         return line.end()
     }
 }
 
 extension NodesAnswer.Node {
-    fileprivate func write(to line: inout JSONLine) {
-        line.add("cause", ifPresent: cause)
-        line.add("discarded", ifPresent: discarded)
-        line.add("expected_seconds", ifPresent: expectedSeconds)
-        line.add("group", ifPresent: group)
-        line.add("incarnation", ifPresent: incarnation)
-        line.add("key", ifPresent: key)
-        line.begin("labels")
-        line.add(labels) { $0.write(to: &$1) }
-        line.add("late", ifPresent: late)
-        line.begin("levels")
-        line.add(levels) { level, line in
-            line.open()
-            level.write(to: &line)
-            line.close()
+    fileprivate func write(_ fields: Set<String>?, to line: inout JSONLine) {
+        func isWanted(_ key: StaticString) -> Bool { fields?.contains(key.description) ?? true }
+        func add(_ key: StaticString, ifPresent value: (some JSONScalar)?) {
+            if isWanted(key) { line.add(key, ifPresent: value) }
         }
-        line.add("life", ifPresent: life)
-        line.add("lost", ifPresent: lost)
-        line.add("missing", ifPresent: missing)
-        line.add("node", ifPresent: node)
-        if let pause {
+        add("cause", ifPresent: cause)
+        add("discarded", ifPresent: discarded)
+        add("expected_seconds", ifPresent: expectedSeconds)
+        add("group", ifPresent: group)
+        add("incarnation", ifPresent: incarnation)
+        add("key", ifPresent: key)
+        if isWanted("labels") {
+            line.begin("labels")
+            line.add(labels) { $0.write(to: &$1) }
+        }
+        add("late", ifPresent: late)
+        if isWanted("levels") {
+            line.begin("levels")
+            line.add(levels) { level, line in
+                line.open()
+                level.write(to: &line)
+                line.close()
+            }
+        }
+        add("life", ifPresent: life)
+        add("lost", ifPresent: lost)
+        add("missing", ifPresent: missing)
+        add("node", ifPresent: node)
+        if let pause, isWanted("pause") {
             line.begin("pause")
             line.open()
             line.add("reason", ifPresent: pause.reason)
             line.add("seconds_left", ifPresent: pause.secondsLeft)
             line.close()
         }
-        line.add("phi", ifPresent: phi)
-        line.add("restarts", ifPresent: restarts)
-        line.add("samples", ifPresent: samples)
-        line.add("sequence", ifPresent: sequence)
-        line.add("silence_is_minimum", ifPresent: silenceIsMinimum)
-        line.add("silence_seconds", ifPresent: silenceSeconds)
-        line.add("since", ifPresent: since)
-        line.add("state", ifPresent: state)
+        add("phi", ifPresent: phi)
+        add("restarts", ifPresent: restarts)
+        add("samples", ifPresent: samples)
+        add("sequence", ifPresent: sequence)
+        add("silence_is_minimum", ifPresent: silenceIsMinimum)
+        add("silence_seconds", ifPresent: silenceSeconds)
+        add("since", ifPresent: since)
+        add("state", ifPresent: state)
     }
 }
 

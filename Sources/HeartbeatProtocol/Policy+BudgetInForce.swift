@@ -27,7 +27,7 @@ extension Int64 {
 
 extension ProvisionalBudget {
     /// Rounded to whole heartbeats.
-    fileprivate var rate: MistakeBudget.Rate {
+    var rate: MistakeBudget.Rate {
         .perHeartbeat(1 / max(1, (1 / max(mistakesPerHeartbeat, 1e-15)).rounded()))
     }
 }

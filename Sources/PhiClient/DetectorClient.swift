@@ -78,6 +78,13 @@ public final class DetectorClient: Sendable {
         try await run { client in try client.request(request, within: timeout) }
     }
 
+    package func events(_ query: EventQuery) async throws -> [EventMessage] {
+        let answer: EventsAnswer<EventMessage> = try await run {
+            try $0.request(ControlFrame(.events(query)), within: .seconds(3))
+        }
+        return answer.events
+    }
+
     private func run<Answer: Sendable>(
         _ body: @escaping @Sendable (inout ControlClient) throws -> sending Answer
     ) async throws -> Answer {

@@ -21,6 +21,7 @@ package struct AccessRules: Sendable {
 
     package init() {}
 
+    package var hasTokens: Bool { !tokens.isEmpty }
     package func number(of key: [UInt8]) -> Int? { numbers[key] }
     package subscript(number: Int?) -> Holder? { number.flatMap { holders.indices.contains($0) ? holders[$0] : nil } }
     package subscript(token: BearerToken) -> Holder? { token.find(in: tokens) }

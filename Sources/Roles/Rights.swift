@@ -62,7 +62,7 @@ extension ControlRequest {
     fileprivate var right: Rights.Request {
         guard case .detector(let request) = self else { return .read }
         switch request {
-        case .status, .nodes, .node, .explain, .policies, .whatIf: return .read
+        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf: return .read
         case .tune: return .tune
         case .pause, .resume: return .pause
         case .forget: return .forget

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandSupport
+import DetectorHTTP
 import DetectorService
 import PhiAccrual
 import PhiConfiguration
@@ -12,13 +13,16 @@ struct DemoCommand: AsyncParsableCommand {
         discussion: """
             The demo runs a detector and five nodes, which communicate over real sockets. After a few seconds, it kills one \
             node (SIGKILL), and restarts it later. The exit status is 0 if the detector reported the crash and the recovery, \
-            and suspected no other node.
+            and suspected no other node. The first line is the address of the detector's live page.
             """)
 
     @Option(
         help: ArgumentHelp("Time between heartbeats (default 200ms).", valueName: "duration"),
         transform: Parsing.duration)
     var every: Duration = .milliseconds(200)
+
+    @Flag(help: "Repeat the crash and the restart until you press Ctrl-C, so that you can look at the page.")
+    var keepRunning = false
 
     private static let minTimeLimit: Duration = .seconds(60)
 
@@ -29,25 +33,36 @@ struct DemoCommand: AsyncParsableCommand {
         configuration.control = ["tcp://127.0.0.1:*"]
         // Of the default levels the first: the second one would suspect the killed node after its restart.
         configuration.policies = PolicyTable(levels: Array(configuration.levels.prefix(1)))
+        let http = try await HTTPServer(at: .anyPort, access: .localOnly)
+        defer { http.stop() }
         let detector = try DetectorService(
-            configuration, logger: LogFormat.logfmt.logger(label: "phi.demo", level: .warning))
+            configuration, http: .bound(address: http.address.description),
+            logger: LogFormat.logfmt.logger(label: "phi.demo", level: .warning))
+        http.show(yaml: ["# The demo has the default settings, with free ports and only the first level."])
+        http.serve(detector.monitor)
+        Console.note("live page at http://\(http.address)/" + (keepRunning ? "" : " (--keep-running keeps it open)"))
         let play = try DemoScenario(endpoints: detector.endpoints, every: every)
         let outcome = Outcome()
         await untilStopped {
             await withTaskGroup { group in
                 group.addTask {
-                    do { outcome.set(.success(try await play.perform())) } catch is CancellationError {
+                    do {
+                        outcome.set(.success(try await play.perform(repeating: keepRunning)))
+                    } catch is CancellationError {
                         // The outcome stays nil: a signal arrived, or the time is over.
                     } catch { outcome.set(.failure(error)) }
                 }
-                group.addTask { [every] in try? await Task.sleep(for: Self.minTimeLimit + every * 60) }
+                group.addTask { try? await Task.sleep(for: keepRunning ? .forever : Self.minTimeLimit + every * 60) }
                 await group.next()
                 group.cancelAll()
             }
         }
         await play.clear()
         detector.stop()
-        let report = try outcome.get()
+        guard let report = try outcome.get() else {
+            if keepRunning { return }
+            throw Unfinished()
+        }
         for line in report.summary { Console.print(line) }
         if !report.isGood { throw ExitCode(1) }
     }
@@ -59,9 +74,6 @@ struct DemoCommand: AsyncParsableCommand {
     private final class Outcome: Sendable {
         private let result = Mutex<Result<DemoScenario.Report, any Error>?>(nil)
         func set(_ value: Result<DemoScenario.Report, any Error>) { result.withLock { $0 = value } }
-        func get() throws -> DemoScenario.Report {
-            guard let result = result.withLock({ $0 }) else { throw Unfinished() }
-            return try result.get()
-        }
+        func get() throws -> DemoScenario.Report? { try result.withLock { $0 }?.get() }
     }
 }

@@ -17,8 +17,8 @@ final class DemoScenario: Sendable {
         var seenAt: Timestamp
         var restartedAt: Timestamp
         var recovery: TransitionMessage
-        var otherSuspicions: Int
-        var goodbyes: Int
+        var otherSuspicions = 0
+        var goodbyes = 0
 
         var isGood: Bool { otherSuspicions == 0 && goodbyes == DemoScenario.names.count }
         var summary: [String] {
@@ -72,31 +72,41 @@ final class DemoScenario: Sendable {
         Console.note("detector at \(endpoints.heartbeats.joined()), events at \(endpoints.events.joined())")
     }
 
-    func perform() async throws -> Report {
+    /// - Parameter repeating: Whether to go on until the task is cancelled.
+    func perform(repeating: Bool) async throws -> Report {
         var audience = TransitionWaiter(seen)
         for name in Self.names { try start(name) }
         for name in Self.names { _ = try await audience.sees(name, becoming: .trusted) }
-        try await Task.sleep(for: every * 15)
+        while repeating {
+            _ = try await crash(&audience, slowly: true)
+        }
+        var report = try await crash(&audience, slowly: false)
 
+        Console.note("-- stopping the nodes of the demo")
+        for name in Self.names { process(name)?.terminate() }
+        for name in Self.names { _ = try await audience.sees(name, becoming: .left) }
+        (report.otherSuspicions, report.goodbyes) = (audience.count(of: .suspected) - 1, audience.count(of: .left))
+        return report
+    }
+
+    /// Kills a node, and restarts it.
+    private func crash(_ audience: inout TransitionWaiter, slowly: Bool) async throws -> Report {
+        let pause = every * (slowly ? 40 : 10)
+        try await Task.sleep(for: every * 15)
         Console.note("-- killing \(Self.victim) with SIGKILL")
         let killedAt = Timestamp(unixNanoseconds: WallClock.now)
         process(Self.victim)?.crash()
         let suspicion = try await audience.sees(Self.victim, becoming: .suspected)
-        try await Task.sleep(for: every * 10)
+        try await Task.sleep(for: pause)
 
         Console.note("-- restarting \(Self.victim)")
         let restartedAt = Timestamp(unixNanoseconds: WallClock.now)
         try start(Self.victim)
         let recovery = try await audience.sees(Self.victim, becoming: .trusted)
-        try await Task.sleep(for: every * 10)
-
-        Console.note("-- stopping the nodes of the demo")
-        for name in Self.names { process(name)?.terminate() }
-        for name in Self.names { _ = try await audience.sees(name, becoming: .left) }
+        try await Task.sleep(for: pause)
         return Report(
             killedAt: killedAt, suspicion: suspicion.message, seenAt: suspicion.at, restartedAt: restartedAt,
-            recovery: recovery.message, otherSuspicions: audience.count(of: .suspected) - 1,
-            goodbyes: audience.count(of: .left))
+            recovery: recovery.message)
     }
 
     /// Terminates the processes that are still running.
@@ -114,7 +124,7 @@ final class DemoScenario: Sendable {
             program,
             [
                 "beat", "--to", heartbeats, "--group", "demo", "--node", name, "--every", "\(every.nanoseconds)ns",
-                "--for", "\((every * 120 + .seconds(120)).nanoseconds)ns",
+                "--while", "while kill -0 \(getpid()) 2>/dev/null; do sleep 1; done",
             ])
         processes.withLock { $0[name] = process }
     }
@@ -143,7 +153,7 @@ private struct TransitionWaiter {
         var index = 0
         while true {
             if index == all.count {
-                guard let next = await sights.next() else { throw NeverSeen(node: node, verdict: verdict) }
+                guard let next = await sights.next() else { throw CancellationError() }
                 all.append(next)
                 isTaken.append(false)
             }
@@ -152,14 +162,6 @@ private struct TransitionWaiter {
                 return all[index]
             }
             index += 1
-        }
-    }
-
-    struct NeverSeen: Error, CustomStringConvertible {
-        let node: String
-        let verdict: Verdict
-        var description: String {
-            "the detector did not report \(node) as \(verdict.rawValue) before the demo ended: run it again when the machine is less busy"
         }
     }
 }

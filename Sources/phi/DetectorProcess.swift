@@ -17,11 +17,11 @@ struct DetectorProcess {
     let access: AccessControl
     var onReady: @Sendable () -> Void = {}
     private let options: ServiceOptions
-    private let isHTTPRequired: Bool
+    private let effective: EffectiveConfiguration
     private let hangUps: UnixSignalsSequence
 
     init(_ effective: EffectiveConfiguration, from options: ServiceOptions, label: String) async throws {
-        (configuration, self.options, isHTTPRequired) = (effective.configuration, options, effective.isHTTPRequired)
+        (configuration, self.options, self.effective) = (effective.configuration, options, effective)
         logger = configuration.log.logger(
             label: label, level: Logger.Level(rawValue: configuration.logLevel.rawValue) ?? .info)
         // Trap SIGHUP before anything runs: without a handler, it terminates the process.
@@ -47,6 +47,7 @@ struct DetectorProcess {
             hangUps: hangUps, options: options, start: configuration, access: access, logger: logger
         ) {
             service.reload($0)
+            http?.show(yaml: $1.yaml, pending: $0.refused)
         }
         let health = HealthReports(monitor: service.monitor, http: http) { logReady(service.endpoints, address) }
         // The last service ends first.
@@ -76,9 +77,10 @@ struct DetectorProcess {
         guard let address = configuration.http else { return (nil, .off) }
         do {
             let server = try await HTTPServer(at: address, access: access)
+            server.show(yaml: effective.yaml)
             return (server, .bound(address: server.address.description))
         } catch {
-            if isHTTPRequired { throw error }
+            if effective.isHTTPRequired { throw error }
             logger.warning("running without metrics and health checks", metadata: ["reason": "\(error)"])
             return (nil, .failed(reason: "\(error)"))
         }
@@ -136,7 +138,7 @@ private struct ReloadOnHangUp: Service {
     let start: ServiceConfiguration
     let access: AccessControl
     let logger: Logger
-    let apply: @Sendable (Reload) async throws -> Void
+    let apply: @Sendable (Reload, EffectiveConfiguration) async throws -> Void
 
     func run() async throws {
         var current = start
@@ -148,7 +150,7 @@ private struct ReloadOnHangUp: Service {
                 let effective = try options.read()
                 for warning in effective.warnings { logger.warning("\(warning)") }
                 let reload = effective.configuration.changes(from: current)
-                try await apply(reload)
+                try await apply(reload, effective)
                 current = reload.configuration
                 for sentence in reload.applied { logger.info("configuration: \(sentence)") }
                 for sentence in reload.refused { logger.warning("configuration: \(sentence)") }

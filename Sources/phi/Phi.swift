@@ -19,7 +19,7 @@ struct Phi: AsyncParsableCommand {
             DetectCommand.self, GossipCommand.self, RelayCommand.self, BeatCommand.self, SwarmCommand.self,
             WatchCommand.self,
             ProbeCommand.self,
-            StatusCommand.self, ExplainCommand.self, HistoryCommand.self,
+            StatusCommand.self, TopCommand.self, ExplainCommand.self, HistoryCommand.self,
             TuneCommand.self, PlanCommand.self, KeygenCommand.self, KeyCommand.self,
             PauseCommand.self, ResumeCommand.self, ForgetCommand.self, RecordCommand.self, ReplayCommand.self,
             CompareCommand.self, SimulateCommand.self, SimulateGossipCommand.self, FitCommand.self, DemoCommand.self,

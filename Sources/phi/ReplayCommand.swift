@@ -1,4 +1,5 @@
 import ArgumentParser
+import ArrivalReport
 import CommandSupport
 import Evaluation
 import HeartbeatProtocol
@@ -70,6 +71,11 @@ struct ReplayCommand: ParsableCommand {
     var deadlines: String?
     @Option(help: ArgumentHelp("File for all events, with one JSON object per line.", valueName: "file"))
     var events: String?
+    @Option(
+        help: ArgumentHelp(
+            "Also write a self-contained HTML page with charts and the false suspicions to this file.",
+            valueName: "file"))
+    var report: String?
     @Flag(help: "Print one JSON object.")
     var json = false
     @Flag(help: "Also report how long the replay took.")
@@ -200,6 +206,8 @@ private struct ReplayOutput: ~Copyable {
     private let command: ReplayCommand
     private var deadlines: OutputFile?
     private var events: OutputFile?
+    private var report: OutputFile?
+    private var digest = ReplayDigest()
     private var log = ReplayLog()
     private var heartbeats = 0
     private var progress = ProgressLine(after: .seconds(1))
@@ -210,6 +218,9 @@ private struct ReplayOutput: ~Copyable {
         deadlines = try command.deadlines.map { try OutputFile(path: $0, apartFrom: sources) }
         let written = command.deadlines.map { [$0] } ?? []
         events = try command.events.map { try OutputFile(path: $0, apartFrom: sources + written) }
+        report = try command.report.map {
+            try OutputFile(path: $0, apartFrom: sources + written + [command.events].compactMap(\.self))
+        }
         try deadlines?.write("node,seq,arrival_ns,phi,deadline_ns\n")
     }
     deinit {
@@ -222,6 +233,7 @@ private struct ReplayOutput: ~Copyable {
     }
     mutating func write<Model>(_ step: TraceReplay<Model>.Step) throws {
         heartbeats += 1
+        if report != nil, let gap = step.gap { digest.add(gap, of: step.node) }
         guard deadlines != nil else { return }
         let phi = step.phi.map { "\($0)" } ?? ""
         let deadline = step.deadline.map { "\($0)" } ?? ""
@@ -247,6 +259,11 @@ private struct ReplayOutput: ~Copyable {
             policy: detector.usesPolicy ? policy.description : nil, profile: profile, quality: quality,
             hasConnections: hasConnections,
             timing: command.timing ? .init(seconds: Double(time.nanoseconds) / 1e9, heartbeats: heartbeats) : nil)
+        if report != nil {
+            let page = ReplayPage(facts: run.rows, quality, digest)
+            try report?.write(page.html)
+            try report?.finish()
+        }
         if command.json {
             Console.print(try WireJSON.encode(run))
         } else {

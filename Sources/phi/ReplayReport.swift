@@ -82,7 +82,9 @@ struct ReplayReport: Encodable {
         }
     }
 
-    var table: [String] {
+    var table: [String] { rows.map { "\($0.name.padded(to: 18))\($0.value)" } }
+
+    var rows: [(name: String, value: String)] {
         var rows = [
             ("trace", trace),
             (
@@ -112,7 +114,7 @@ struct ReplayReport: Encodable {
             rows.append(
                 ("replayed in", "\(timing.seconds.formattedDuration), \(perSecond.decimals(0)) heartbeats per second"))
         }
-        return rows.map { "\($0.0.padded(to: 18))\($0.1)" }
+        return rows
     }
 
     private func seconds(_ value: Double?) -> String { value?.formattedDuration ?? "-" }

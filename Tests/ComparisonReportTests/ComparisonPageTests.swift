@@ -1,9 +1,10 @@
+import Comparison
 import Foundation
 import PhiAccrual
 import TestSupport
 import Testing
 
-@testable import Comparison
+@testable import ArrivalReport
 @testable import ComparisonReport
 
 @Suite struct `A comparison page` {
@@ -60,7 +61,7 @@ import Testing
         for detector in ["adaptive"] + ComparisonResults.baselineNames { #expect(tags.text.contains(detector)) }
         let targets = tags.attributes.filter { $0.name == "id" }.map { "#" + $0.value }
         let links = tags.attributes.filter { $0.name == "href" }.map(\.value)
-        #expect(Set(links) == Set(targets) && links.count == 4)
+        #expect(Set(links) == Set(targets) && links.count == 6)
     }
 
     @Test func `stays small`() { #expect(Self.whole.utf8.count < 2 * 120_000) }

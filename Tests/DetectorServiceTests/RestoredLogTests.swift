@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    private func sequences(_ page: EventLog.Page?) -> [UInt64]? { page?.events.map(\.sequence) }
+    private func sequences(_ page: EventPage?) -> [UInt64]? { page?.events.map(\.sequence) }
 
     @Test(arguments: 0..<20 as Range<UInt64>) func `equals the log of the earlier run`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)

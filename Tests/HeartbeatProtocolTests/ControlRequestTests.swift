@@ -11,6 +11,11 @@ import Testing
     static let requests: [(String, ControlRequest)] = [
         (#"{"do":"status","id":0}"#, .detector(.status)),
         (#"{"cursor":5,"do":"nodes","id":0,"limit":10}"#, .detector(.nodes(from: 5, limit: 10))),
+        (#"{"cursor":5,"do":"groups","id":0,"limit":10}"#, .detector(.groups(from: 5, limit: 10))),
+        (
+            #"{"do":"overview","group":"lab","id":0,"limit":10,"order":"phi"}"#,
+            .detector(.overview(OverviewRequest(order: .phi, nodes: NodeSelection(groups: ["lab"]), limit: 10)))
+        ),
         (#"{"do":"nodes","id":0,"node":"lab/a"}"#, .detector(.node(lab("a")))),
         (
             #"{"do":"events","epoch":7,"id":0,"limit":1000,"prefix":"e1/suspect/","since":41}"#,

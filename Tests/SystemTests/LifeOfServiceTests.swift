@@ -200,6 +200,7 @@ extension SystemTests {
                 // with 1.
                 let isGood = demo.output.contains { $0.hasPrefix("mistakes ") && $0.contains(" 0 false suspicions") }
                 #expect(status == (isGood ? 0 : 1), "\((demo.output + demo.errors).joined(separator: "\n"))")
+                #expect(demo.errors.first?.hasPrefix("live page at http://127.0.0.1:") == true)
                 let story = demo.output.filter { $0.contains("demo/node-3") }
                 #expect(story.contains { $0.contains("trusted → suspected") }, "\(story)")
                 #expect(story.contains { $0.contains("suspected → trusted") }, "\(story)")

@@ -1,3 +1,4 @@
+import Foundation
 import TestSupport
 import Testing
 
@@ -16,12 +17,33 @@ extension SystemTests.Soaks {
     @Test(Soak.handshakes.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `attackers with and without keys change no node`() async throws { try await runScript(of: .handshakes) }
 
+    @Test(
+        Soak.page.trait,
+        .enabled(if: TestBed.hasPythonProgram("schemathesis"), "needs schemathesis: run tools/setup --all-tests"))
+    func `the API answers generated requests as its schema says`() async throws { try await runScript(of: .page) }
+
     private func runScript(of soak: Soak) async throws {
         try await TestBed.run { bed in
             let script = try bed.python(
                 .tool("soaks/\(soak.rawValue).py"), "--phi", try TestBed.phi, "--short", "--seed", "\(try soak.seed())")
             try await script.expectSuccess()
         }
+    }
+}
+
+extension TestBed {
+    /// Runs parts of a script side by side, because they wait most of the time.
+    static func run(_ script: String, parts: [String]) async throws {
+        try await run { bed in
+            let programs = try parts.map { try bed.python(.own(script), "--phi", try phi, "--short", $0) }
+            for program in programs { try await program.expectSuccess() }
+        }
+    }
+
+    static func hasPythonProgram(_ name: String) -> Bool {
+        guard let python = ProcessInfo.processInfo.environment["PHI_PYTHON"] else { return false }
+        return FileManager.default.fileExists(
+            atPath: URL(filePath: python).deletingLastPathComponent().appending(path: name).path)
     }
 }
 

@@ -15,12 +15,6 @@ extension SystemTests {
             try await run("clients", "watchers", "agents", "rotation", "replays")
         }
 
-        /// Side by side, because they wait most of the time.
-        private func run(_ parts: String...) async throws {
-            try await TestBed.run { bed in
-                let scripts = try parts.map { try bed.python(.own("keys"), "--phi", try TestBed.phi, "--short", $0) }
-                for script in scripts { try await script.expectSuccess() }
-            }
-        }
+        private func run(_ parts: String...) async throws { try await TestBed.run("keys", parts: parts) }
     }
 }

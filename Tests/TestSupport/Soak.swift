@@ -20,6 +20,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case metrics  // lets Prometheus and hostile clients use HTTP; in full also with a stall, and with 100,000 nodes
     case names  // watches 5,000 nodes whose names are ever new for 30 minutes, or 300 for 15 s
     case packages  // installs, runs, upgrades, and purges the Debian packages: in an empty folder, or in a new system
+    case page  // checks the API against its schema; in full also the page with 100,000 nodes, listeners, and a flood
     case probes  // probes 200 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred
     case stops  // stops a detector of a thousand nodes: once, or many times for up to 30 s

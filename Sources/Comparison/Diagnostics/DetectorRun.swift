@@ -6,6 +6,8 @@ import PhiAccrual
 struct DetectorRun<Model: ArrivalModel> {
     let policy: Policy
     let parameters: Model.Parameters
+    /// They decide about the default maximum of the timeout.
+    var laterLevels: [Level] = []
 
     /// One heartbeat that the detector is about to receive or has just received. Times are nanoseconds.
     struct Step {
@@ -17,6 +19,7 @@ struct DetectorRun<Model: ArrivalModel> {
         /// Arrival of the node's previous heartbeat.
         var last: Int64
         var now: Int64
+        var sequenceStep: Int64
         /// Start of the current suspicion; nil if the node was trusted until this heartbeat.
         var suspectedSince: Int64?
         /// Whether the heartbeat arrived after its deadline. `ParetoCurve` counts late heartbeats too.
@@ -31,7 +34,7 @@ struct DetectorRun<Model: ArrivalModel> {
         after: (Step, Detector<Model>) -> Void = { _, _ in }
     ) {
         var detector = Detector<Model>(
-            .init(levels: [.suspect(policy)], model: parameters, capacity: Int(Int32.max)))
+            .init(levels: [.suspect(policy)] + laterLevels, model: parameters, capacity: Int(Int32.max)))
         var events: [Event] = []
         var nodes = [NodeState](repeating: NodeState(), count: trace.nodes.count)
         for (heartbeat, now) in zip(trace.heartbeats, trace.times) {
@@ -53,6 +56,7 @@ struct DetectorRun<Model: ArrivalModel> {
             }
             let step = Step(
                 node: heartbeat.node, key: key, number: node.gaps, last: node.last, now: now,
+                sequenceStep: arrival.step,
                 suspectedSince: wasSuspected ? node.last : lateSince, isLate: lateSince != nil)
             before(step, detector)
             node.sequence &+= UInt32(truncatingIfNeeded: arrival.step)

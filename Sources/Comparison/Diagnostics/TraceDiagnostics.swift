@@ -16,6 +16,7 @@ package struct TraceDiagnostics: Sendable {
     /// The adaptive detector first, then the baselines.
     package let curves: [ParetoCurve]
     package let gaps: GapSurvival
+    package let policies: [PolicyOutcome]
     /// The adaptive detector first.
     package let views: [View]
     /// Number of mistakes of the adaptive detector under the policy of its view.
@@ -44,6 +45,7 @@ package struct TraceDiagnostics: Sendable {
         interval = trace.medianInterval / 1e9
         curves = [comparison.adaptive] + comparison.baselines
         gaps = GapSurvival(of: trace)
+        policies = PolicyOutcome.all(on: trace)
 
         let chosen = curves.map { ChosenPoint(in: $0) }
         func run<Model>(_ model: Model.Type, _ name: String, _ parameters: Model.Parameters) -> DetectorRun<Model> {

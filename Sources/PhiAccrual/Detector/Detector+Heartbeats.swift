@@ -299,6 +299,13 @@ extension Detector {
         return !holds.isEmpty && holds.publishedSince(for: node) != nil
     }
 
+    /// Whether the node's present silence has another cause than the node, such as a downtime of the detector.
+    package func isSilenceExempt(of key: NodeKey, at now: Instant) -> Bool {
+        nodes.slot(of: key).map {
+            isExempt($0, nodes[$0], silence: now.nanoseconds.subtractingSaturated(nodes[$0].lastArrival))
+        } ?? false
+    }
+
     /// Whether a heartbeat ends a level's suspicion.
     private mutating func mayTrust(_ slot: Int, _ level: Int, at now: Int64, isInTime: Bool) -> Bool {
         let rule = rules(slot).recovery

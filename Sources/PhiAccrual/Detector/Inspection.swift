@@ -137,8 +137,7 @@ extension Detector {
                     timeout: timeout, interval: nodes.models[slot].expectedGap,
                     basis: nodes.models[slot].timeoutBasis(in: nodes[slot, level]),
                     isThatOfLevelBefore: level > 0 && timeout != nil && timeout == self.timeout(slot, level - 1),
-                    isProvisional: nodes.models[slot].provisionalBudget(
-                        of: threshold(slot, level), in: nodes[slot, level]) != nil)
+                    isProvisional: provisionalBudget(slot, level) != nil)
             )
         }
         return (page, next)
@@ -260,8 +259,7 @@ extension Detector {
             state: state, since: state == .paused ? pause?.began : state == .held ? heldSince : nil, verdict: verdict,
             effectivePolicy: effectivePolicy(slot, level),
             deadline: isWatched ? deadline(ofSlot: slot, level: level) : nil, timeout: timeout,
-            provisionalBudget: isWatched
-                ? nodes.models[slot].provisionalBudget(of: threshold(slot, level), in: nodes[slot, level]) : nil)
+            provisionalBudget: isWatched ? provisionalBudget(slot, level) : nil)
     }
 
     /// A hold covers the first level as soon as the node is overdue, and the others from their own timeouts on.
@@ -277,7 +275,7 @@ extension Detector {
         return holds.publishedSince(for: nodes[slot]).map(Instant.init(nanoseconds:))
     }
 
-    private func missing(_ slot: Int, at now: Instant) -> Int64 {
+    func missing(_ slot: Int, at now: Instant) -> Int64 {
         guard let interval = nodes.models[slot].expectedGap, interval > 0 else { return 0 }
         let arrival = nodes[slot].lastArrival
         let silence = now.nanoseconds.subtractingSaturated(arrival).subtractingSaturated(

@@ -90,12 +90,13 @@ extension Detector {
         let node = nodes[slot]
         let group = Int(node.group) < census.indices.count ? census.indices[Int(node.group)] : 0
         for level in 0..<levelCount {
-            let state = NodeStatus.State(
-                node.state.verdict(atLevel: level), isPaused: node.flags.contains(.paused),
-                isHeld: heldSince(slot, level: level, at: now) != nil)
+            let state = state(slot, level, at: now)
             census.groups[group].levels[level][state] += 1
             if node.hasInfeasibleBudget(atLevel: level) { census.groups[group].levels[level].infeasible += 1 }
-            if node.state.isWatched { census.groups[group].levels[level].budget += allowedMistakes(slot, level) }
+            if node.state.isWatched {
+                census.groups[group].levels[level].budget += allowedMistakes(
+                    slot, level, under: provisionalBudget(slot, level))
+            }
         }
         let badness = badness(slot, at: now)
         if badness > census.minBadness, nodes.coldStates[slot].identity != nil {
@@ -103,12 +104,22 @@ extension Detector {
         }
     }
 
+    @inline(__always) func state(_ slot: Int, _ level: Int, at now: Instant) -> NodeStatus.State {
+        NodeStatus.State(
+            nodes[slot].state.verdict(atLevel: level), isPaused: nodes[slot].flags.contains(.paused),
+            isHeld: heldSince(slot, level: level, at: now) != nil)
+    }
+
+    @inline(__always) func provisionalBudget(_ slot: Int, _ level: Int) -> ProvisionalBudget? {
+        nodes.models[slot].provisionalBudget(of: threshold(slot, level), in: nodes[slot, level])
+    }
+
     /// Per second; 0 without a budget.
-    @inline(__always) private func allowedMistakes(_ slot: Int, _ level: Int) -> Double {
+    /// - Parameter provisional: Nil for the stated budget.
+    @inline(__always) func allowedMistakes(_ slot: Int, _ level: Int, under provisional: ProvisionalBudget?) -> Double {
         guard case .mistakes(let budget) = plans.effectivePolicies[Int(nodes[slot].plan)][level].policy.rule,
             let interval = nodes.models[slot].expectedGap, interval > 0
         else { return 0 }
-        let provisional = nodes.models[slot].provisionalBudget(of: threshold(slot, level), in: nodes[slot, level])
         return (provisional?.mistakesPerHeartbeat ?? budget.rate.perHeartbeat(interval: Double(interval))) * 1e9
             / Double(interval)
     }
@@ -126,7 +137,8 @@ extension Detector {
 }
 
 extension NodeStatus.State {
-    fileprivate var index: Int {
+    /// Its place in `allCases`.
+    package var index: Int {
         switch self {
         case .left: 0
         case .paused: 1

@@ -14,6 +14,7 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     private var levelStates: LevelTable<Model.LevelState>
     var models = SlotArray<Model>()
     var coldStates = SlotArray<NodeColdState>()
+    private(set) var recentGaps = SlotArray<RecentGaps>()
     private(set) var groups: GroupTable<Model.GroupState>
     // Last, because its size depends on the model: code that is not specialised finds what comes before without looking up
     // the layout at each call.
@@ -92,6 +93,7 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         records[slot] = Self.noNode
         models[slot] = Model(parameters)
         coldStates[slot] = NodeColdState()
+        recentGaps[slot] = RecentGaps()
         vacant.append(slot)
         while end > 0, !isInUse(end - 1) { end -= 1 }
     }
@@ -109,6 +111,7 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         records.release(from: end)
         models.elements.release(from: end)
         coldStates.elements.release(from: end)
+        recentGaps.elements.release(from: end)
         levelStates.release(from: end)
         groups.release(from: end)
         vacant = vacant.filter { $0 < end }
@@ -123,6 +126,7 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         records.append(record)
         models.elements.append(model)
         coldStates.elements.append(coldState)
+        recentGaps.elements.append(RecentGaps())
         levelStates.appendRow(levelState)
         groups.appendSlot()
     }
@@ -161,6 +165,7 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         if let expected = models[slot].expectedGap {
             let (due, overflow) = expected.multipliedReportingOverflow(by: arrival.step)
             groups.noteLateness(overflow ? 0 : arrival.gap.subtractingSaturated(due), in: records[slot].group)
+            recentGaps[slot].append(deviation: arrival.gap.subtractingSaturated(expected))
         }
         models[slot].observe(arrival, in: &groups[records[slot].group])
     }
@@ -199,10 +204,11 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     /// Prefetches where the slot of a key is found.
     @inline(__always) func prefetch(_ key: NodeKey) { keys.prefetch(key.rawValue) }
 
-    /// Prefetches the record and the model of a node.
+    /// Prefetches what a heartbeat of a node changes, except its levels.
     @inline(__always) func prefetch(_ slot: Int) {
         records.prefetch(slot..<slot + 1)
         models.elements.prefetch(slot..<slot + 1)
+        recentGaps.elements.prefetch(slot..<slot + 1)
     }
 
     /// Prefetches the state of a node at all levels.

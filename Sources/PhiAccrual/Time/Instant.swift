@@ -64,3 +64,8 @@ extension Int64 {
         value.isNaN ? 0 : Int64(Swift.min(Swift.max(value, -0x1p63), 0x1.fffffffffffffp62).rounded())
     }
 }
+
+extension Int64 {
+    /// Converts nanoseconds to seconds.
+    package var seconds: Double { Double(self) / 1e9 }
+}

@@ -33,6 +33,15 @@ package struct SystemThread: @unchecked Sendable {
     package func detach() { pthread_detach(identifier) }
 }
 
+/// Lets the other threads go first when the processors are busy. The calling thread still gets a tenth of their share.
+package func lowerPriorityOfCurrentThread() {
+    #if canImport(Darwin)
+        pthread_set_qos_class_self_np(QOS_CLASS_UTILITY, 0)
+    #else
+        _ = nice(10)  // on Linux, each thread has its own value
+    #endif
+}
+
 /// The arguments of a new thread.
 private final class Start: Sendable {
     let name: String

@@ -1,4 +1,3 @@
-import HeartbeatProtocol
 import PhiAccrual
 
 /// Selects events. An empty part matches all of them.

@@ -1,9 +1,9 @@
 import HeartbeatProtocol
 
-/// Number formats of the page.
-enum NumberFormatting {
+/// Number formats of charts and reports.
+package enum NumberFormatting {
     /// Formats a share above 0 as `1 in 300`, and a share above one half as `0.7`.
-    static func share(_ share: Double) -> String {
+    package static func share(_ share: Double) -> String {
         let count = 1 / share
         guard share > 0, count > 0, count.isFinite else { return "none" }
         if share > 0.5 { return share.formattedToThreeDigits }
@@ -17,10 +17,10 @@ enum NumberFormatting {
     }
 
     /// Formats a rate of `ComparisonCell.rates`: `1 in 33` for 0.03.
-    static func rate(_ rate: Double) -> String { rate > 0 ? "1 in \((1 / rate).decimals(0))" : "none" }
+    package static func rate(_ rate: Double) -> String { rate > 0 ? "1 in \((1 / rate).decimals(0))" : "none" }
 
     /// Formats a round duration on an axis: `1 h` where `formattedDuration` gives `60 min`.
-    static func tick(_ seconds: Double) -> String {
+    package static func tick(_ seconds: Double) -> String {
         let long: [(unit: Double, name: String)] = [(86_400, "d"), (3600, "h"), (60, "min")]
         // Values on linear axes are sums of steps, and may lie slightly below the round value.
         guard let (unit, name) = long.first(where: { abs(seconds) >= 0.9999 * $0.unit }) else {
@@ -29,8 +29,17 @@ enum NumberFormatting {
         return "\((seconds / unit).formattedToThreeDigits) \(name)"
     }
 
+    /// The rate per 30 days. If none was observed, the bound of the 95 % interval (the “rule of three”).
+    package static func perMonth(_ count: Int, in seconds: Double) -> String {
+        guard seconds > 0 else { return "unknown" }
+        let months = seconds / (30 * 86_400)
+        guard count > 0 || seconds >= 3600 else { return "unknown" }  // a bound in the thousands says nothing
+        return count > 0
+            ? (Double(count) / months).formattedToThreeDigits : "below \(max(0.01, 3 / months).formattedToThreeDigits)"
+    }
+
     /// Formats `price=2811.7066259517455` as `price=2812`.
-    static func parameter(_ text: String) -> String {
+    package static func parameter(_ text: String) -> String {
         let parts = text.split(separator: "=", maxSplits: 1)
         guard parts.count == 2, let value = Double(parts[1]) else { return text }
         return "\(parts[0])=\(value.formattedToThreeDigits)"

@@ -1,0 +1,107 @@
+import Charts
+import Evaluation
+import HeartbeatProtocol
+import PhiAccrual
+
+/// The charts of one live node.
+package struct NodeCharts {
+    private let node: ExplainAnswer
+    private let all: [JudgedGap]
+    private let histogram: GapHistogram
+    private let last: ArraySlice<JudgedGap>
+
+    /// Number of gaps in the charts over time.
+    package static let lastCount = 200
+
+    package init(of node: ExplainAnswer, gaps: [JudgedGap], histogram: GapHistogram) {
+        (self.node, all, self.histogram, last) = (node, gaps, histogram, gaps.suffix(Self.lastCount))
+    }
+
+    /// Empty without gaps.
+    package var figures: Markup {
+        guard !all.isEmpty else { return "" }
+        let charts = [phi, share, arrivals, distribution, Chart(Calibration.curve(all.compactMap(\.phi)))]
+        let figures = charts.compactMap { chart in
+            var chart = chart
+            chart?.plotHeight = 150
+            return chart?.figure()
+        }
+        return "\(figures)"
+    }
+
+    private func time(_ gap: JudgedGap) -> Double { gap.end.subtractingSaturated(last.last?.end ?? 0).seconds }
+
+    /// A stroke for each heartbeat, up to the value that its gap reached, and one for the present silence.
+    private func overTime(
+        _ title: String, value: (JudgedGap) -> Double?, threshold: (JudgedGap) -> Double?, now: Double?,
+        y: (Double) -> Axis
+    ) -> Chart? {
+        guard let first = last.first, let highest = last.compactMap(value).max() else { return nil }
+        let span = first.seconds - time(first)
+        let thresholds = last.compactMap { gap in threshold(gap).map { Point(time(gap), $0) } }
+        let limit = thresholds.map(\.y).max() ?? highest
+        let top = 1.1 * min(max(highest, limit), 3 * limit)  // an outage must not flatten the rest
+        var marks = last.compactMap { gap in value(gap).map { Mark.strokes([time(gap)], from: 0, to: $0, .accent) } }
+        let mistakes = last.filter(\.isMistake).map {
+            Mark.NotedPoint(Point(time($0), min(top, value($0) ?? top)), "heard after \($0.seconds.formattedDuration)")
+        }
+        marks += [
+            .line(thresholds, .threshold), .notedDots(mistakes, .mistake),
+            .boxes([span * 0.02...span * 0.05], from: 0, to: now ?? 0, .ink),
+        ]
+        return Chart(
+            title: title, x: Axis(secondsFrom: -span, to: span * 0.07, label: "time, to the last heartbeat"), y: y(top),
+            marks: marks,
+            legend: [.init("heartbeat", .accent), .init("threshold", .threshold), .init("now", .ink, .box)]
+                + (mistakes.isEmpty ? [] : [.init("false suspicion", .mistake, .lineWithDots)]))
+    }
+
+    private var phi: Chart? {
+        overTime("φ over time", value: \.phi, threshold: \.thresholdPhi, now: node.node.phi) {
+            Axis(upTo: $0, label: "φ")
+        }
+    }
+
+    private var share: Chart? {
+        func percent(_ silence: Double?, _ timeout: Double?) -> Double? {
+            timeout.map { 100 * (silence ?? 0) / max(1e-9, $0) }
+        }
+        return overTime(
+            "Share of the timeout used", value: { percent($0.seconds, $0.timeout) }, threshold: { _ in 100 },
+            now: percent(node.node.silenceSeconds, node.levels.first?.thresholdSeconds),
+            y: { Axis(upTo: $0, label: "share", unit: " %") })
+    }
+
+    private var arrivals: Chart? {
+        overTime("Last arrivals", value: \.seconds, threshold: \.timeout, now: node.node.silenceSeconds) {
+            Axis(secondsFrom: 0, to: $0, label: "gap before the arrival")
+        }
+    }
+
+    private var distribution: Chart? {
+        guard let start = histogram.bins.first?.range.lowerBound, let end = histogram.bins.last?.range.upperBound else {
+            return nil
+        }
+        let (fewest, most) = (0.01, 2 * Double(all.count))
+        var marks = histogram.bins.filter { $0.observed > 0 }.map {
+            Mark.boxes([$0.range], from: fewest, to: Double($0.observed), .faint)
+        }
+        let fit = histogram.bins.compactMap { bin in
+            bin.expected.map { Point((bin.range.lowerBound + bin.range.upperBound) / 2, max(1e-9, $0)) }
+        }
+        marks.append(.line(fit, .accent))
+        var legend: [Chart.LegendEntry] = [.init("observed", .faint, .box), .init("fitted tail", .accent)]
+        for (index, level) in node.levels.enumerated() {
+            guard let timeout = level.thresholdSeconds, timeout <= end else { continue }
+            marks.append(.line([Point(timeout, fewest), Point(timeout, most)], .other(1 + index)))
+            legend.append(.init(level.name.escapingControls, .other(1 + index)))
+        }
+        return Chart(
+            title: "Distribution of \(counted(all.count, "gap"))",
+            x: Axis(secondsFrom: start, to: end, label: "gap between heartbeats"),
+            y: Axis(
+                .logarithmic, from: fewest, to: most, label: "gaps",
+                ticks: Tick.logarithmic(from: fewest, to: most, label: \.formattedToThreeDigits)),
+            marks: marks, legend: legend)
+    }
+}

@@ -1,0 +1,80 @@
+import CMath
+import Evaluation
+import PhiAccrual
+
+/// What the report of a replay needs of its gaps. Its size depends on the number of nodes, and not on the length of the trace.
+package struct ReplayDigest {
+    /// The gaps of all nodes that ended in a span of time.
+    struct Period {
+        var longest = 0.0, shortest = Double.infinity  // s
+        var phi: Double?
+        var timeouts = (sum: 0.0, count: 0)  // s
+        var mistakes = 0
+
+        mutating func merge(_ other: Period) {
+            (longest, shortest, mistakes) = (
+                max(longest, other.longest), min(shortest, other.shortest), mistakes + other.mistakes
+            )
+            if let reached = other.phi { phi = max(phi ?? 0, reached) }
+            timeouts = (timeouts.sum + other.timeouts.sum, timeouts.count + other.timeouts.count)
+        }
+    }
+    struct Mistake {
+        var node: String
+        var gap: JudgedGap
+        /// The oldest first.
+        var before: [JudgedGap]
+    }
+    private(set) var start: Int64?  // ns
+    /// Doubles when the periods are used up.
+    private(set) var periodLength = 1e-3  // s
+    private(set) var periods: [Int: Period] = [:]
+    /// Those with the longest gaps, the longest first.
+    private(set) var mistakes: [Mistake] = []
+    /// Numbers of gaps by the logarithm of their length.
+    private var lengths: [Int: Int] = [:]
+    private var lastGaps: [String: [JudgedGap]] = [:]
+
+    static let maxMistakes = 50
+    private static let maxPeriods = 512.0
+    private static let gapsBefore = 5
+    private static let resolution = 0.001
+
+    package init() {}
+
+    package mutating func add(_ gap: JudgedGap, of node: String) {
+        start = start ?? gap.end
+        let time = time(of: gap)
+        while time / periodLength >= Self.maxPeriods {
+            periodLength *= 2
+            periods = periods.reduce(into: [:]) { $0[$1.key / 2, default: Period()].merge($1.value) }
+        }
+        periods[Int(time / periodLength), default: Period()].merge(
+            Period(
+                longest: gap.seconds, shortest: gap.seconds, phi: gap.phi,
+                timeouts: gap.timeout.map { ($0, 1) } ?? (0, 0), mistakes: gap.isMistake ? 1 : 0))
+        lengths[Int((log(max(1e-9, gap.seconds)) / Self.resolution).rounded()), default: 0] += 1
+        var before = lastGaps.removeValue(forKey: node) ?? []
+        if gap.isMistake {
+            mistakes.insert(
+                Mistake(node: node, gap: gap, before: before), at: mistakes.count { $0.gap.seconds >= gap.seconds })
+            if mistakes.count > Self.maxMistakes { mistakes.removeLast() }
+        }
+        if before.count == Self.gapsBefore { before.removeFirst() }
+        before.append(gap)
+        lastGaps[node] = before
+    }
+
+    /// Seconds since the first gap.
+    func time(of gap: JudgedGap) -> Double { max(0, gap.end.subtractingSaturated(start ?? 0)).seconds }
+
+    /// Ascending lengths in seconds, each with the share of gaps that are at least as long.
+    var survival: [(length: Double, share: Double)] {
+        let all = lengths.values.reduce(0, +)
+        var rest = all
+        return lengths.sorted { $0.key < $1.key }.map { logarithm, count in
+            defer { rest -= count }
+            return (exp(Double(logarithm) * Self.resolution), Double(rest) / Double(all))
+        }
+    }
+}

@@ -1,0 +1,141 @@
+import Charts
+import Evaluation
+import HeartbeatProtocol
+import PhiAccrual
+
+/// A replay as one self-contained HTML document.
+package struct ReplayPage {
+    private let facts: [(name: String, value: String)]
+    private let quality: QualityReport
+    private let digest: ReplayDigest
+    private let periods: [(time: Double, gaps: ReplayDigest.Period)]
+
+    /// - Parameter facts: What the command prints.
+    package init(facts: [(name: String, value: String)], _ quality: QualityReport, _ digest: ReplayDigest) {
+        (self.facts, self.quality, self.digest) = (facts, quality, digest)
+        periods = digest.periods.sorted { $0.key < $1.key }.map { (Double($0.key) * digest.periodLength, $0.value) }
+    }
+
+    package var html: String {
+        let rows = facts.map { name, value -> Markup in
+            "<tr><th scope=\"row\">\(name)</th><td class=\"words\">\(value.escapingControls)</td></tr>\n"
+        }
+        let charts = [phi, gaps, survival, Chart(quality.calibration.filter { $0.expected >= 3 })].compactMap {
+            $0?.figure()
+        }
+        let body: Markup = """
+            <dl>
+            <div><dt>mean detection time</dt><dd>\(quality.detectionTime?.formattedDuration ?? "unknown")</dd></div>
+            <div><dt>false suspicions</dt><dd>\(quality.mistakes)<small>in \(counted(quality.samples, "heartbeat"))</small></dd></div>
+            <div><dt>false suspicions per node and month</dt><dd>\(NumberFormatting.perMonth(quality.mistakes, in: quality.observedTime))</dd></div>
+            </dl>
+            <div class="charts">
+            \(charts)</div>
+            \(mistakes)<h2>All figures</h2>
+            <table><tbody>
+            \(rows)</tbody></table>
+
+            """
+        return Markup.document(title: "Replay of a trace", body).text
+    }
+
+    private var time: Axis {
+        Axis(secondsFrom: 0, to: (periods.last?.time ?? 0) + digest.periodLength, label: "time since the start")
+    }
+
+    private func suspicions(at height: (ReplayDigest.Period) -> Double) -> Mark {
+        .notedDots(
+            periods.filter { $0.gaps.mistakes > 0 }.map {
+                .init(Point($0.time, height($0.gaps)), counted($0.gaps.mistakes, "false suspicion"))
+            }, .mistake)
+    }
+
+    private var phi: Chart? {
+        guard let highest = periods.compactMap(\.gaps.phi).max() else { return nil }
+        let top = min(20, max(2, highest * 1.1))
+        return Chart(
+            title: "φ over time", x: time, y: Axis(upTo: top, label: "highest φ of any node"),
+            marks: periods.map { .strokes([$0.time], from: 0, to: $0.gaps.phi ?? 0, .accent) } + [
+                suspicions { min(top, $0.phi ?? 0) }
+            ],
+            legend: [.init("φ", .accent), .init("suspected", .mistake, .lineWithDots)])
+    }
+
+    /// From the usual gap to the longest one: heartbeats that arrive together would stretch the axis to nanoseconds.
+    private func lengths(including timeout: Double?) -> Axis? {
+        let survival = digest.survival
+        guard let longest = survival.last?.length, let usual = survival.last(where: { $0.share >= 0.5 })?.length else {
+            return nil
+        }
+        let (from, to) = (usual / 2, max(longest, timeout ?? 0) * 1.3)
+        return Axis(
+            .logarithmic, from: from, to: to, label: "gap between heartbeats",
+            ticks: Tick.durations(from: from, to: to, label: NumberFormatting.tick))
+    }
+
+    private var gaps: Chart? {
+        let timeouts = periods.filter { $0.gaps.timeouts.count > 0 }.map {
+            Point($0.time, $0.gaps.timeouts.sum / Double($0.gaps.timeouts.count))
+        }
+        guard let y = lengths(including: timeouts.map(\.y).max()) else { return nil }
+        return Chart(
+            title: "Gaps over time", x: time, y: y,
+            marks: periods.map {
+                .strokes([$0.time], from: max(y.lower, $0.gaps.shortest), to: $0.gaps.longest, .accent)
+            } + [
+                .dots(periods.map { Point($0.time, $0.gaps.longest) }, .accent), .line(timeouts, .threshold),
+                suspicions(at: \.longest),
+            ],
+            legend: [
+                .init("gaps", .accent), .init("mean timeout", .threshold), .init("suspected", .mistake, .lineWithDots),
+            ])
+    }
+
+    private var survival: Chart? {
+        let steps = digest.survival
+        guard let x = lengths(including: quality.margin), let fewest = steps.last.map({ min(0.1, $0.share / 2) }) else {
+            return nil
+        }
+        let corners = zip(steps, steps.dropFirst().map(\.share) + [fewest]).flatMap {
+            [Point($0.length, $0.share), Point($0.length, $1)]
+        }
+        return Chart(
+            title: "Survival of gaps", x: x,
+            y: Axis(
+                .logarithmic, from: fewest, to: 1, label: "share of gaps that are longer",
+                ticks: Tick.logarithmic(from: fewest, to: 1, label: NumberFormatting.share)),
+            marks: [
+                .line(corners, .accent),
+                .line(quality.margin.map { [Point($0, fewest), Point($0, 1)] } ?? [], .threshold),
+            ],
+            legend: [.init("gaps", .accent), .init("mean timeout", .threshold)])
+    }
+
+    private var mistakes: Markup {
+        guard !digest.mistakes.isEmpty else { return "" }
+        let rows = digest.mistakes.sorted { $0.gap.end < $1.gap.end }.map { mistake -> Markup in
+            let gap = mistake.gap
+            let before = mistake.before.map {
+                $0.seconds.formattedDuration + ($0.isMistake ? " (suspected)" : $0.lost > 0 ? " (\($0.lost) lost)" : "")
+            }
+            return """
+                <tr><th scope="row">\(mistake.node.escapingControls)</th><td>\(digest.time(of: gap).decimals(1)) s</td>\
+                <td>\(gap.seconds.formattedDuration)</td><td>\(gap.timeout?.formattedDuration ?? "-")</td>\
+                <td>\(gap.phi?.formattedToThreeDigits ?? "-")</td><td>\(Int(gap.lost))</td><td class="words">\(before.joined(separator: ", "))</td></tr>
+
+                """
+        }
+        let heads = ["node", "heard again at", "silence", "timeout", "φ", "lost"].map { name -> Markup in
+            "<th scope=\"col\">\(name)</th>"
+        }
+        return """
+            <h2>False suspicions\(rows.count < quality.mistakes ? ": the \(rows.count) longest of \(quality.mistakes)" : "")</h2>
+            <div class="wide"><table>
+            <thead><tr>\(heads)<th scope="col" class="words">gaps before it</th></tr></thead>
+            <tbody>
+            \(rows)</tbody>
+            </table></div>
+
+            """
+    }
+}

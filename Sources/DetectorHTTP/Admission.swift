@@ -1,0 +1,102 @@
+import HTTPTypes
+import HeartbeatProtocol
+import PhiConfiguration
+import ReceivingService
+import Roles
+
+/// Decides who may make a request: by its bearer token (RFC 6750), and by the site that made a browser send it. No token reaches a log.
+struct Admission: Sendable {
+    enum Need: Sendable {
+        /// Health checks, under any name of the host.
+        case nothing
+        /// Scripts and styles, which a browser loads without a token.
+        case ownSite
+        case page, someTopics, allTopics, read
+        /// A token on every address. The service checks its right for the change.
+        case token
+    }
+    private let access: AccessControl
+    private let isLoopback: Bool
+
+    /// The address of the server decides, and not that of a client: a proxy on this machine speaks for others.
+    init(_ access: AccessControl, at address: HTTPAddress) { (self.access, isLoopback) = (access, address.isLoopback) }
+
+    var hasTokens: Bool { access.rules.hasTokens }
+
+    /// A token that is sent is checked, even where none is needed.
+    /// - Returns: Its holder; nil without one.
+    func admit(_ request: HTTPRequest, needing need: Need, from address: String?) throws(Failure) -> AccessRules.Holder?
+    {
+        func refusal(_ status: HTTPResponse.Status, by name: String? = nil, _ reason: String) -> Failure {
+            access.audit.refuse(
+                .token, by: name, at: address, "Refused an HTTP request from \(address ?? "localhost"): \(reason).")
+            return Failure(status, .forbidden, reason)
+        }
+        if (request.path ?? "").split(whereSeparator: { $0 == "?" || $0 == "&" }).contains(where: Self.hasToken) {
+            throw refusal(
+                .badRequest,
+                "a token must not be in a URL, which proxies log: send it in the header Authorization, and replace it")
+        }
+        if need == .nothing { return nil }
+        if isLoopback, let host = request.authority,
+            (HTTPAddress(host) ?? HTTPAddress(host + ":80"))?.isLoopback != true
+        {
+            throw refusal(
+                .forbidden, "the header Host names another machine: use localhost or 127.0.0.1, also in a proxy")
+        }
+        if Self.isFromOtherSite(request, toPage: need == .page) {
+            throw refusal(.forbidden, "a page of another site sent the request: open the detector's own page")
+        }
+        if need == .ownSite { return nil }
+        guard access.settings.roles != nil, let header = request.headerFields[.authorization] else {
+            if need == .token, !hasTokens {
+                throw refusal(
+                    .unauthorized,
+                    "a change needs a token, and the detector has none: make one with 'phi keygen --token NAME', and set --roles"
+                )
+            }
+            guard need == .token || !isLoopback && !access.settings.isInsecure else { return nil }
+            throw refusal(.unauthorized, "a token is required: send the header 'Authorization: Bearer TOKEN'")
+        }
+        let words = header.split(separator: " ")
+        guard words.count == 2, words[0].lowercased() == "bearer",
+            let holder = access.rules[BearerToken(String(words[1]))]
+        else { throw refusal(.unauthorized, "unknown token: add its line to the file 'tokens'") }
+        if let lapse = holder.lapse { throw refusal(.unauthorized, by: holder.name, lapse) }
+        let isAllowed =
+            switch need {
+            case .nothing, .ownSite, .token: true
+            case .someTopics: !holder.rights.topics.isEmpty
+            case .allTopics: holder.rights.seesAllTopics
+            case .page, .read: holder.rights.requests.contains(.read)
+            }
+        guard isAllowed else {
+            throw refusal(.forbidden, by: holder.name, "the token needs the right 'read' in the file 'tokens'")
+        }
+        return holder
+    }
+
+    /// Browsers say so in `Sec-Fetch-Site` (W3C, “Fetch Metadata Request Headers”), which is also right behind a proxy. Without TLS they
+    /// send only `Origin`. Any site may link to the page.
+    private static func isFromOtherSite(_ request: HTTPRequest, toPage: Bool) -> Bool {
+        let site = request[field: "Sec-Fetch-Site"]
+        if site == "same-origin" { return false }
+        if let origin = request.headerFields[.origin],
+            !["http://", "https://"].contains(where: { origin == $0 + (request.authority ?? "") })
+        {
+            return true
+        }
+        return site != nil && site != "none" && !(toPage && request[field: "Sec-Fetch-Dest"] == "document")
+    }
+
+    private static func hasToken(_ part: Substring) -> Bool {
+        part.contains("=") && part.prefix { $0 != "=" }.lowercased().hasSuffix("token")
+            || part.firstRange(of: BearerToken.prefix).map {
+                part[$0.upperBound...].prefix(while: \.isHexDigit).count >= 64
+            } == true
+    }
+}
+
+extension HTTPRequest {
+    subscript(field name: String) -> String? { HTTPField.Name(name).flatMap { headerFields[$0] } }
+}

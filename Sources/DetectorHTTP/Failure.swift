@@ -1,0 +1,65 @@
+import HTTPTypes
+import HeartbeatProtocol
+import HummingbirdCore
+import NIOCore
+
+/// Why a request is not answered. Its body is the error of the control socket.
+struct Failure: Error {
+    let status: HTTPResponse.Status
+    let error: ControlError
+
+    static let noAnswer = Failure(
+        .serviceUnavailable, .refused, "the detector does not answer: it is starting or stalled")
+
+    init(_ status: HTTPResponse.Status, _ code: ControlError.Code, _ message: String) {
+        (self.status, error) = (status, ControlError(code, message))
+    }
+
+    init(_ error: any Error) {
+        if let failure = error as? Failure {
+            self = failure
+            return
+        }
+        self.error = error as? ControlError ?? ControlError(.malformed, "\(error)")
+        status =
+            switch self.error.code {
+            case .malformed, .invalidPolicy, .unknownLevel: .badRequest
+            case .unknownRequest, .unknownNode, .noMatch: .notFound
+            case .gone, .otherEpoch: .gone
+            case .forbidden: .forbidden
+            case .busy: .tooManyRequests
+            case .refused: .conflict
+            }
+    }
+
+    var response: Response {
+        var response = Response(status, json: (try? WireJSON.encode(["error": error])) ?? [])
+        if status == .unauthorized { response.headers[.wwwAuthenticate] = "Bearer" }
+        if status == .tooManyRequests { response.headers[.retryAfter] = "1" }
+        return response
+    }
+}
+
+extension Optional {
+    /// - Throws: If the detector did not answer.
+    func answered() throws(Failure) -> Wrapped {
+        guard let self else { throw .noAnswer }
+        return self
+    }
+}
+
+extension Response {
+    init(_ status: HTTPResponse.Status, _ type: String, _ body: ResponseBody) {
+        self.init(
+            status: status,
+            headers: [
+                .contentType: type, .cacheControl: "no-store", .connection: "close", .xContentTypeOptions: "nosniff",
+            ], body: body)
+    }
+    init(_ status: HTTPResponse.Status, _ type: String, _ body: ByteBuffer) {
+        self.init(status, type, ResponseBody(byteBuffer: body))
+    }
+    init(_ status: HTTPResponse.Status = .ok, json: [UInt8]) {
+        self.init(status, "application/json", ByteBuffer(bytes: json))
+    }
+}

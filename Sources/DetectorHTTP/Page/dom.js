@@ -1,0 +1,77 @@
+// Elements and their texts. Strings from the detector become text nodes, and never markup.
+
+export const $ = (id) => document.getElementById(id);
+
+function fill(node, attributes, children) {
+  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value);
+  node.append(...children);
+  return node;
+}
+export const element = (tag, attributes = {}, ...children) => fill(document.createElement(tag), attributes, children);
+export const shape = (tag, attributes = {}, ...children) =>
+  fill(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
+
+/** Replaces only the children that differ, so that focus and selection stay, and screen readers repeat nothing. */
+export function update(parent, ...children) {
+  children.forEach((child, index) => {
+    const [present, node] = [parent.childNodes[index], typeof child === 'string' ? new Text(child) : child];
+    if (!present) parent.append(node);
+    else if (!present.isEqualNode(node)) present.replaceWith(node);
+  });
+  while (parent.childNodes.length > children.length) parent.lastChild.remove();
+}
+
+/** Gives a list one child for each item. The child of a known key is kept. Returns the children. */
+export function updateList(list, items, keyOf, make) {
+  const [known, keys, focused] = [new Map(), items.map(keyOf), document.activeElement];
+  const wanted = new Set(keys);
+  for (const child of [...list.children]) {
+    if (wanted.has(child.dataset.key)) known.set(child.dataset.key, child);
+    else child.remove();
+  }
+  const children = items.map((item, index) => {
+    const child = known.get(keys[index]) ?? fill(make(item), { 'data-key': keys[index] }, []);
+    if (list.children[index] !== child) list.insertBefore(child, list.children[index]);
+    return child;
+  });
+  if (focused !== document.activeElement) focused.focus({ preventScroll: true });
+  return children;
+}
+
+export function onSubmit(form, action) {
+  form.addEventListener('submit', (event) => {
+    event.preventDefault();
+    action(Object.fromEntries(new FormData(form)));
+  });
+}
+
+/** Leaves out parameters without a value. */
+export function withQuery(path, parameters = {}) {
+  const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => (value ?? '') !== '')).toString();
+  return query ? `${path}?${query}` : path;
+}
+
+const codePoint = (character) => `U+${character.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}`;
+// Invisible characters, blanks other than the usual one, and usual blanks at an end or after another.
+const DECEPTIVE = /([\p{Cc}\p{Cf}\p{Default_Ignorable_Code_Point}]|[^\P{Z} ]|(?<=^|[/ ]) | (?=$|\/))/u;
+
+/** Text from a peer, in which everything is marked that could make two names look alike. */
+export function marked(text) {
+  const parts = text.split(DECEPTIVE).map((part, index) => (index % 2 ? element('mark', {}, codePoint(part)) : part));
+  if (text !== text.normalize()) parts.push(element('mark', { title: 'Other bytes look the same' }, 'not NFC'));
+  return element('bdi', { dir: 'ltr' }, ...parts);
+}
+
+export const nodeAddress = (name) => withQuery('#node', { name });
+export function nodeName(name) {
+  const [group, node] = name.split('/');
+  return element('span', {}, marked(group), '/', marked(node));
+}
+export const nodeLink = (name) => element('a', { href: nodeAddress(name) }, nodeName(name));
+
+const SIGNS = { suspected: '✕', held: '◆', paused: '‖', trusted: '✓', missing: '▲' };
+export const badge = (state, text = state) =>
+  element('span', { class: `state ${state}` }, element('span', { 'aria-hidden': true }, `${SIGNS[state] ?? '•'} `), text);
+
+export const paragraph = (text, attributes = {}) => element('p', attributes, marked(text));
+export const counted = (count, noun) => `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;

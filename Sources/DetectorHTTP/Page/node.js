@@ -1,0 +1,110 @@
+// One node: why it is trusted or suspected, and what another threshold would do.
+import { may } from './access.js';
+import { post } from './api.js';
+import { duration, time } from './clock.js';
+import { $, badge, counted, element, marked, nodeName, onSubmit, paragraph, update, updateList, withQuery } from './dom.js';
+import { eventID, eventRow, literally } from './events.js';
+
+// The stops of the slider, by the kind of the present policy.
+const STOPS = {
+  mistakes: ['1/10s', '1/1m', '1/10m', '1/1h', '1/1d', '1/7d', '1/30d', '1/365d'],
+  phi: ['1', '2', '3', '5', '8', '10', '12', '16'],
+  price: ['1', '10', '100', '1000', '10000', '100000', '1000000', '10000000'],
+};
+// The only markup that the page takes from the detector, whose module `Charts` escapes every text in it.
+const markup = globalThis.trustedTypes?.createPolicy('charts', { createHTML: (text) => text });
+const fields = $('what-if').elements;
+let name, levels;
+
+export function open(wanted) {
+  [name, levels] = [wanted, null];
+  update($('node-title'), marked(name));
+  update($('node-note'), 'Reading its recent heartbeats…');
+  for (const id of ['outcome', 'maintained']) update($(id));
+  for (const id of ['what-if', 'maintain']) $(id).reset();
+  $('node-body').hidden = true;
+  $('node-history').href = withQuery('#history', { node: literally(name) });
+}
+
+function levelRow(level) {
+  const facts = { origin: level.origin, budget: level.budget_in_force ?? 'none', timeout: duration(level.threshold_seconds) };
+  return element('tr', {}, element('th', { scope: 'row' }, marked(level.name)), element('td', {}, badge(level.state)), element('td', {}, level.policy),
+    ...Object.entries(facts).map(([label, text]) => element('td', { 'data-label': label }, marked(text))));
+}
+
+export function show(answer) {
+  if (answer.error) {
+    const isUnknown = answer.error.code === 'unknown-node';
+    $('node-body').hidden ||= isUnknown;
+    update($('node-title'), marked(name));
+    return update($('node-note'), isUnknown && levels ? 'The detector has forgotten this node.' : marked(`Cannot show this node: ${answer.error.message}.`));
+  }
+  $('node-body').hidden = false;
+  update($('node-title'), nodeName(name), ' ', badge(answer.node.state));
+  update($('node-note'), ...Object.entries(answer.node.labels).flatMap(([key, value]) => [element('code', {}, marked(`${key}=${value}`)), ' ']));
+  const notes = !answer.has_earlier_arrivals ? ['The fleet is too large to keep all arrivals. The charts begin when this page was opened.']
+    : answer.charts ? [] : ['No two heartbeats arrived in the last minutes, so there are no charts.'];
+  update($('sentences'), ...[...answer.sentences, ...notes].map((sentence) => paragraph(sentence)));
+  update($('charts'), ...new DOMParser().parseFromString(markup?.createHTML(answer.charts) ?? answer.charts, 'text/html').body.children);
+  update($('levels').tBodies[0], ...answer.levels.map(levelRow));
+  updateList($('verdicts'), answer.verdicts.reverse(), eventID, eventRow);
+  const isSame = answer.levels.every((level, index) => level.policy === levels?.[index]?.policy);
+  levels = answer.levels;
+  if (isSame) return;
+  update(fields.level, ...levels.map((level) => element('option', { value: level.name }, level.name)));
+  resetSlider();
+}
+
+const presentRule = () => /^(\w+)=([^,]*)(.*)$/.exec(levels[fields.level.selectedIndex].policy);
+
+function resetSlider() {
+  const [policy, kind, value] = presentRule();
+  fields.slider.value = STOPS[kind].includes(value) ? STOPS[kind].indexOf(value) : 4;
+  fields.slider.ariaValueText = fields.policy.value = policy;
+}
+
+const scope = () => ({ level: fields.level.value, ...{ node: { node: name }, group: { group: name.split('/')[0] } }[fields.scope.value] });
+
+/** Sends a request, and shows the sentences for its answer, or its error. */
+async function report(place, path, body, sentences) {
+  const asked = name;
+  const lines = await post(path, body).then(
+    (answer) => sentences(answer).filter(Boolean).map((sentence) => paragraph(sentence)),
+    (error) => [paragraph(`Failed: ${error.message}.`, { class: 'error' })]);
+  if (asked === name) update($(place), ...lines);
+}
+
+const outcome = (run) => `${counted(run.mistakes, 'false suspicion')} and a mean detection time of ${duration(run.mean_detection_seconds)}`;
+let trials = Promise.resolve();
+let lastTrial = 0;
+
+/** The detector replays for one request at a time. Of those that wait, only the last one is sent. */
+function tryPolicy() {
+  const number = ++lastTrial;
+  trials = trials.then(() => number === lastTrial && report('outcome', 'what-if', { ...scope(), policy: fields.policy.value }, (answer) => [
+    `${answer.after.policy}: ${outcome(answer.after)} on your last ${duration(answer.seconds)} (${counted(answer.nodes, 'node')}).`,
+    `At present, with ${answer.before.policy}: ${outcome(answer.before)}.`,
+    answer.before.heartbeats < 100 * answer.nodes && 'These are too few heartbeats to decide. Try again later.',
+  ]));
+}
+
+const tune = (change) => may('tune')
+  && (fields.scope.value === 'node' || confirm(`Change the policy for ${fields.scope.selectedOptions[0].text}?`))
+  && report('outcome', 'tune', { ...scope(), ...change },
+  (answer) => [`The policy is now ${answer.policy} (${answer.origin}).`, answer.warning && `Warning: ${answer.warning}.`]);
+
+fields.level.onchange = resetSlider;
+fields.slider.oninput = () => {
+  const [, kind, , bounds] = presentRule();
+  fields.slider.ariaValueText = fields.policy.value = `${kind}=${STOPS[kind][fields.slider.value]}${bounds}`;
+};
+fields.slider.onchange = fields.scope.onchange = tryPolicy;
+onSubmit($('what-if'), tryPolicy);
+$('apply').onclick = () => tune({ policy: fields.policy.value });
+$('unset').onclick = () => tune({ unset: true });
+onSubmit($('maintain'), ({ minutes, reason }) => may('pause')
+  && report('maintained', 'pause', { node: name, seconds: minutes * 60, reason }, ({ until }) => [`Paused until ${time(until)}.`]));
+$('resume').onclick = () => may('pause')
+  && report('maintained', 'resume', { node: name }, (answer) => [answer.was_paused ? 'Resumed.' : 'The node was not paused.']);
+$('forget').onclick = () => may('forget') && confirm(`Forget ${name}, and all that the detector learned about it?`)
+  && report('maintained', 'forget', { node: name }, () => ['Forgotten.']);

@@ -1,0 +1,512 @@
+openapi: 3.1.0
+info:
+  title: Phi
+  version: "{version}"
+  description: |
+    The HTTP API of `phi detect` and `phi gossip`. Durations are in seconds, and times in UTC. A field whose value is unknown is
+    absent or null. Later versions may add fields. An unknown parameter is an error.
+
+    Reading needs a token only beyond loopback. Changes need one on every address.
+servers: [{url: /api/v1}]
+security: [{}, {token: []}]
+paths:
+  /status:
+    get:
+      operationId: status
+      summary: The detector's levels, endpoints, limits, and counts of heartbeats
+      responses:
+        "200": {description: The status, content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /overview:
+    get:
+      operationId: overview
+      summary: The fleet at a glance, with at most 200 nodes
+      parameters:
+        - $ref: "#/components/parameters/group"
+        - $ref: "#/components/parameters/pattern"
+        - $ref: "#/components/parameters/label"
+        - $ref: "#/components/parameters/limit"
+        - {name: order, in: query, schema: {enum: [worst, share, phi, silence, interval, jitter, loss, name], default: worst}}
+      responses:
+        "200": {description: The overview, content: {application/json: {schema: {$ref: "#/components/schemas/Overview"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /nodes:
+    get:
+      operationId: nodes
+      summary: One page of at most 100 nodes
+      parameters:
+        - $ref: "#/components/parameters/group"
+        - $ref: "#/components/parameters/pattern"
+        - $ref: "#/components/parameters/label"
+        - $ref: "#/components/parameters/cursor"
+        - $ref: "#/components/parameters/limit"
+        - {name: state, in: query, schema: {$ref: "#/components/schemas/State"}}
+        - {name: fields, in: query, description: Only these fields of each node, schema: {type: string}, example: "node,phi"}
+      responses:
+        "200":
+          description: The page. The last one has no cursor
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [nodes]
+                properties:
+                  nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
+                  cursor: {type: integer}
+        default: {$ref: "#/components/responses/Error"}
+  /node:
+    get:
+      operationId: node
+      summary: One node, with its policies, last verdicts, last arrivals, and the fit of its model
+      parameters:
+        - {name: node, in: query, required: true, schema: {$ref: "#/components/schemas/NodeName"}}
+      responses:
+        "200": {description: The node, content: {application/json: {schema: {$ref: "#/components/schemas/NodeDetail"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /groups:
+    get:
+      operationId: groups
+      summary: One page of at most 1,000 groups, by name
+      parameters:
+        - $ref: "#/components/parameters/cursor"
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200":
+          description: The page. The last one has no cursor
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [groups]
+                properties:
+                  cursor: {type: integer}
+                  groups:
+                    type: array
+                    items: {type: object, required: [name, states], properties: {name: {type: string}, states: {$ref: "#/components/schemas/Counts"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /events:
+    get:
+      operationId: events
+      summary: A snapshot, and then each event, as server-sent events
+      description: The filters are those of `phi watch`. docs/reference/http.md describes the types of messages.
+      parameters:
+        - {name: Last-Event-ID, in: header, description: Continue after this event, schema: {type: string}, example: 1797802240716-22}
+        - {name: level, in: query, schema: {$ref: "#/components/schemas/Texts"}}
+        - {name: group, in: query, schema: {$ref: "#/components/schemas/Texts"}}
+        - {name: node, in: query, description: Patterns, schema: {$ref: "#/components/schemas/Texts"}}
+        - $ref: "#/components/parameters/label"
+        - {name: kind, in: query, schema: {type: array, items: {$ref: "#/components/schemas/Kind"}}}
+        - {name: from_state, in: query, schema: {type: array, items: {$ref: "#/components/schemas/Verdict"}}}
+        - {name: to, in: query, schema: {type: array, items: {$ref: "#/components/schemas/Verdict"}}}
+        - {name: tail, in: query, description: Begin this many events back instead of with a snapshot, schema: {type: integer, minimum: 0}}
+        - {name: view, in: query, description: Also send the overview or that and a cell for each node, schema: {enum: [overview, fleet]}}
+        - {name: follow, in: query, description: Also send this node with its charts, schema: {$ref: "#/components/schemas/NodeName"}}
+      responses:
+        "200": {description: A stream without end, content: {text/event-stream: {schema: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /log:
+    get:
+      operationId: log
+      summary: At most 1,000 events since a sequence
+      parameters:
+        - {name: since, in: query, description: Only later events, schema: {type: integer, minimum: 0, default: 0}}
+        - {name: epoch, in: query, description: The log that `since` refers to, schema: {type: integer, minimum: 0}}
+        - {name: prefix, in: query, description: Of their topics, schema: {type: string}, example: e1/suspect/}
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200":
+          description: If there are `more`, ask again since `through`
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [epoch, through, more, events]
+                properties:
+                  epoch: {type: integer}
+                  through: {type: integer}
+                  more: {type: boolean}
+                  events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+        default: {$ref: "#/components/responses/Error"}
+  /history:
+    get:
+      operationId: history
+      summary: One page of the events between two times, also of those that left the log
+      parameters:
+        - {name: from, in: query, schema: {$ref: "#/components/schemas/Time"}}
+        - {name: to, in: query, schema: {$ref: "#/components/schemas/Time"}}
+        - {name: level, in: query, schema: {type: string}}
+        - $ref: "#/components/parameters/group"
+        - $ref: "#/components/parameters/pattern"
+        - $ref: "#/components/parameters/cursor"
+      responses:
+        "200":
+          description: A page may be empty. Ask again with the parameters in `next` until that is null
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [entries, next, memory_only]
+                properties:
+                  memory_only: {type: boolean, description: Whether the detector has no state store}
+                  next: {type: [object, "null"], properties: {from: {$ref: "#/components/schemas/Time"}, cursor: {type: integer}}}
+                  entries:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        event: {$ref: "#/components/schemas/Event"}
+                        first_heartbeats: {type: object, properties: {at: {$ref: "#/components/schemas/Time"}, group: {type: string}, count: {type: integer}}}
+        default: {$ref: "#/components/responses/Error"}
+  /policies:
+    get:
+      operationId: policies
+      summary: The effective policies of all nodes or of one, with those that were tuned
+      parameters:
+        - {name: node, in: query, schema: {$ref: "#/components/schemas/NodeName"}}
+      responses:
+        "200":
+          description: The policies
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [levels, overrides]
+                properties:
+                  levels: {type: array, items: {$ref: "#/components/schemas/Level"}}
+                  overrides: {type: array, items: {$ref: "#/components/schemas/Override"}}
+        default: {$ref: "#/components/responses/Error"}
+  /configuration:
+    get:
+      operationId: configuration
+      summary: The effective configuration, with the origin of each value
+      responses:
+        "200":
+          description: As it was read last
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [yaml, pending]
+                properties:
+                  yaml: {type: string}
+                  pending: {$ref: "#/components/schemas/Texts", description: Its changes that need a restart}
+        default: {$ref: "#/components/responses/Error"}
+  /what-if:
+    post:
+      operationId: whatIf
+      summary: Replay up to twenty minutes of heartbeats under another policy
+      description: It changes nothing. While one runs, others get 429.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [policy]
+              properties:
+                policy: {$ref: "#/components/schemas/Policy"}
+                level: {type: string}
+                group: {type: string}
+                node: {$ref: "#/components/schemas/NodeName"}
+            example: {policy: mistakes=1/7d}
+      responses:
+        "200":
+          description: The present policy, and the proposed one
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [level, before, after, seconds, nodes]
+                properties:
+                  level: {type: string}
+                  before: {$ref: "#/components/schemas/Outcome"}
+                  after: {$ref: "#/components/schemas/Outcome"}
+                  closing_mistakes: {type: integer}
+                  seconds: {type: number}
+                  nodes: {type: integer}
+        default: {$ref: "#/components/responses/Error"}
+  /tune:
+    post:
+      operationId: tune
+      summary: Set or unset the policy of a level, for a node, a group, or all nodes
+      security: [{token: [tune]}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [level]
+              properties:
+                level: {type: string}
+                policy: {$ref: "#/components/schemas/Policy"}
+                unset: {type: boolean}
+                group: {type: string}
+                node: {$ref: "#/components/schemas/NodeName"}
+            example: {level: suspect, policy: mistakes=1/7d, group: edge}
+      responses:
+        "200": {description: The effective policy, content: {application/json: {schema: {$ref: "#/components/schemas/Override"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /pause:
+    post:
+      operationId: pause
+      summary: Announce a planned absence
+      security: [{token: [pause]}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              allOf: [{$ref: "#/components/schemas/Target"}]
+              type: object
+              required: [seconds]
+              properties:
+                seconds: {type: number, exclusiveMinimum: 0, maximum: 31622400}
+                until_heard: {type: boolean, description: End with the third heartbeat after the node's next start}
+                reason: {type: string, maxLength: 200}
+            example: {node: edge/edge-1, seconds: 600}
+      responses:
+        "200": {$ref: "#/components/responses/Changed"}
+        default: {$ref: "#/components/responses/Error"}
+  /resume:
+    post:
+      operationId: resume
+      summary: End a planned absence
+      security: [{token: [pause]}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Target"}, example: {node: edge/edge-1}}}}
+      responses:
+        "200": {$ref: "#/components/responses/Changed"}
+        default: {$ref: "#/components/responses/Error"}
+  /forget:
+    post:
+      operationId: forget
+      summary: Stop watching nodes that will not come back
+      security: [{token: [forget]}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Target"}, example: {node: edge/edge-2}}}}
+      responses:
+        "200": {$ref: "#/components/responses/Changed"}
+        default: {$ref: "#/components/responses/Error"}
+components:
+  securitySchemes:
+    token: {type: http, scheme: bearer, description: From `phi keygen --token`}
+  parameters:
+    group: {name: group, in: query, schema: {type: string}}
+    pattern: {name: node, in: query, description: A pattern of names, schema: {type: string}, example: "edge/*"}
+    label: {name: label, in: query, description: "`zone=eu-1`, or `zone` with any value", schema: {$ref: "#/components/schemas/Texts"}}
+    cursor: {name: cursor, in: query, description: From the page before, schema: {type: integer}}
+    limit: {name: limit, in: query, description: Maximum number of items, schema: {type: integer}}
+  responses:
+    Error:
+      description: |
+        400: invalid. 401: no valid token. 403: no right, or from another site. 404: no such node. 409: not possible now.
+        410: the events are gone. 429: busy. 503: the detector is starting or stalled.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [error]
+            properties:
+              error: {type: object, required: [code, message], properties: {code: {type: string}, message: {type: string}}}
+    Changed:
+      description: The node, or the number of selected nodes that changed
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              node: {$ref: "#/components/schemas/NodeName"}
+              nodes: {type: integer}
+              until: {$ref: "#/components/schemas/Time"}
+              was_paused: {type: boolean}
+  schemas:
+    Time: {type: string, format: date-time}
+    Texts: {type: array, items: {type: string}}
+    Counts: {type: object, additionalProperties: {type: integer}}
+    Labels: {type: object, additionalProperties: {type: string}}
+    NodeName: {type: string, description: Group and name, examples: [edge/edge-1]}
+    Policy: {type: string, examples: ["mistakes=1/7d,within=5s"]}
+    State: {enum: [left, paused, suspected, held, learning, new, trusted]}
+    Verdict: {enum: [new, learning, trusted, suspected, left, forgotten]}
+    Kind: {enum: [transition, notice, hold, tune]}
+    Target:
+      type: object
+      description: Either `node`, or a selection by the other fields
+      properties:
+        node: {$ref: "#/components/schemas/NodeName"}
+        nodes: {type: string, description: A pattern of names}
+        group: {type: string}
+        labels: {$ref: "#/components/schemas/Texts"}
+    Status:
+      type: object
+      description: docs/reference/protocol.md describes all fields
+      required: [epoch, sequence, uptime_seconds, levels, nodes, heartbeats, malformed, endpoints]
+      properties:
+        epoch: {type: integer}
+        sequence: {type: integer}
+        uptime_seconds: {type: number}
+        nodes: {type: integer}
+        levels: {type: array, items: {$ref: "#/components/schemas/Level"}}
+        heartbeats: {$ref: "#/components/schemas/Counts"}
+        malformed: {$ref: "#/components/schemas/Counts"}
+        holds: {$ref: "#/components/schemas/Texts"}
+        endpoints: {type: object, additionalProperties: {$ref: "#/components/schemas/Texts"}}
+        limits: {type: array, items: {type: object, required: [name, refused, refusing]}}
+    Overview:
+      type: object
+      required: [at, epoch, sequence, summary, warnings, states, mistakes, budget_per_day, selected, problems, nodes]
+      properties:
+        at: {$ref: "#/components/schemas/Time"}
+        epoch: {type: integer}
+        sequence: {type: integer, description: Of the last event}
+        summary: {type: string}
+        warnings: {$ref: "#/components/schemas/Texts", description: Why verdicts are delayed at present}
+        states: {$ref: "#/components/schemas/Counts"}
+        mistakes:
+          type: object
+          description: False suspicions of the first level in the last `seconds`. `count` leaves out those after a closed connection
+          properties: {count: {type: integer}, after_closing: {type: integer}, seconds: {type: number}}
+        budget_per_day: {type: number, description: The sum of the stated budgets of the first level}
+        selected: {type: integer, description: Number of nodes that match the filters}
+        problems: {type: integer, description: Those among them that need attention}
+        nodes:
+          type: array
+          items:
+            type: object
+            required: [group, node, state, loss, gaps_seconds]
+            properties:
+              group: {type: string}
+              node: {type: string}
+              state: {$ref: "#/components/schemas/State"}
+              since: {$ref: "#/components/schemas/Time"}
+              reason: {type: string, description: Why it needs attention}
+              share: {type: number, description: Silence divided by the timeout of the first level}
+              phi: {type: number}
+              silence_seconds: {type: number}
+              seconds_left: {type: number, description: Until the first level suspects it}
+              expected_seconds: {type: number}
+              jitter_seconds: {type: number, description: Median deviation of the last gaps from the expected ones}
+              loss: {type: number, minimum: 0, maximum: 1, description: Share of its heartbeats since it started}
+              gaps_seconds: {type: array, maxItems: 16, items: {type: number}, description: "Approximate, the oldest first"}
+    Node:
+      type: object
+      description: docs/reference/protocol.md describes the fields
+      properties:
+        group: {type: string}
+        node: {type: string}
+        key: {type: string}
+        state: {$ref: "#/components/schemas/State"}
+        since: {$ref: "#/components/schemas/Time"}
+        cause: {type: string}
+        late: {type: boolean}
+        incarnation: {type: integer}
+        life: {type: integer}
+        restarts: {type: integer}
+        sequence: {type: integer}
+        phi: {type: number}
+        silence_seconds: {type: number}
+        silence_is_minimum: {type: boolean}
+        expected_seconds: {type: number}
+        missing: {type: integer}
+        lost: {type: integer}
+        discarded: {type: integer}
+        samples: {type: integer}
+        labels: {$ref: "#/components/schemas/Labels"}
+        pause: {type: object, properties: {reason: {type: string}, seconds_left: {type: number}}}
+        levels: {type: object, additionalProperties: {$ref: "#/components/schemas/Level"}}
+    Level:
+      type: object
+      properties:
+        name: {type: string}
+        policy: {$ref: "#/components/schemas/Policy"}
+        origin: {type: string}
+        state: {$ref: "#/components/schemas/State"}
+        verdict: {$ref: "#/components/schemas/Verdict"}
+        since: {$ref: "#/components/schemas/Time"}
+        threshold_seconds: {type: number, description: The timeout}
+        seconds_left: {type: number}
+        budget_in_force: {type: string}
+        budget_schedule: {type: string}
+        allows: {$ref: "#/components/schemas/Timeouts"}
+    Override:
+      type: object
+      required: [level, policy, origin]
+      properties:
+        level: {type: string}
+        policy: {$ref: "#/components/schemas/Policy"}
+        origin: {type: string}
+        group: {type: string}
+        node: {$ref: "#/components/schemas/NodeName"}
+        warning: {type: string}
+        allows: {$ref: "#/components/schemas/Timeouts"}
+    Timeouts:
+      type: object
+      required: [nodes]
+      properties: {nodes: {type: integer}, min_seconds: {type: number}, median_seconds: {type: number}, max_seconds: {type: number}}
+    NodeDetail:
+      type: object
+      required: [at, node, model, levels, sentences, verdicts, has_earlier_arrivals, arrivals, histogram, calibration]
+      properties:
+        at: {$ref: "#/components/schemas/Time"}
+        node: {$ref: "#/components/schemas/Node"}
+        model: {type: string, description: The algorithm with its parameters}
+        levels: {type: array, items: {$ref: "#/components/schemas/Level"}}
+        sentences: {$ref: "#/components/schemas/Texts"}
+        verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
+        has_earlier_arrivals:
+          type: boolean
+          description: False above 20,000 nodes. Arrivals are then kept from a request until 20 s after the last one
+        arrivals:
+          type: array
+          maxItems: 200
+          items:
+            type: object
+            required: [at, gap_seconds, lost, mistake]
+            properties:
+              at: {$ref: "#/components/schemas/Time"}
+              gap_seconds: {type: number}
+              lost: {type: integer}
+              phi: {type: number}
+              threshold_seconds: {type: number}
+              mistake: {type: boolean, description: Whether the first level suspected the node when it arrived}
+        histogram:
+          type: array
+          description: Of up to 1,200 gaps, with the numbers that the model expects. The last bin includes all longer gaps
+          items:
+            type: object
+            properties: {from_seconds: {type: number}, to_seconds: {type: number}, observed: {type: integer}, expected: {type: [number, "null"]}}
+        calibration:
+          type: array
+          description: Numbers of those gaps that ended above a φ
+          items: {type: object, properties: {phi: {type: number}, expected: {type: number}, observed: {type: number}}}
+    Outcome:
+      type: object
+      required: [policy, mistakes, heartbeats]
+      properties:
+        policy: {$ref: "#/components/schemas/Policy"}
+        mistakes: {type: integer}
+        heartbeats: {type: integer}
+        mean_detection_seconds: {type: number}
+        median_detection_seconds: {type: number}
+        p90_detection_seconds: {type: number}
+        p99_detection_seconds: {type: number}
+    Event:
+      type: object
+      description: docs/reference/events.md describes all fields
+      required: [at, epoch, sequence, prev, kind, group, node, labels, explanation]
+      properties:
+        at: {$ref: "#/components/schemas/Time"}
+        epoch: {type: integer}
+        sequence: {type: integer}
+        prev: {type: integer}
+        kind: {$ref: "#/components/schemas/Kind"}
+        group: {type: [string, "null"]}
+        node: {type: [string, "null"]}
+        labels: {$ref: "#/components/schemas/Labels"}
+        explanation: {type: string}
+        level: {type: string}
+        from: {$ref: "#/components/schemas/Verdict"}
+        to: {$ref: "#/components/schemas/Verdict"}
+        cause: {type: [string, "null"]}
+        code: {type: string}

@@ -1,0 +1,79 @@
+import HeartbeatProtocol
+
+/// The parameters in a URL. Reading one consumes it, so that a misspelled filter is an error, and does not select everything.
+struct Parameters {
+    private var values: [String: [String]] = [:]
+    private var known: [String] = []
+
+    init(of path: String?) throws(ControlError) {
+        guard let query = path?.split(separator: "?", maxSplits: 1).dropFirst().first else { return }
+        for item in query.split(separator: "&") {
+            let parts = item.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(Self.decoded)
+            guard parts.count == 2, let name = parts[0], let value = parts[1] else {
+                throw ControlError(
+                    .malformed, "invalid parameter \"\(String(item).escapingControls)\": write name=value, in UTF-8")
+            }
+            values[name, default: []].append(value)
+            // Each event is compared with each value of each listener.
+            guard values[name, default: []].count <= 16 else {
+                throw ControlError(
+                    .malformed, "the parameter \"\(name.escapingControls)\" has too many values: send at most 16")
+            }
+        }
+    }
+
+    /// Foundation's decoder drops U+FEFF at the beginning, where a name may have it.
+    private static func decoded(_ text: Substring) -> String? {
+        let parts = text.utf8.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }.split(
+            separator: UInt8(ascii: "%"), omittingEmptySubsequences: false)
+        var bytes = Array(parts[0])
+        for part in parts.dropFirst() {
+            guard part.count >= 2, let byte = UInt8(String(decoding: part.prefix(2), as: UTF8.self), radix: 16) else {
+                return nil
+            }
+            bytes += [byte] + part.dropFirst(2)
+        }
+        return String(validating: bytes, as: UTF8.self)
+    }
+
+    mutating func all(_ name: String) -> [String] {
+        known.append(name)
+        return values.removeValue(forKey: name) ?? []
+    }
+
+    mutating func cases<Value: RawRepresentable<String> & CaseIterable & Hashable>(_ name: String) throws -> Set<Value>
+    {
+        Set(try all(name).map { try Value($0, as: name) })
+    }
+
+    mutating func text(_ name: String) throws(ControlError) -> String? {
+        let found = all(name)
+        guard found.count < 2 else {
+            throw ControlError(.malformed, "the parameter \"\(name)\" is repeated: send it once")
+        }
+        return found.first
+    }
+
+    mutating func number<Value: FixedWidthInteger>(_ name: String) throws(ControlError) -> Value? {
+        try value(name, Value.isSigned ? "a whole number" : "a whole number of at least 0") { Value($0) }
+    }
+
+    mutating func time(_ name: String) throws(ControlError) -> Timestamp? {
+        try value(name, "a time in UTC, such as 2026-01-31T23:59:59Z") { Timestamp($0) }
+    }
+
+    private mutating func value<Value>(_ name: String, _ expected: String, _ parse: (String) -> Value?)
+        throws(ControlError) -> Value?
+    {
+        guard let text = try text(name) else { return nil }
+        guard let value = parse(text) else {
+            throw ControlError(.malformed, "invalid \(name) \"\(text.escapingControls)\": expected \(expected)")
+        }
+        return value
+    }
+
+    /// - Throws: If a parameter was not read.
+    func finish() throws(ControlError) {
+        if let name = values.keys.min() { throw ControlError(unknown: "parameter", name, expected: known) }
+    }
+}

@@ -1,0 +1,42 @@
+import HeartbeatProtocol
+
+/// Lets one request at a time reach the service, and then pauses for three times as long as it took. So clients that ask without end use a
+/// bounded share of the service's threads.
+actor RequestLane {
+    private let capacity: Int
+    private var count = 0
+    private var last: Task<Void, Never>?
+    private var earliest = ContinuousClock.now
+
+    private static let busy = ControlError(
+        .busy, "the detector is answering other requests of this kind: try again in a second")
+    private static let maxPause = Duration.milliseconds(200)
+    /// A request that waited for longer has hardly a client any more, and a change must not come as a surprise.
+    private static let maxDelay = Duration.seconds(10)
+
+    /// - Parameter capacity: How many requests may run or wait.
+    init(capacity: Int) { self.capacity = capacity }
+
+    /// - Throws: `busy` if the lane is full.
+    func run<Value: Sendable>(_ request: @escaping @Sendable () async throws -> Value) async throws -> Value {
+        guard count < capacity else { throw Self.busy }
+        count += 1
+        defer { count -= 1 }
+        let task = Task(executorPreference: HTTPThread.shared) { [last, arrival = ContinuousClock.now] in
+            await last?.value
+            return try await self.perform(request, waitingSince: arrival)
+        }
+        last = Task(executorPreference: HTTPThread.shared) { _ = await task.result }
+        return try await task.value
+    }
+
+    private func perform<Value: Sendable>(
+        _ request: @Sendable () async throws -> Value, waitingSince arrival: ContinuousClock.Instant
+    ) async throws -> Value {
+        if earliest > .now { try await Task.sleep(until: earliest) }
+        let start = ContinuousClock.now
+        guard start - arrival < Self.maxDelay else { throw Self.busy }
+        defer { earliest = .now + min(Self.maxPause, (.now - start) * 3) }
+        return try await request()
+    }
+}

@@ -1,0 +1,73 @@
+import PhiAccrual
+
+/// The last gaps of a few nodes, with the φ and the timeout that the first level gave each. It serves live detectors and replays alike.
+package struct FollowedNodes: Sendable {
+    private struct Node {
+        let key: NodeKey
+        var gaps: [JudgedGap] = []
+        var until: Instant
+    }
+    private var nodes: [Node] = []
+
+    /// Each heartbeat is compared with all of them.
+    package static let maxNodes = 16
+    package static let maxGaps = 1200
+
+    package init() {}
+
+    package var isEmpty: Bool { nodes.isEmpty }
+    /// The oldest first; nil if the node is not followed.
+    package subscript(key: NodeKey) -> [JudgedGap]? { nodes.first { $0.key == key }?.gaps.suffix(Self.maxGaps) }
+
+    /// Begins or extends. If there is no room, the node that would end first makes room.
+    package mutating func follow(_ key: NodeKey, until end: Instant) {
+        if let index = nodes.firstIndex(where: { $0.key == key }) {
+            return nodes[index].until = max(nodes[index].until, end)
+        }
+        nodes = nodes.sorted { $0.until < $1.until }.suffix(Self.maxNodes - 1) + [Node(key: key, until: end)]
+    }
+
+    /// Adds what a replay found of the time before the node was followed.
+    package mutating func prepend(_ earlier: [JudgedGap], of key: NodeKey) {
+        guard let index = nodes.firstIndex(where: { $0.key == key }) else { return }
+        nodes[index].gaps.insert(contentsOf: earlier, at: 0)
+    }
+
+    /// Passes heartbeats to the detector, and notes the gaps that they end.
+    @specialized(where Model == AdaptiveModel)
+    package mutating func pass<Model>(
+        _ batch: Span<Heartbeat>, to detector: inout Detector<Model>, at now: Instant, into events: inout [Event]
+    ) {
+        nodes.removeAll { $0.until < now }
+        var start = 0
+        for position in batch.indices {
+            let heartbeat = batch[position]
+            guard let index = nodes.firstIndex(where: { $0.key == heartbeat.key }) else { continue }
+            detector.receive(batch.extracting(start..<position), at: now, into: &events)
+            start = position + 1
+            let gap = Self.gap(endedBy: heartbeat, in: detector, at: now)
+            guard detector.receive(heartbeat, at: now, into: &events).isNew, let gap else { continue }
+            nodes[index].gaps.append(gap)
+            if nodes[index].gaps.count >= 2 * Self.maxGaps { nodes[index].gaps.removeFirst(Self.maxGaps) }
+        }
+        detector.receive(batch.extracting(start..<batch.count), at: now, into: &events)
+    }
+
+    /// Nil for the first heartbeat of a start, for reports that the node is down, and for a silence that had another cause.
+    private static func gap<Model>(endedBy heartbeat: Heartbeat, in detector: Detector<Model>, at now: Instant)
+        -> JudgedGap?
+    {
+        guard !heartbeat.isLeaving, heartbeat.report != .failed,
+            let status = detector.status(of: heartbeat.key, at: now),
+            status.incarnation == heartbeat.incarnation, let last = status.lastArrival, let sequence = status.sequence,
+            let level = status.levels.first,
+            level.verdict == .suspected || !detector.isSilenceExempt(of: heartbeat.key, at: now)
+        else { return nil }
+        return JudgedGap(
+            end: now.nanoseconds, seconds: (now - last).nanoseconds.seconds,
+            lost: max(1, Int64(Int32(bitPattern: heartbeat.sequence &- sequence))) - 1, phi: status.phi,
+            timeout: level.timeout?.seconds,
+            thresholdPhi: level.timeout.flatMap { detector.phi(of: heartbeat.key, at: last + .nanoseconds($0)) },
+            isMistake: level.verdict == .suspected)
+    }
+}

@@ -1,0 +1,68 @@
+/// What a view of the whole fleet needs of a named node. Unlike `NodeStatus`, it is cheap enough to take of every node each second.
+///
+/// Timeout and budgets are those of the first level.
+package struct NodeGlance: Sendable {
+    /// Stays the same while the detector knows the node.
+    package var slot: Int
+    package var key: NodeKey
+    package var identity: NodeIdentity
+    /// `suspected` if any level suspects the node, or else the state at the first level.
+    package var state: NodeStatus.State
+    /// In nanoseconds; nil while unknown.
+    package var silence, timeout, expected: Int64?
+    /// As `NodeStatus.missing`.
+    package var missing: Int64
+    /// Share of the heartbeats since the node's start that were lost.
+    package var loss: Double
+    package var gaps: RecentGaps
+    /// False suspicions per second that the stated budget allows.
+    package var budget: Double
+    package var provisionalBudget: ProvisionalBudget?
+
+    /// How much of its timeout the silence has used up; above 1 after the deadline.
+    package var share: Double? {
+        guard let silence, let timeout else { return nil }
+        return Double(silence) / Double(max(1, timeout))
+    }
+
+    /// Above 0 for a node that needs attention, and higher for a worse one.
+    package var urgency: Double {
+        switch state {
+        case .suspected: 5 + 1e9 / Double(max(1, silence ?? .max))  // nodes that died long ago must not hide others
+        case .held: 5
+        case .trusted, .learning: missing > 0 ? 3 + min(1, share ?? 0) : 0
+        case .new: 2
+        case .paused: 1
+        case .left: -1
+        }
+    }
+}
+
+extension Detector {
+    /// The named nodes in at most `limit` slots from `cursor` on, and the next cursor; nil after the last slot.
+    @specialized(where Model == AdaptiveModel)
+    @specialized(where Model == NormalModel)
+    package func glances(from cursor: Int, limit: Int, at now: Instant) -> (page: [NodeGlance], next: Int?) {
+        let (slots, next) = nodes.page(from: cursor, limit: limit)
+        var page: [NodeGlance] = []
+        page.reserveCapacity(slots.count)
+        for slot in slots {
+            guard let identity = nodes.coldStates[slot].identity else { continue }
+            let node = nodes[slot]
+            let isWatched = node.state.isWatched
+            let level = (0..<levelCount).first { node.state.isSuspected(atLevel: $0) } ?? 0
+            page.append(
+                NodeGlance(
+                    slot: slot, key: NodeKey(rawValue: node.key), identity: identity,
+                    state: state(slot, level, at: now),
+                    silence: node.state.phase == .new
+                        ? nil : max(0, now.nanoseconds.subtractingSaturated(lastHeard(slot))),
+                    timeout: isWatched ? timeout(slot, 0) : nil, expected: nodes.models[slot].expectedGap,
+                    missing: isWatched ? missing(slot, at: now) : 0,
+                    loss: min(1, Double(node.missing) / (Double(node.sequence) + 1)), gaps: nodes.recentGaps[slot],
+                    budget: isWatched ? allowedMistakes(slot, 0, under: nil) : 0,
+                    provisionalBudget: isWatched ? provisionalBudget(slot, 0) : nil))
+        }
+        return (page, next)
+    }
+}

@@ -1,0 +1,125 @@
+import CommandSupport
+import HeartbeatProtocol
+import PhiAccrual
+
+/// The table of `phi top`. Beyond 80 columns, names get more room, and then the reason.
+struct TopTable {
+    let text: TerminalText
+    private let now: Timestamp
+    private let nameWidth, reasonWidth: Int
+
+    private static let columns = [
+        ("SHARE", 5), ("φ", 4), ("SILENCE", 7), ("SUSPECTED", 9), ("EVERY", 5), ("JITTER", 6), ("LOSS", 4), ("GAPS", 8),
+        ("SINCE", 5),
+    ]
+
+    /// - Parameter width: Nil to cut nothing.
+    init(_ overview: OverviewAnswer, width: Int?, text: TerminalText) {
+        (self.text, now) = (text, overview.at)
+        let rest = (width ?? 10_000) - Self.columns.reduce(0) { $0 + $1.1 + 1 }
+        nameWidth = min(
+            rest, max(4, overview.nodes.map { text.name("\($0.group)/\($0.node)", within: rest).columns }.max() ?? 0))
+        reasonWidth = rest - nameWidth - 2
+    }
+
+    var heading: String { line(name: "NODE", Self.columns.map(\.0), reason: "REASON") }
+
+    func line(_ row: OverviewAnswer.Row) -> String {
+        let cells = [
+            row.share.map { $0 > 9.99 ? ">999%" : "\(($0 * 100).decimals(0))%" },
+            row.phi.map { $0 > 999 ? ">999" : $0.decimals($0 < 99 ? 1 : 0) },
+            row.silence.map(Self.short), row.left.map { "in \(Self.short($0))" } ?? row.state,
+            row.expected.map(Self.short),
+            row.jitter.map(Self.short), "\((row.loss * 100).decimals(row.loss < 0.099 ? 1 : 0))%", sparkline(row),
+            row.since.map { Self.short(now.unixNanoseconds.subtractingSaturated($0.unixNanoseconds).seconds) },
+        ]
+        let line = line(name: "\(row.group)/\(row.node)", cells.map { $0 ?? "-" }, reason: row.reason)
+        return row.state == NodeStatus.State.suspected.rawValue
+            ? Colour.red(line) : row.reason == nil ? line : Colour.amber(line)
+    }
+
+    private func line(name: String, _ cells: [String], reason: String?) -> String {
+        let name = text.name(name, within: nameWidth)
+        let figures = zip(cells, Self.columns).map { text.plain($0).paddedLeft(to: $1.1) }.joined(separator: " ")
+        let end = reason.flatMap { reasonWidth < 12 ? nil : "  " + text.cut($0, to: reasonWidth) } ?? ""
+        return name + String(repeating: " ", count: max(0, nameWidth - name.columns) + 1) + figures + end
+    }
+
+    /// At most five characters.
+    private static func short(_ seconds: Double) -> String {
+        let units = [(1e-6, "µs"), (1e-3, "ms"), (1, "s"), (60, "m"), (3600, "h")]
+        let (size, unit) = units.first { seconds < ($0.0 < 1 ? 999.5 : 99.5) * $0.0 } ?? (86_400, "d")
+        let value = max(0, seconds) / size
+        return value.decimals(value < 9.95 ? 1 : 0) + unit
+    }
+
+    /// Four heights, of which a usual gap has the lowest. A character of braille has two gaps.
+    private func sparkline(_ row: OverviewAnswer.Row) -> String? {
+        guard let longest = row.gaps.max() else { return nil }
+        let top = max(longest, 4 * (row.expected ?? 0), 1e-9)
+        let heights = row.gaps.map { Int(max(1, (4 * ($0 / top)).rounded())) }
+        guard text.hasUnicode else { return heights.suffix(8).map { ["_", "-", "=", "#"][$0 - 1] }.joined() }
+        let even = (heights.count.isMultiple(of: 2) ? [] : [0]) + heights
+        let (left, right) = ([0, 0x40, 0x44, 0x46, 0x47], [0, 0x80, 0xA0, 0xB0, 0xB8])
+        let dots = stride(from: 0, to: even.count, by: 2).map { left[even[$0]] | right[even[$0 + 1]] }
+        return String(dots.compactMap { Unicode.Scalar(0x2800 + $0).map(Character.init) })
+    }
+}
+
+/// Makes text from peers safe for a terminal, and fits it into columns.
+struct TerminalText {
+    let hasUnicode: Bool
+
+    func plain(_ text: String) -> String {
+        guard !hasUnicode else { return text.escapingControls }
+        return text.escapingControls.unicodeScalars.map {
+            $0.isASCII ? String($0) : $0 == "φ" ? "phi" : $0 == "µ" ? "u" : $0.escaped(asASCII: true)
+        }.joined()
+    }
+
+    func cut(_ text: String, to width: Int) -> String { shortened(plain(text), to: width) }
+
+    /// Escapes what makes names look alike. A long name loses its beginning, because the names of a fleet differ at the end.
+    func name(_ name: String, within width: Int) -> String {
+        let distinct = name.unicodeScalars.map { scalar in
+            scalar.properties.isWhitespace || (0x300...0x36F).contains(scalar.value)
+                ? "\\u{\(String(scalar.value, radix: 16, uppercase: true))}" : String(scalar)
+        }
+        return String(shortened(plain(distinct.joined()).reversed(), to: width).reversed())
+    }
+
+    func wrap(_ text: String, to width: Int) -> [String] {
+        plain(text).split(separator: " ").reduce(into: []) { lines, word in
+            guard let last = lines.last, last.columns + 1 + word.columns <= width else {
+                return lines.append(String(word))
+            }
+            lines[lines.count - 1] += " \(word)"
+        }
+    }
+
+    private func shortened(_ text: some Collection<Character>, to width: Int) -> String {
+        guard text.columns > width else { return String(text) }
+        var used = 0
+        let kept = text.prefix { character in
+            used += [character].columns
+            return used < width
+        }
+        return String(kept) + (hasUnicode ? "…" : "~")
+    }
+}
+
+extension Collection<Character> {
+    /// Emoji and East Asian characters take two (Unicode Standard Annex 11, its main blocks).
+    fileprivate var columns: Int {
+        count
+            + count { character in
+                !character.isASCII
+                    && character.unicodeScalars.contains { scalar in
+                        scalar.properties.isEmojiPresentation || scalar.properties.isIdeographic
+                            || [0x3000...0x33FF, 0xAC00...0xD7A3, 0xFF01...0xFF60].contains {
+                                $0.contains(scalar.value)
+                            }
+                    }
+            }
+    }
+}

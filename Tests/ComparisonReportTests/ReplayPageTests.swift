@@ -1,0 +1,38 @@
+import Evaluation
+import Testing
+
+@testable import ArrivalReport
+
+@Suite struct `The report of a replay` {
+    /// A heartbeat each second with a timeout of two. Each hundredth is late, and later than the one before.
+    private func replay(heartbeats: Int64) -> (digest: ReplayDigest, html: String) {
+        var (recorder, digest, last) = (QualityRecorder(), ReplayDigest(), Int64(0))
+        let second: Int64 = 1_000_000_000
+        for number in 0..<heartbeats {
+            let now = last + (number % 100 == 99 ? 3 + number / 100 : 1) * second
+            let arrival = JudgedArrival(
+                node: 0, at: now, step: 1, delay: nil, phi: 0.3, previousDeadline: last + 2 * second,
+                deadline: now + 2 * second)
+            if let gap = recorder.record(arrival) { digest.add(gap, of: "<script>") }
+            last = now
+        }
+        return (digest, ReplayPage(facts: [("trace", "<script>")], recorder.report(), digest).html)
+    }
+
+    @Test func `counts all false suspicions, and lists the longest with what preceded them`() {
+        let (digest, html) = replay(heartbeats: 8000)
+        #expect(digest.periods.count <= 512 && digest.periods.values.map(\.mistakes).reduce(0, +) == 80)
+        #expect(digest.mistakes.map(\.gap.seconds) == (33...82).reversed().map(Double.init))
+        #expect(digest.survival.dropFirst().first?.share == 80.0 / 7999)
+        #expect(
+            html.contains("the 50 longest of 80") && html.contains("1 s, 1 s, 1 s, 1 s, 1 s")
+                && !html.contains("<script"))
+        #expect(html.ranges(of: "<figure>").count == 4)
+    }
+
+    @Test(arguments: [0, 1, 2] as [Int64]) func `claims no rate for a short trace`(heartbeats: Int64) {
+        #expect(
+            replay(heartbeats: heartbeats).html.contains(
+                "month</dt><dd>unknown"))
+    }
+}

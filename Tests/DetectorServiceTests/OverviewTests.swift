@@ -1,0 +1,44 @@
+import HeartbeatProtocol
+import PhiAccrual
+import Testing
+
+@testable import DetectorService
+
+@Suite struct `The sentence about the fleet` {
+    private func sentence(afterHours hours: Int64, closingsPerDay: Int64 = 0) -> String {
+        var window = MistakeWindow(at: Instant(nanoseconds: 0))
+        for second in stride(from: 0, through: hours * 3600, by: 20) {
+            let closings = Int(second * closingsPerDay / 86_400)
+            window.note(
+                total: Int(second / 28_800) + closings, afterClosing: closings,
+                at: Instant(nanoseconds: second * 1_000_000_000))
+        }
+        var (overview, young) = (OverviewAnswer(at: Timestamp(unixNanoseconds: 0)), ProvisionalBudgets())
+        (overview.states, overview.budgetPerDay, overview.mistakes) = (
+            ["trusted": 412, "suspected": 2, "held": 0], 414, window.count
+        )
+        for _ in 0..<18 { young.add(ProvisionalBudget(mistakesPerHeartbeat: 0.001, heartbeats: 8600)) }
+        overview.summarize(young: young)
+        return overview.summary
+    }
+
+    @Test func `counts the false suspicions of the last day`() {
+        #expect(
+            sentence(afterHours: 100)
+                == "412 nodes trusted, 2 suspected; 3 false suspicions in 24 h, budget 414 (18 nodes still on 1/1000hb)"
+        )
+    }
+
+    @Test func `names a shorter time, and closed connections apart`() {
+        #expect(
+            sentence(afterHours: 12, closingsPerDay: 10).contains(
+                "; 1 false suspicion in 12 h (and 5 after closed connections), budget 414 a day"))
+    }
+
+    @Test func `has a warning for a hold and for a detector that does not listen`() {
+        #expect(Listening.allCases.filter { $0.warnings(heldGroups: []).isEmpty } == [.yes, .catchingUp])
+        #expect(
+            Listening.overloaded.warnings(heldGroups: ["edge"]).last?.hasPrefix("Suspicions in group edge are held")
+                == true)
+    }
+}

@@ -1,0 +1,133 @@
+"""A detector that serves HTTP, a listener of its events, and a browser for its page."""
+import contextlib
+import http.client
+import json
+import os
+import socket
+import urllib.parse
+
+import zmq
+from live import free_port, get, require, until
+from secured import heartbeat
+
+CHROMIUM = "/usr/bin/chromium"
+# Names that are valid, and that look like something else, or like each other.
+UNUSUAL_NAMES = [
+    "<b>bold", "<img src=x onerror=alert(1)>", "<script>alert(1)", "&amp;", '"quoted"', "it's", "back\\slash", "$(id)", "`id`", "a;b", "*", "?", "[a]",
+    "%s%n", "%41", "a+b", "a&b=c", "#hash", ".", "..", "-g", "__proto__", "null", "'; DROP TABLE events;--", "x" * 64, "\U0001f4a9" * 16, "שלום 1", "مرحبا",
+    "節点", "\u00fc", "u\u0308", "a b", "a\u00a0b", " a", "a ", "\u202eabc", "a\u200bb", "\ufeffa", "a\u2028b",
+]
+
+
+class Detector:
+    def __init__(self, run, *options, tokens=None, host="127.0.0.1", **environment):
+        """`tokens` has the rights of each token by its name."""
+        self.run, self.environment, port = run, {**os.environ, **environment}, free_port()
+        self.address, self.options, self.tokens = f"127.0.0.1:{port}", [f"--http={host}:{port}", *run.endpoints(port), *options], {}
+        if tokens:
+            (run.folder / "roles").mkdir(0o700)
+            lines = [run.output("keygen", "--token", name).replace(" read ", f" {rights} ") for name, rights in tokens.items()]
+            (run.folder / "roles/tokens").touch(0o600)
+            (run.folder / "roles/tokens").write_text("".join(lines))
+            self.tokens = {name: (run.folder / f"{name}.token").read_text().strip() for name in tokens}
+            self.options.append("--roles=roles")
+        self.start()
+
+    def start(self):
+        self.program = self.run.start(self.run.phi, "detect", *self.options, env=self.environment)
+        self.at = self.program.ready()
+
+    def kill(self):
+        self.program.kill()
+        self.program.wait()
+
+    def beat(self, name, *options):
+        group, node = name.split("/")
+        return self.run.start(self.run.phi, "beat", "--to", self.at["heartbeats"], "--group", group, "--node", node, *(options or ["--every=200ms"]))
+
+    def swarm(self, nodes, *options):
+        return self.run.start(self.run.phi, "swarm", "--to", self.at["heartbeats"], "--nodes", nodes, "--for=1h", *options)
+
+    def announce(self, names, **frame):
+        """Adds nodes that are not suspected for hours."""
+        node = self.run.enter_context(zmq.Context.instance().socket(zmq.XPUB))
+        node.linger, node.sndhwm, node.rcvtimeo = 0, 0, 60_000
+        node.connect(self.at["heartbeats"])
+        node.recv()
+        expected = self.get("status")["nodes"] + len(names)
+        for name in names:
+            node.send(heartbeat(name, 0, **frame))
+        until("the nodes", lambda: self.get("status")["nodes"] >= expected, self.program)
+
+    def headers(self, token):
+        return {"Authorization": f"Bearer {self.tokens.get(token, token)}"} if token else {}
+
+    def get(self, path, **parameters):
+        status, text = get(self.address, f"/api/v1/{path}?{urllib.parse.urlencode(parameters, doseq=True)}")
+        assert status == 200, (path, status, text)
+        return json.loads(text)
+
+    def post(self, path, token=None, **body):
+        """Status and answer."""
+        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=120)) as connection:
+            connection.request("POST", f"/api/v1/{path}", json.dumps(body), self.headers(token))
+            response = connection.getresponse()
+            return response.status, json.loads(response.read())
+
+    def metric(self, name):
+        return sum(float(line.split()[-1]) for line in get(self.address, "/metrics")[1].splitlines() if line.startswith(name))
+
+    def connect(self, query):
+        """A socket that has asked for events."""
+        client = self.run.enter_context(socket.create_connection(self.address.split(":"), timeout=60))
+        client.sendall(f"GET /api/v1/events?{query} HTTP/1.1\r\n\r\n".encode())
+        assert client.recv(12).endswith(b"200")
+        return client
+
+
+class Listener:
+    def __init__(self, detector, query="", token=None, last=None):
+        connection = http.client.HTTPConnection(detector.address, timeout=60)
+        connection.request("GET", f"/api/v1/events?{query}", headers={**detector.headers(token), **({"Last-Event-ID": last} if last else {})})
+        self.response, self.last = detector.run.enter_context(connection.getresponse()), last
+        assert self.response.status == 200, self.response.read()
+
+    def __iter__(self):
+        """Type and data of each message, until the stream ends, or for two minutes."""
+        fields, beacons = {}, 0
+        with contextlib.suppress(http.client.IncompleteRead, ConnectionError):
+            for line in self.response:
+                name, _, value = line.decode(errors="replace").rstrip("\n").partition(": ")
+                fields[name] = value
+                if not name:
+                    self.last, beacons = fields.get("id", self.last), beacons + (fields.get("event") == "beacon")
+                    assert beacons < 120, "waited in vain for a message"
+                    yield fields.get("event", "message"), json.loads(fields["data"])
+                    fields = {}
+
+    def through(self, last, /, **wanted):
+        """Lists of data by type, up to the first message of this type that has the wanted fields."""
+        found = {}
+        for kind, data in self:
+            found.setdefault(kind, []).append(data)
+            if kind == last and all(data.get(key) == value for key, value in wanted.items()):
+                return found
+        raise AssertionError(f"the stream ended before {last} {wanted}")
+
+
+def open_page(run, address, script="", **settings):
+    """A tab of Debian's Chromium, driven over its DevTools protocol. `errors` and `requested` grow."""
+    from playwright.sync_api import expect, sync_playwright
+    expect.set_options(timeout=60_000)
+    browser = run.enter_context(sync_playwright()).chromium.launch(executable_path=require(CHROMIUM, "chromium"))
+    run.callback(browser.close)
+    page = browser.new_page(**settings)
+    page.set_default_timeout(60_000)
+    page.errors, page.requested = [], []
+    page.on("console", lambda message: message.type == "error" and page.errors.append(message.text))
+    page.on("pageerror", lambda error: page.errors.append(f"{error} {error.stack}"))
+    page.on("request", lambda request: page.requested.append(request.url))
+    run.push(lambda failure, *_: failure and print(*page.errors, sep="\n"))
+    page.add_init_script(script or ";")
+    page.goto(f"http://{address}/")
+    return page
