@@ -9,6 +9,21 @@
 
 #if defined(__linux__)
 #include <spawn.h>
+#include <stdint.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+// sched_setattr(2) for the calling thread, which keeps its policy. glibc has the function only since 2.41.
+static inline void phi_set_time_slice(int32_t niceness, uint64_t nanoseconds) {
+    struct {
+        uint32_t size, policy;
+        uint64_t flags;
+        int32_t niceness;
+        uint32_t priority;
+        uint64_t runtime, deadline, period;
+    } attributes = {.size = sizeof attributes, .flags = 0x08 /* SCHED_FLAG_KEEP_POLICY */, .niceness = niceness, .runtime = nanoseconds};
+    syscall(SYS_sched_setattr, 0, &attributes, 0);
+}
 
 // Closes all files but the standard streams in a new process. glibc has the function since 2.34, and Swift does not see it.
 static inline void phi_spawn_close_other_files(posix_spawn_file_actions_t *actions) {

@@ -24,9 +24,10 @@ final class Broadcasts: Sendable {
         /// What any other listener needs first.
         var basis: Once<ByteBuffer>?
     }
+    private typealias Listener = (changes: AsyncStream<Void>.Continuation, filter: EventFilter)
     private struct Broadcast {
         let task: Task<Void, Never>
-        var listeners: [Int: AsyncStream<Void>.Continuation] = [:]
+        var listeners: [Int: Listener] = [:]
         var view: View?
         var batches: [EventBatch] = []
     }
@@ -44,7 +45,7 @@ final class Broadcasts: Sendable {
     init(of api: API, _ connections: ConnectionTable) { (self.api, self.connections) = (api, connections) }
 
     /// Has an element whenever one of the sources has something new.
-    func subscribe(to wanted: [Source]) -> AsyncStream<Void> {
+    func subscribe(to wanted: [Source], filter: EventFilter) -> AsyncStream<Void> {
         let (changes, listener) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
         let id = lastListener.add(1, ordering: .relaxed).newValue
         sources.withLock { sources in
@@ -53,7 +54,7 @@ final class Broadcasts: Sendable {
                     source,
                     default: Broadcast(
                         task: Task(executorPreference: HTTPThread.shared) { try? await self.run(source) })
-                ].listeners[id] = listener
+                ].listeners[id] = (listener, filter)
             }
         }
         listener.onTermination = { [self] _ in
@@ -131,8 +132,15 @@ final class Broadcasts: Sendable {
         guard let result = try await monitor.events(query) else { return false }
         guard let page = try? result.get() else { return try await sequence == nil ? false : fetchEvents(after: nil) }
         guard page.through != sequence else { return false }
-        update(.events) {
-            $0.batches = $0.batches.suffix(Self.maxBatches - 1) + [EventBatch(page, since: sequence ?? page.through)]
+        let batch = EventBatch(page, since: sequence ?? page.through)
+        var matches: [EventFilter: Bool] = [:]
+        // The others pass over the batch at the next beacon. Waking all took a fifth of a core for 1,000 idle listeners.
+        for (changes, filter) in update(.events, { $0.batches = $0.batches.suffix(Self.maxBatches - 1) + [batch] }) {
+            if matches[filter] == nil {
+                matches[filter] = page.events.isEmpty || !batch.events(matching: filter, visibleWith: nil).isEmpty
+                await Task.yield()
+            }
+            if matches[filter] == true { changes.yield() }
         }
         return page.more
     }
@@ -150,20 +158,21 @@ final class Broadcasts: Sendable {
     }
 
     private func publish(_ view: View, of source: Source) {
-        update(source) { broadcast in
+        let listeners = update(source) { broadcast in
             let number = (broadcast.view?.number ?? 0) + 1
             broadcast.view = view
             broadcast.view?.number = number
         }
+        for listener in listeners { listener.changes.yield() }
     }
 
-    private func update(_ source: Source, _ change: (inout Broadcast) -> Void) {
-        guard !Task.isCancelled else { return }  // the source may have another task by now
+    private func update(_ source: Source, _ change: (inout Broadcast) -> Void) -> [Listener] {
+        guard !Task.isCancelled else { return [] }  // the source may have another task by now
         let listeners = sources.withLock { sources in
             if let index = sources.index(forKey: source) { change(&sources.values[index]) }
             return sources[source]?.listeners ?? [:]
         }
-        for listener in listeners.values { listener.yield() }
+        return Array(listeners.values)
     }
 }
 

@@ -5,12 +5,13 @@ import Roles
 import Synchronization
 
 /// Events that follow each other. However many listeners receive them, they are encoded once, and parsed once for filters.
-struct EventBatch: Sendable {
+final class EventBatch: Sendable {
     let page: EventPage
     /// The sequence before the first one.
     let since: UInt64
     private let encoded: Once<ByteBuffer>
     private let parsed: Once<[EventMessage?]>
+    private let filtered = Mutex<[EventFilter: [StoredEvent]]>([:])
 
     init(_ page: EventPage, since: UInt64) {
         (self.page, self.since) = (page, since)
@@ -20,12 +21,18 @@ struct EventBatch: Sendable {
 
     /// - Parameter rights: Nil: all topics are visible.
     func events(matching filter: EventFilter, visibleWith rights: Rights?) -> [StoredEvent] {
-        let (prefixes, isFiltered) = (rights?.seesAllTopics == false ? rights?.topics : nil, filter != EventFilter())
-        guard isFiltered || prefixes != nil else { return page.events }
-        return page.events.enumerated().filter { index, event in
-            prefixes?.contains { event.topic.description.utf8.starts(with: $0.utf8) } ?? true
-                && (!isFiltered || parsed.value[index].map(filter.admits) ?? false)
-        }.map(\.element)
+        let matching =
+            filter == EventFilter()
+            ? page.events
+            : filtered.withLock { known in
+                let found =
+                    known[filter] ?? zip(page.events, parsed.value).filter { $1.map(filter.admits) ?? false }.map(\.0)
+                if known.count < 100 { known[filter] = found }
+                return found
+            }
+        guard let rights, !rights.seesAllTopics else { return matching }
+        return matching.filter { event in rights.topics.contains { event.topic.description.utf8.starts(with: $0.utf8) }
+        }
     }
 
     func messages(after sequence: UInt64, matching filter: EventFilter, visibleWith rights: Rights?) -> ByteBuffer {

@@ -79,7 +79,7 @@ struct EventStream: Sendable {
 
     mutating func run(_ send: Send) async throws {
         let views = options.views.filter(broadcasts.hasRoom)
-        let changes = broadcasts.subscribe(to: [.events, .beacon] + views)
+        let changes = broadcasts.subscribe(to: [.events, .beacon] + views, filter: options.filter)
         try await send(
             ByteBuffer(
                 event: "hello", Hello(tokens: hasTokens, rights: rights?.requests.map(\.rawValue).sorted() ?? [])))
@@ -108,7 +108,7 @@ struct EventStream: Sendable {
                 let messages = batch.messages(after: position.sequence, matching: options.filter, visibleWith: rights)
                 if messages.readableBytes > 0 { try await send(messages) }
                 position.sequence = batch.page.through
-                await Task.yield()  // health checks have the same thread
+                if options.filter != EventFilter() { await Task.yield() }  // health checks have the same thread
             }
         }
     }

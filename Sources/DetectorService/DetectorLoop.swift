@@ -67,7 +67,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     /// replays report the same times.
     private(set) var wallOffset: Int64
     private var lastFlush = MonotonicClock.now
-    let whatIfThread = ReplayThread(), arrivalsThread = ReplayThread()
+    let whatIfThread = BackgroundThread(), arrivalsThread = BackgroundThread()
     /// Nodes that should be heard, and how long each may take to join.
     var expected: Set<NodeIdentity> = []
     var joinWithin: JoinTimes

@@ -43,6 +43,7 @@ struct EventPublisher: ~Copyable {
     private var unlogged: [EventMessage] = []
     private var nextBeacon = MonotonicClock.now
     private var store: StoreWriter?
+    private let historyThread = BackgroundThread()
     private var lanes = EventLanes()
     private var counter: FeedCounter
     private var lateness = FeedLateness()
@@ -331,7 +332,7 @@ struct EventPublisher: ~Copyable {
             switch try received.authorized(audit: sockets.access.audit) {
             case .events(let query):
                 received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
-            case .history(let request): received.sink.put(.success(history(request).json))
+            case .history(let request): answer(request, to: received.sink)
             case .detector(let request):
                 try forward(request, received.sink)
                 if received.sender == nil { operatorLog.log(request, from: received.address) }
@@ -346,20 +347,31 @@ struct EventPublisher: ~Copyable {
         detectorLoop.put(.request(request, sink))
     }
 
+    /// A page takes milliseconds to make. Only a second one at the same time is made on this thread, which slows its client down.
+    private mutating func answer(_ request: HistoryRequest, to sink: ReplySink) {
+        let page = history(request)
+        do {
+            try historyThread.run(
+                { page().json },
+                then: { [inputs] json in inputs.put(.reply(Reply(content: .answer { json }, sink: sink))) })
+        } catch { sink.put(.success(page().json)) }
+    }
+
     /// First what left the event log, and then the log itself, which is in memory.
-    private mutating func history(_ request: HistoryRequest) -> HistoryPage {
+    private mutating func history(_ request: HistoryRequest) -> @Sendable () -> HistoryPage {
         let position = HistoryPage.Position(cursor: request.cursor)
         let hasStore = store.map { $0.loss == nil } ?? false
         if case .stored(let id) = position, hasStore {
             let query = HistoryQuery(since: request.from.unixNanoseconds, until: request.to.unixNanoseconds, after: id)
-            return HistoryPage(store?.history(matching: query, limit: HistoryPage.limit) ?? [], for: request)
+            let entries = store?.history(matching: query, limit: HistoryPage.limit) ?? []
+            return { HistoryPage(entries, for: request) }
         }
         var events = log.recentEvents(since: position.event, limit: HistoryPage.memoryLimit)
         if position.event == 0, hasStore {
             events = ((store?.events(before: log.firstInMemory) ?? []) + events)[...]
         }
-        return HistoryPage(
-            events, for: request, isLast: events.last.map { $0.sequence == log.lastSequence } ?? true, hasStore)
+        let isLast = events.last.map { $0.sequence == log.lastSequence } ?? true
+        return { [events] in HistoryPage(events, for: request, isLast: isLast, hasStore) }
     }
 
     private func describe(_ status: DetectorStatus) -> StatusAnswer {

@@ -14,7 +14,7 @@ final class NodeLabels: Sendable {
     init(in state: [StoredEvent]) {
         struct Labels: Decodable { var labels: [String: String] }
         var labels: [NodeIdentity: [String: String]] = [:]
-        for event in state where event.json.firstRange(of: Array(#""labels":{""#.utf8)) != nil {
+        for event in state where event.json(after: #""labels":{""#) != nil {
             let names = event.topic.names
             guard let group = names.group, let name = names.node,
                 let identity = try? NodeIdentity(group: group, name: name), labels[identity] == nil,

@@ -46,14 +46,20 @@ extension StoredEvent {
     package var isFirstOfNode: Bool { (verdict == .learning || verdict == .trusted) && changes(from: .new) }
 
     private func changes(from verdict: Verdict) -> Bool {
-        json.firstRange(of: Array("\"from\":\"\(verdict.rawValue)\"".utf8)) != nil
+        json(after: "\"from\":\"\(verdict.rawValue)\"") != nil
     }
 
     /// The `cause` of a transition; nil without one. Found without parsing the JSON, because a status has many nodes. A quote
     /// within a text is escaped, so this finds nothing but the key.
     package var cause: String? {
-        guard let key = json.firstRange(of: Array(#""cause":""#.utf8)) else { return nil }
-        return String(decoding: json[key.upperBound...].prefix { $0 != UInt8(ascii: "\"") }, as: UTF8.self)
+        json(after: #""cause":""#).map { String(decoding: $0.prefix { $0 != UInt8(ascii: "\"") }, as: UTF8.self) }
+    }
+
+    /// What follows the first occurrence of a text. With `firstRange(of:)`, a page of history took half a second.
+    package func json(after text: String) -> ArraySlice<UInt8>? {
+        let wanted = Array(text.utf8)
+        let start = json.indices.first { json[$0] == wanted.first && json[$0...].starts(with: wanted) }
+        return start.map { json[($0 + wanted.count)...] }
     }
 }
 

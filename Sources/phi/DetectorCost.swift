@@ -76,12 +76,15 @@ struct DetectorCost {
             agent.stop()
             detector.stop()
         }
-        // In processes of their own: agents that share one need half the time.
-        let ports = ["bind", "heartbeats", "events", "control"].map { "'--\($0)=tcp://127.0.0.1:*'" }.joined(
-            separator: " ")
+        // In processes of their own: agents that share one need half the time. They join through another agent, since a seed has more work.
         let script = """
-            for n in $(seq \(count - 1)); do "$PROGRAM" gossip --cluster=plan --group=nodes --node=node-$n --every=\(every)ns --http=off \
-            --join=\(agent.bound.address) \(ports) & done; wait
+            bind=ipc://@phi-plan-$$ join=\(agent.bound.address) any='tcp://127.0.0.1:*'
+            for n in $(seq \(count - 1)); do
+                "$PROGRAM" gossip --cluster=plan --group=nodes --node=node-$n --every=\(every)ns --bind="$bind" --join=$join \
+                    --heartbeats="$any" --events="$any" --control="$any" --http=off &
+                bind=$any join=ipc://@phi-plan-$$
+            done
+            wait
             """
         let others = try Self.start(["supervise", "--parent", "\(getpid())", script])
         defer {

@@ -1,3 +1,5 @@
+import CLinux
+
 /// A thread that was started. On some systems the identifier is a pointer, but any thread may use it.
 package struct SystemThread: @unchecked Sendable {
     private let identifier: pthread_t
@@ -38,7 +40,8 @@ package func lowerPriorityOfCurrentThread() {
     #if canImport(Darwin)
         pthread_set_qos_class_self_np(QOS_CLASS_UTILITY, 0)
     #else
-        _ = nice(10)  // on Linux, each thread has its own value
+        // Each thread has its own niceness. Since Linux 6.12, a thread with a long slice is interrupted by one with the usual slice.
+        phi_set_time_slice(nice(10), 20_000_000)
     #endif
 }
 
