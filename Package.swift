@@ -176,7 +176,7 @@ let package = Package(
             swiftSettings: strict),
         .target(
             name: "PhiClient", dependencies: ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "ZeroMQ"],
-            swiftSettings: strict),
+            swiftSettings: computing),
         .target(
             name: "HeartbeatPublisherLifecycle",
             dependencies: [

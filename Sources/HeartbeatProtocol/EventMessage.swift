@@ -289,6 +289,11 @@ public struct NoticeMessage: Hashable, Sendable {
 }
 
 extension NoticeMessage {
+    /// A notice of a reader, and not of a detector.
+    package init(code: String, about node: NodeIdentity?, at place: EventPosition) {
+        (self.code, group, self.node, self.place) = (code, node?.group, node?.name, place)
+    }
+
     /// - Parameter levels: Levels of the detector that emitted the notice.
     package init(_ notice: Notice, levels: [Level], at place: EventPosition) {
         kind = .notice

@@ -50,6 +50,7 @@ package struct FeedSubscriber: ~Copyable {
     private var lastID: Int64 = 0
 
     private var listening = ReportedListening()
+    private var lastBeacon: Beacon?
     private var lastHeard = MonotonicClock.now
     /// Since when a request has been unanswered.
     private var unansweredSince: Instant?
@@ -131,6 +132,15 @@ package struct FeedSubscriber: ~Copyable {
         }
     }
 
+    /// For a thread that waits for several subscribers.
+    func add(to loop: inout EventLoop) {
+        loop.add(events)
+        loop.add(control)
+    }
+
+    /// The newest beacon, once, and only after all events before it were delivered.
+    mutating func dequeueBeacon() -> Beacon? { ready.isEmpty && replica.query == nil ? lastBeacon.take() : nil }
+
     /// Reports that the detector is silent, and connects anew: the connection may be dead without any sign of it.
     private mutating func silence() throws(ZeroMQError) -> Item? {
         let now = MonotonicClock.now
@@ -176,6 +186,7 @@ package struct FeedSubscriber: ~Copyable {
                 if let topics, let levels = beacon?.levels.keys, !levels.contains(topics.level) {
                     knownLevels = levels.sorted()
                 }
+                lastBeacon = beacon
                 if let said = beacon?.listening { listening.receive(said) }
             } else if topics != nil {
                 replica.receiveNumber(header.sequence, epoch: header.epoch)

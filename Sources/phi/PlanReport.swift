@@ -133,15 +133,6 @@ struct PlanReport: Encodable {
     }
 
     private func interval(_ interval: Int64) -> String { (Double(interval) / 1e9).formattedDuration }
-
-    /// Pads each column to its longest text.
-    private func aligned(_ rows: [[String]]) -> [String] {
-        let widths = (rows.first ?? []).indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
-        return rows.map { row in
-            let line = zip(row, widths).map { $0.padded(to: $1) }.joined(separator: "  ")
-            return String(line.reversed().drop { $0 == " " }.reversed())
-        }
-    }
 }
 
 extension Double {

@@ -19,13 +19,15 @@ struct StatusCommand: AsyncParsableCommand {
             The exit status is 1 if a node that is not paused is suspected at any level, if suspicions are held, or if a \
             limit has refused new nodes within the last minute. It is 2 if no detector answers.
 
+            With several --from, it shows the opinions of those detectors side by side. The exit status is then 1 if a quorum \
+            suspects a node, or if a detector does not answer, and 2 if fewer than a quorum answer.
+
             Examples:
             phi status --group db --all
             phi status --state suspected --json
             """)
 
-    @Option(help: ArgumentHelp("Endpoint at which the detector accepts requests.", valueName: "endpoint"))
-    var control: Endpoint = "tcp://127.0.0.1:7712"
+    @OptionGroup var detectors: DetectorOptions
     @Option(
         help: ArgumentHelp("Maximum time to wait for the answer (default 3s).", valueName: "duration"),
         transform: Parsing.duration)
@@ -46,7 +48,7 @@ struct StatusCommand: AsyncParsableCommand {
     var json = false
     @OptionGroup(title: "Security") var keys: KeyOptions
 
-    private struct Report: Encodable {
+    struct Report: Encodable {
         var service: StatusAnswer
         var nodes: [NodesAnswer.Node]
     }
@@ -56,10 +58,12 @@ struct StatusCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        var client = try ControlClient(endpoint: keys.secured(control))
+        let quorum = try detectors.detectors(keys.secured)
+        if detectors.isVoting { return try await compare(quorum) }
+        var client = try ControlClient(endpoint: quorum.detectors[0].control)
         while watch {
             do {
-                let lines = lines(try report(from: &client))
+                let lines = lines(try report(from: &client, in: state))
                 if Console.isTerminal { Console.clear() }
                 for line in lines { Console.print(line) }
             } catch let error as NoAnswer {
@@ -67,7 +71,7 @@ struct StatusCommand: AsyncParsableCommand {
             }
             try await Task.sleep(for: .seconds(2))
         }
-        let report = try report(from: &client)
+        let report = try report(from: &client, in: state)
         if json {
             Console.print(try WireJSON.encode(report))
         } else {
@@ -76,7 +80,29 @@ struct StatusCommand: AsyncParsableCommand {
         if needsAttention(report) { throw ExitCode(1) }
     }
 
-    private func report(from client: inout ControlClient) throws -> Report {
+    private func compare(_ quorum: Quorum) async throws {
+        while true {
+            let reports = quorum.detectors.map { detector in
+                Result {
+                    var client = try ControlClient(endpoint: detector.control)
+                    return try report(from: &client, in: [])
+                }
+            }
+            let table = OpinionTable(of: quorum, reports)
+            if watch, Console.isTerminal { Console.clear() }
+            if json {
+                Console.print(try WireJSON.encode(["detectors": table.detectors]))
+            } else {
+                for line in table.lines(listsAll: all || !nodes.node.isEmpty, states: state, limit: limit) {
+                    Console.print(line)
+                }
+            }
+            guard watch else { throw ExitCode(table.exitStatus) }
+            try await Task.sleep(for: .seconds(2))
+        }
+    }
+
+    private func report(from client: inout ControlClient, in state: [NodeStatus.State]) throws -> Report {
         let (selection, states) = (try nodes.selection, Set(state.map(\.rawValue)))
         var report = Report(service: try client.status(within: timeout), nodes: try client.nodes(within: timeout))
         report.nodes.removeAll { node in

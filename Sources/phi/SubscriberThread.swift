@@ -13,24 +13,45 @@ final class SubscriberThread: Sendable {
     let ended: AsyncStream<Void>
 
     private final class Failure: Sendable {
-        let error = Mutex<ZeroMQError?>(nil)
+        let error = Mutex<(any Error)?>(nil)
     }
 
-    init(
+    convenience init(
         events: Endpoint, control: Endpoint, from start: PhiEvents.Start, after cursor: EventCursor? = nil,
         onItem: @escaping @Sendable (FeedSubscriber.Item) -> Void
     ) throws {
-        let (wakeUp, failure) = (try WakeUp(), Failure())
-        (self.wakeUp, self.failure) = (wakeUp, failure)
-        let (ended, continuation) = AsyncStream<Void>.makeStream()
-        self.ended = ended
-        let subscriber = try FeedSubscriber(
-            events: events, control: control, from: start, after: cursor, wakeUp: wakeUp)
+        let wakeUp = try WakeUp()
+        try self.init(
+            FeedSubscriber(events: events, control: control, from: start, after: cursor, wakeUp: wakeUp), wakeUp
+        ) {
+            while let item = try $0.next() { onItem(item) }
+        }
+    }
+
+    /// The merged feed has the items of a single one.
+    convenience init(_ quorum: Quorum, skipsState: Bool, onItem: @escaping @Sendable (FeedSubscriber.Item) -> Void)
+        throws
+    {
+        let wakeUp = try WakeUp()
+        try self.init(QuorumSubscriber(quorum, skipsState: skipsState, wakeUp: wakeUp), wakeUp) {
+            while let element = try $0.next() {
+                switch element {
+                case .event(let event): onItem(.event(event.message, json: event.json))
+                case .live(let epoch, let sequence): onItem(.live(epoch: epoch, sequence: sequence))
+                }
+            }
+        }
+    }
+
+    private init<Subscriber: ~Copyable>(
+        _ subscriber: consuming sending Subscriber, _ wakeUp: WakeUp,
+        run: @escaping @Sendable (inout Subscriber) throws -> Void
+    ) throws {
+        let (failure, (ended, continuation)) = (Failure(), AsyncStream<Void>.makeStream())
+        (self.wakeUp, self.failure, self.ended) = (wakeUp, failure, ended)
         thread = try SocketThread(name: "phi-watch", owning: subscriber) { subscriber in
             var subscriber = subscriber
-            do throws(ZeroMQError) {
-                while let item = try subscriber.next() { onItem(item) }
-            } catch { failure.error.withLock { $0 = error } }
+            do { try run(&subscriber) } catch { failure.error.withLock { $0 = error } }
             continuation.finish()
         }
     }

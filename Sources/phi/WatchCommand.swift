@@ -28,6 +28,9 @@ struct WatchCommand: AsyncParsableCommand {
             PHI_EVENT_ID is the same. If the detector no longer has the next event, 'phi watch' ends with status 2. Add \
             --start to continue from there instead.
 
+            With several --from, it prints only the verdicts on which a quorum of those detectors agrees, with their votes. \
+            docs/how-to/high-availability.md explains them.
+
             The exit status is 1 if a command failed, and so did all its repetitions. It is 2 if no detector was reached.
 
             Examples:
@@ -37,10 +40,17 @@ struct WatchCommand: AsyncParsableCommand {
             phi watch --from-state suspected --to trusted --exec ./resolve
             """)
 
-    @Option(help: ArgumentHelp("Endpoint at which the detector publishes events.", valueName: "endpoint"))
-    var from: Endpoint = "tcp://127.0.0.1:7711"
-    @Option(help: ArgumentHelp("Endpoint at which the detector accepts requests.", valueName: "endpoint"))
-    var control: Endpoint = "tcp://127.0.0.1:7712"
+    @OptionGroup var detectors: DetectorOptions
+    @Option(
+        help: ArgumentHelp(
+            "Publish a notice if a node has had too few votes for this time (default 60s).", valueName: "duration"),
+        transform: Parsing.duration)
+    var undecidedAfter: Duration?
+    @Option(
+        help: ArgumentHelp(
+            "Count a suspicion after a closed connection only when the node's timeout has passed, too.",
+            valueName: "cause"))
+    var requireCause: RequiredCause?
     @Option(
         help: ArgumentHelp(
             """
@@ -108,6 +118,7 @@ struct WatchCommand: AsyncParsableCommand {
     var time: Duration?
     @OptionGroup(title: "Security") var keys: KeyOptions
 
+    enum RequiredCause: String, ExpressibleByArgument, CaseIterable { case timeout }
     enum Output: String, ExpressibleByArgument, CaseIterable { case text, json }
 
     func validate() throws {
@@ -116,6 +127,15 @@ struct WatchCommand: AsyncParsableCommand {
         }
         guard (0...1000).contains(retry) else {
             throw ValidationError("--retry must be from 0 to 1000, found \(retry)")
+        }
+        if detectors.isVoting, cursor != nil || start == .beginning {
+            throw ValidationError(
+                "a quorum has no event log, so it cannot use --cursor or --start beginning: use --start snapshot or now"
+            )
+        }
+        if !detectors.isVoting, undecidedAfter != nil || requireCause != nil {
+            throw ValidationError(
+                "--undecided-after and --require-cause are about votes: add --quorum, or a second --from")
         }
         let needsCommand = [
             ("--cursor", cursor != nil), ("--retry", retry > 0), ("--on-failure", onFailure != nil),
@@ -144,7 +164,9 @@ struct WatchCommand: AsyncParsableCommand {
 
     func run() async throws {
         let signals = await trapStopSignals()  // before the first command starts
-        let (from, control) = (try keys.secured(from), try keys.secured(control))
+        var quorum = try detectors.detectors(keys.secured)
+        (quorum.undecidedAfter, quorum.requiresTimeout) = (undecidedAfter ?? quorum.undecidedAfter, requireCause != nil)
+        if let warning = quorum.warning { Console.note(warning) }
         let file = try cursor.map { try CursorFile(path: $0) }
         let known = try file?.read()
         let (problems, report) = AsyncStream<any Error>.makeStream()
@@ -158,19 +180,23 @@ struct WatchCommand: AsyncParsableCommand {
         let view = FeedView(
             filter: try filter, text: asJSON ? nil : EventText(times: times.text()), hooks: hooks,
             known: start == nil ? known : nil, onError: { report.yield($0) })
-        let subscriber = try SubscriberThread(
-            events: from, control: control, from: start ?? (file == nil ? .snapshot : .now), after: known
-        ) { view.show($0) }
-        try [from].reportSecurityProblems(as: .subscribe, unless: { view.isReceiving })
+        let subscriber =
+            detectors.isVoting
+            ? try SubscriberThread(quorum, skipsState: start == .now) { view.show($0) }
+            : try SubscriberThread(
+                events: quorum.detectors[0].events, control: quorum.detectors[0].control,
+                from: start ?? (file == nil ? .snapshot : .now), after: known
+            ) { view.show($0) }
+        try quorum.detectors.map(\.events).reportSecurityProblems(as: .subscribe, unless: { view.isReceiving })
         let first = FirstProblem()
-        await untilStopped(by: signals) { [time, timeout, from] in
+        await untilStopped(by: signals) { [time, timeout, quorum] in
             await withTaskGroup { group in
                 group.addTask { for await _ in subscriber.ended {} }
                 group.addTask { try? await Task.sleep(for: time ?? .forever) }
                 group.addTask { for await error in problems { return first.note(error) } }
                 group.addTask {
                     guard (try? await Task.sleep(for: timeout)) != nil else { return }
-                    if !view.isConnected { return first.note(NoDetector(endpoint: from, timeout: timeout)) }
+                    if !view.isConnected { return first.note(NoDetector(quorum: quorum, timeout: timeout)) }
                     try? await Task.sleep(for: .forever)
                 }
                 await group.next()
@@ -197,10 +223,15 @@ private final class FirstProblem: Sendable {
 
 /// No detector was reached in time.
 private struct NoDetector: Error, CustomStringConvertible {
-    let endpoint: Endpoint
+    let quorum: Quorum
     let timeout: Duration
     var description: String {
-        "no events from \(endpoint) within \(timeout.nanoseconds.seconds.formattedDuration): "
+        let (endpoint, time) = (quorum.detectors[0].events, timeout.nanoseconds.seconds.formattedDuration)
+        guard quorum.detectors.count == 1 else {
+            return
+                "fewer than \(quorum.required) of the detectors could vote within \(time): 'phi status' with the same --from shows which answer"
+        }
+        return "no events from \(endpoint) within \(time): "
             + "check that 'phi detect' runs there with this endpoint as --events"
     }
 }

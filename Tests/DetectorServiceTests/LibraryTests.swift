@@ -45,6 +45,26 @@ import ZeroMQ
         stage.service.stop()
     }
 
+    @Test(.timeLimit(.minutes(1))) func `merge the events of two detectors`() async throws {
+        let (first, second) = (try Stage(), try Stage())
+        let services = [first.service, second.service]
+        defer { for service in services { service.stop() } }
+        var configuration = HeartbeatPublisher.Configuration(
+            identity: try NodeIdentity(group: "g", name: "n"), interval: .milliseconds(200))
+        configuration.connect = [first.heartbeats, second.heartbeats]
+        let node = try HeartbeatPublisher(configuration)
+        let detectors = try services.map {
+            try VantagePoint(events: $0.endpoints.events[0], control: $0.endpoints.control[0])
+        }
+        var votes: Votes?
+        for try await case .event(let event) in QuorumEvents(try Quorum(of: detectors)) {
+            votes = event.votes
+            if votes != nil { break }
+        }
+        await node.leave()
+        #expect(votes?.agreeing.map(\.detector) == detectors.map(\.events.address))
+    }
+
     @Test(.timeLimit(.minutes(1))) func `go on after a restart of the detector, and report what it no longer has`()
         async throws
     {

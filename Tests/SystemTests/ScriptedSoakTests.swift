@@ -22,6 +22,9 @@ extension SystemTests.Soaks {
         .enabled(if: TestBed.hasPythonProgram("schemathesis"), "needs schemathesis: run tools/setup --all-tests"))
     func `the API answers generated requests as its schema says`() async throws { try await runScript(of: .page) }
 
+    @Test(Soak.quorum.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
+    func `a quorum finds each death and each restart once`() async throws { try await runScript(of: .quorum) }
+
     private func runScript(of soak: Soak) async throws {
         try await TestBed.run { bed in
             let script = try bed.python(

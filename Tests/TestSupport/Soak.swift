@@ -22,6 +22,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case packages  // installs, runs, upgrades, and purges the Debian packages: in an empty folder, or in a new system
     case page  // checks the API against its schema; in full also the page with 100,000 nodes, listeners, and a flood
     case probes  // probes 200 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed
+    case quorum  // counts the votes of three detectors that are cut off, stopped, and killed; in full also with loss
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred
     case stops  // stops a detector of a thousand nodes: once, or many times for up to 30 s
 

@@ -1,0 +1,203 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// The opinions of all detectors on one node at one level, and the verdict that they led to.
+///
+/// Opinions match by incarnation. One on an earlier start is kept, so that a death is found even if its opinions reach the reader at very
+/// different times.
+struct Ballot: Sendable {
+    /// Why each detector has no vote on this node; nil for those that have one.
+    typealias Absences = [Votes.Absence?]
+
+    struct Opinion: Sendable {
+        var transition: TransitionMessage
+        /// When it begins to count; nil if it does.
+        var countsFrom: Instant?
+    }
+    /// A verdict on one start, with enough votes or without.
+    struct Motion: Sendable {
+        var evidence: TransitionMessage
+        var votes: Votes
+        /// The start that had the verdict before, if it was another one.
+        var formerIncarnation: UInt32?
+    }
+    private struct Start: Sendable {
+        let incarnation: UInt32
+        /// By detector.
+        var opinions: [Int: Opinion] = [:]
+        /// The detectors for which this is the node's newest start.
+        var newestFor: Set<Int> = []
+        /// Only the last start that was decided has one.
+        var verdict: TransitionMessage?
+    }
+    let level: String
+    /// The oldest first.
+    private var starts: [Start] = []
+
+    /// A node may restart without end while too few detectors vote.
+    private static let maxStarts = 16
+
+    init(level: String) { self.level = level }
+
+    private var decided: Int? { starts.firstIndex { $0.verdict != nil } }
+    private var verdict: TransitionMessage? { decided.flatMap { starts[$0].verdict } }
+
+    /// Whether nothing is lost without it.
+    var isOver: Bool {
+        if let verdict { return verdict.to == .forgotten }
+        return starts.allSatisfy { start in
+            start.newestFor.allSatisfy { start.opinions[$0]?.transition.to ?? .forgotten == .forgotten }
+        }
+    }
+    var nextOpinion: Instant? {
+        starts.dropFirst(decided ?? 0).flatMap(\.opinions.values).compactMap(\.countsFrom).min()
+    }
+
+    // MARK: Opinions
+
+    mutating func note(_ opinion: Opinion, of detector: Int) {
+        let index = place(of: opinion.transition.incarnation, for: detector)
+        for other in starts.indices where other != index {
+            starts[other].newestFor.remove(detector)
+            // The node was back before its timeout.
+            if starts[other].opinions[detector]?.countsFrom != nil { starts[other].opinions[detector] = nil }
+        }
+        starts[index].newestFor.insert(detector)
+        starts[index].opinions[detector] = opinion
+        let first = decided ?? 0
+        starts = starts.enumerated().filter { $0 >= first || !$1.newestFor.isEmpty }.map(\.element)
+        if starts.count > Self.maxStarts,
+            let oldest = starts.firstIndex(where: { $0.verdict == nil && $0.newestFor.isEmpty })
+        {
+            starts.remove(at: oldest)
+        }
+    }
+
+    /// A node that is back before its timeout stays trusted, without a transition.
+    mutating func noteRestart(_ notice: NoticeMessage, of detector: Int) {
+        guard var last = starts.first(where: { $0.newestFor.contains(detector) })?.opinions[detector]?.transition,
+            last.to == .trusted,
+            let incarnation = notice.numbers["new_incarnation"].flatMap(UInt32.init(exactly:))
+        else { return }
+        (last.incarnation, last.life) = (incarnation, notice.numbers["life"].flatMap(UInt32.init(exactly:)))
+        (last.explanation, last.labels) = ("Heartbeats of a new start received.", notice.labels)
+        note(Opinion(transition: last), of: detector)
+    }
+
+    /// The detector may have lost its state. It will say again which nodes it trusts, but nothing about a node that is down.
+    mutating func dropTrust(of detector: Int) {
+        for index in starts.indices where starts[index].opinions[detector]?.transition.to == .trusted {
+            starts[index].opinions[detector] = nil
+        }
+    }
+
+    /// Finds a start, or adds it. The order in which a detector accepted starts counts more than their numbers: a node's clock may be wrong.
+    private mutating func place(of incarnation: UInt32, for detector: Int) -> Int {
+        if incarnation == 0, let decided { return decided }  // it expected the node, and heard no start at all
+        var own: Int? { starts.firstIndex { $0.newestFor.contains(detector) } }
+        var start = Start(incarnation: incarnation)
+        if let known = starts.firstIndex(where: { $0.incarnation == incarnation }) {
+            guard known < own ?? 0, known < decided ?? .max else { return known }
+            // A detector that missed some starts placed it too early, or its number is used again.
+            let early = starts.remove(at: known)
+            (start.newestFor, start.opinions) = (
+                early.newestFor, early.opinions.filter { early.newestFor.contains($0.key) }
+            )
+        }
+        let index = starts[(own.map { $0 + 1 } ?? 0)...].firstIndex { $0.incarnation > incarnation } ?? starts.count
+        starts.insert(start, at: index)
+        return index
+    }
+
+    // MARK: Verdicts
+
+    /// The verdicts that have a quorum and are new, in order.
+    mutating func decide(by quorum: Quorum, without absences: Absences, at now: Instant) -> [Motion] {
+        var passed: [Motion] = []
+        for index in starts.indices.dropFirst(decided ?? 0) {
+            for (detector, opinion) in starts[index].opinions where opinion.countsFrom.map({ $0 <= now }) ?? false {
+                starts[index].opinions[detector]?.countsFrom = nil
+            }
+            guard
+                var motion = motions(on: index, quorum, absences).first(where: {
+                    $0.votes.agreeing.count >= quorum.required
+                }),
+                isNew(motion, on: index)
+            else { continue }
+            motion.evidence.from = verdict?.to ?? .new
+            if let decided {
+                if decided != index, starts[decided].incarnation != 0 {
+                    motion.formerIncarnation = starts[decided].incarnation
+                }
+                starts[decided].verdict = nil
+            }
+            starts[index].verdict = motion.evidence
+            passed.append(motion)
+        }
+        return passed
+    }
+
+    /// What some detector claims, and too few can confirm or refute; nil if the verdict stands.
+    func openMotion(by quorum: Quorum, without absences: Absences) -> Motion? {
+        for index in starts.indices.dropFirst(decided ?? 0).reversed() where !starts[index].newestFor.isEmpty {
+            let motions = motions(on: index, quorum, absences)
+            if motions.contains(where: { $0.votes.agreeing.count >= quorum.required }) { return nil }
+            if let open = motions.first(where: { $0.evidence.to != .forgotten && isNew($0, on: index) }) { return open }
+        }
+        // Too few detectors still know the node, so its death would go unnoticed.
+        guard let decided, verdict?.to == .trusted, starts[decided].opinions.count < quorum.required else { return nil }
+        return standing(by: quorum, without: absences)
+    }
+
+    /// The present verdict with its present votes.
+    func standing(by quorum: Quorum, without absences: Absences) -> Motion? {
+        guard let decided, let verdict else { return nil }
+        return Motion(evidence: verdict, votes: votes(for: verdict.to, on: decided, quorum, absences))
+    }
+
+    private func isNew(_ motion: Motion, on index: Int) -> Bool {
+        switch (starts[index].verdict?.to, motion.evidence.to) {
+        case (.left, .suspected): false  // the detector that received the goodbye lost its vote
+        case (_, .forgotten) where decided == nil: false
+        case (let before, let after): before != after
+        }
+    }
+
+    /// The verdicts that have any vote. If a quorum is no majority, two can pass, and the first one counts.
+    private func motions(on index: Int, _ quorum: Quorum, _ absences: Absences) -> [Motion] {
+        let cast = absences.indices.filter { absence(of: $0, on: index, absences) == nil }.compactMap {
+            starts[index].opinions[$0]?.transition
+        }
+        return [Verdict.left, .suspected, .trusted, .forgotten].compactMap { verdict in
+            guard var evidence = cast.first(where: { $0.to == verdict }) else { return nil }
+            (evidence.incarnation, evidence.life) = (starts[index].incarnation, nil)
+            return Motion(evidence: evidence, votes: votes(for: verdict, on: index, quorum, absences))
+        }
+    }
+
+    private func absence(of detector: Int, on index: Int, _ absences: Absences) -> Votes.Absence? {
+        if let absence = absences[detector] { return absence }
+        guard let opinion = starts[index].opinions[detector], ![.new, .learning].contains(opinion.transition.to) else {
+            return .noOpinion
+        }
+        return opinion.countsFrom == nil ? nil : .cause
+    }
+
+    private func votes(for verdict: Verdict, on index: Int, _ quorum: Quorum, _ absences: Absences) -> Votes {
+        var votes = Votes(level: level, required: quorum.required)
+        for detector in absences.indices {
+            let said = starts[index].opinions[detector]?.transition
+            let opinion = Votes.Opinion(
+                detector: quorum.detectors[detector].events.address, reason: absence(of: detector, on: index, absences),
+                verdict: said?.to.rawValue, life: said?.life, cause: said?.cause, policy: said?.threshold.policy)
+            if opinion.reason != nil {
+                votes.missing.append(opinion)
+            } else if said?.to == verdict || verdict == .left && said?.to == .suspected {  // it missed the goodbye
+                votes.agreeing.append(opinion)
+            } else {
+                votes.against.append(opinion)
+            }
+        }
+        return votes
+    }
+}

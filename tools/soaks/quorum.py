@@ -1,0 +1,171 @@
+"""Three detectors watch the same nodes, and 'phi watch' counts their votes, while detectors and nodes fail."""
+import json
+import shutil
+import signal
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+import zmq
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from live import Run, quantile, until
+from secured import heartbeat
+from served import Detector
+
+
+class Fleet:
+    """Nodes with a connection to each detector. `is_lost(node, detector)` is the network."""
+
+    def __init__(self, run, size, interval, *options):
+        self.run, self.interval, self.is_lost = run, interval, lambda node, detector: False
+        self.detectors = [Detector(run, f"--state=state-{number}", *options) for number in range(3)]
+        self.starts, self.deaths, self.restarts = {node: (1, 0) for node in range(size)}, {}, set()
+        self.round, self.ended = 0, threading.Event()
+        sender = threading.Thread(target=self.send)
+        sender.start()
+        run.callback(sender.join)
+        run.callback(self.ended.set)
+
+    def send(self):
+        sockets, start = [zmq.Context.instance().socket(zmq.PUB) for _ in self.detectors], time.time()
+        for socket, detector in zip(sockets, self.detectors):
+            socket.linger, socket.immediate = 0, 1
+            socket.connect(detector.at["heartbeats"])
+        while not self.ended.is_set():
+            for node, (incarnation, first) in self.starts.items():
+                time.sleep(max(0, start + (self.round + node / len(self.starts)) * self.interval - time.time()))
+                for number, socket in enumerate(sockets):
+                    if (node, incarnation) not in self.deaths and not self.is_lost(node, number):
+                        socket.send(heartbeat(f"g/{node}", self.round - first, incarnation, self.interval))
+            self.round += 1
+        for socket in sockets:
+            socket.close()
+
+    def kill(self, count):
+        victims = [(node, self.starts[node][0]) for node in self.run.random.sample(list(self.starts), count)]
+        self.deaths.update(dict.fromkeys(victims, time.time()))
+        return victims
+
+    def restart(self, nodes):
+        for node in nodes:
+            self.starts[node] = (self.starts[node][0] + 1, self.round)
+            self.restarts.add((node, self.starts[node][0]))
+
+    def options(self, numbers=(0, 1, 2)):
+        return [f"--{option}={self.detectors[number].at[kind]}" for number in numbers for option, kind in [("from", "events"), ("control", "control")]]
+
+
+class Reader:
+    def __init__(self, fleet, numbers, *options):
+        self.fleet, self.parsed = fleet, []
+        self.program = fleet.run.start(fleet.run.phi, "watch", *fleet.options(numbers), "--timeout=2m", *options)
+
+    def events(self, **wanted):
+        self.parsed += [{**json.loads(line), "received": at} if line.startswith("{") else {} for at, line in self.program.lines[len(self.parsed):]]
+        return [event for event in self.parsed if all(event.get(key) == value for key, value in wanted.items())]
+
+    def suspicions(self):
+        return [((int(event["node"]), event["incarnation"]), event["received"]) for event in self.events(level="suspect", to="suspected")]
+
+    def restarts(self):
+        return [(int(event["node"]), event["numbers"]["new_incarnation"]) for event in self.events(code="restarted")]
+
+    def until(self, what, find):
+        return until(what, find, self.program)
+
+    def summary(self):
+        deaths, found = self.fleet.deaths, self.suspicions()
+        times = [at - deaths[start] for start, at in found if at > deaths.get(start, at)]
+        return (f"{len(times)} of {len(deaths)} deaths after {quantile(times, 0.5):.2f} s (p50), {quantile(times, 0.99):.2f} s (p99); "
+                f"{len(found) - len(times)} false suspicions")
+
+
+def crash(fleet, readers, count):
+    """Kills nodes, and restarts them when they are suspected. Others restart at once."""
+    victims = fleet.kill(count)
+    for reader in readers:
+        reader.until("the deaths", lambda: set(victims) <= dict(reader.suspicions()).keys())
+    fleet.restart({node for node, _ in victims} | set(fleet.run.random.sample(list(fleet.starts), count // 2)))
+    readers[0].until("the restarts", lambda: fleet.restarts <= set(readers[0].restarts()))
+
+
+def faults(run):
+    """one detector is cut off from half of the nodes, stopped, and killed; then a second one is stopped"""
+    fleet = Fleet(run, 300, 0.5 if run.short else 1, *["--level=suspect=mistakes=1/1d,after=1500ms,within=2s"] * run.short)
+    merged, single, faulty = Reader(fleet, (0, 1, 2), "--undecided-after=1s"), Reader(fleet, [0]), Reader(fleet, [2])
+    third = fleet.detectors[2]
+    merged.until("all nodes", lambda: len({event["node"] for event in merged.events(to="trusted")}) == 300)
+
+    def crashes(seconds):
+        end = time.time() + seconds
+        crash(fleet, [merged, single], 8)
+        while not run.short and time.time() < end:
+            time.sleep(3)
+            crash(fleet, [merged, single], 8)
+
+    fleet.is_lost = lambda node, detector: detector == 2 and node % 2
+    crashes(45)
+    fleet.is_lost = lambda node, detector: False
+    if not run.short:
+        crashes(10)
+        third.program.send_signal(signal.SIGSTOP)
+        crashes(30)
+        third.program.send_signal(signal.SIGCONT)
+        crashes(10)
+        for keeps_state in (True, False):
+            third.kill()
+            crashes(10)
+            if not keeps_state:
+                shutil.rmtree(run.folder / "state-2")
+            third.start()
+            crashes(15)
+    for name, reader in [("2 of 3", merged), ("a healthy detector", single), ("the faulty one", faulty)]:
+        print(f"  {name}: {reader.summary()}")
+    third.kill()
+    fleet.detectors[1].program.send_signal(signal.SIGSTOP)
+    (last,) = fleet.kill(1)
+    merged.until("too few votes", lambda: any(event["received"] > fleet.deaths[last] for event in merged.events(code="undecided", node=str(last[0]))))
+    run.expect(last not in dict(merged.suspicions()), "one detector decides nothing")
+    fleet.detectors[1].program.send_signal(signal.SIGCONT)
+    merged.until("the last death", lambda: last in dict(merged.suspicions()))
+    table = run.output("status", *fleet.options((0, 1)), "--timeout=1m")
+    run.expect(any(line.split()[:4] == [f"g/{last[0]}", "2", "of", "2"] for line in table.splitlines()), table)
+    # On a busy machine, this script may be so late that all detectors are right to suspect its nodes.
+    found = [start for start, at in merged.suspicions() if not run.short or at > fleet.deaths.get(start, at)]
+    run.expect(sorted(found) == sorted(fleet.deaths), "each death once, and no living node")
+    run.expect(sorted(merged.restarts()) == sorted(fleet.restarts), "each restart once")
+    print(f"  {len(merged.restarts())} of {len(fleet.restarts)} restarts")
+
+
+def refusals(run):
+    """what cannot be a quorum"""
+    first, second = (f"--from=tcp://127.0.0.1:{port}" for port in (1, 3))
+    for options, status, words in [
+        ([first, first.replace("127.0.0.1", "localhost")], 64, "twice"), ([first, second, "--quorum=3"], 64, "from 1 to"), (["--quorum=0"], 64, "from 1 to"),
+        ([first, "--from=ipc://a"], 64, "control endpoint"), ([first, second, "--control=ipc://a"], 64, "one for each"),
+        ([first, second, "--exec=true", "--cursor=c"], 64, "no event log"), ([first, second, "--timeout=100ms"], 2, "use 3 detectors"),
+    ]:
+        done = subprocess.run([run.phi, "watch", *options], cwd=run.folder, capture_output=True, text=True)
+        run.expect(done.returncode == status and words in done.stderr, done)
+
+
+def loss(run):
+    """the way to one detector begins to lose 30 % of the heartbeats"""
+    fleet = Fleet(run, 300, 1)
+    readers = {f"{required} of {len(numbers)}": Reader(fleet, numbers, f"--quorum={required}", "--undecided-after=1ms")
+               for required, numbers in [(2, (0, 1, 2)), (1, (0, 1, 2)), (2, (1, 2))]}
+    time.sleep(30)
+    fleet.is_lost, start = lambda node, detector: detector == 2 and run.random.random() < 0.3, time.time()
+    while time.time() < start + 180:
+        time.sleep(8)
+        crash(fleet, list(readers.values()), 10)
+    for name, reader in readers.items():
+        times = [event["numbers"]["seconds"] for event in reader.events(code="decided") if event["received"] > start and event["votes"]["level"] == "suspect"]
+        print(f"  {name}: {reader.summary()}; undecided {len(times)} times, for {quantile(times, 0.5):.2f} s (p50), {quantile(times, 0.99):.2f} s (p99)")
+
+
+run = Run(__doc__)
+run.main(refusals, faults, *[] if run.short else [loss])
