@@ -76,13 +76,14 @@ struct DetectorCost {
             agent.stop()
             detector.stop()
         }
-        // In processes of their own: agents that share one need half the time. They join through another agent, since a seed has more work.
+        // In processes of their own, as in a real cluster. They join one by one through another agent, since a seed has more work.
         let script = """
             bind=ipc://@phi-plan-$$ join=\(agent.bound.address) any='tcp://127.0.0.1:*'
             for n in $(seq \(count - 1)); do
                 "$PROGRAM" gossip --cluster=plan --group=nodes --node=node-$n --every=\(every)ns --bind="$bind" --join=$join \
                     --heartbeats="$any" --events="$any" --control="$any" --http=off &
                 bind=$any join=ipc://@phi-plan-$$
+                sleep 0.2
             done
             wait
             """
@@ -91,7 +92,7 @@ struct DetectorCost {
             kill(others.processIdentifier, SIGTERM)
             others.waitUntilExit()
         }
-        sleep(UInt32(count / 4))  // until each agent has connected to all others
+        sleep(UInt32(count / 2))  // until each agent has connected to all others
         let cores = Self.cores()
         guard others.isRunning else { throw NoLoad(command: "gossip") }
         return Plan.Cost(cores: cores, source: count == agents ? .measured : .extrapolated)

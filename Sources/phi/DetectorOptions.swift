@@ -11,7 +11,7 @@ struct DetectorOptions: ParsableArguments {
     var from: [Endpoint] = []
     @Option(
         help: ArgumentHelp(
-            "Endpoint at which it accepts requests (one for each --from; default: the next port).",
+            "Endpoint at which it accepts requests (one for each --from; default tcp://127.0.0.1:7712, or with a quorum the port after that of --from).",
             valueName: "endpoint"))
     var control: [Endpoint] = []
     @Option(
@@ -32,8 +32,7 @@ struct DetectorOptions: ParsableArguments {
     /// - Parameter secured: Adds the keys to one endpoint of each detector.
     func detectors(_ secured: ([Endpoint]) throws -> [Endpoint]) throws -> Quorum {
         let events = try secured(from.isEmpty ? ["tcp://127.0.0.1:7711"] : from)
-        // A single detector may have moved only its events to a file.
-        let control = control.isEmpty && !isVoting && events[0].port == nil ? ["tcp://127.0.0.1:7712"] : control
+        let control = control.isEmpty && !isVoting ? ["tcp://127.0.0.1:7712"] : control
         let controls = control.isEmpty ? [] : try secured(control)
         return try Parsing.explained {
             try Quorum(

@@ -58,6 +58,8 @@ struct StatusCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        var detectors = detectors
+        if detectors.from.count == 1 { detectors.quorum = 1 }  // or else --from would have no effect
         let quorum = try detectors.detectors(keys.secured)
         if detectors.isVoting { return try await compare(quorum) }
         var client = try ControlClient(endpoint: quorum.detectors[0].control)

@@ -29,7 +29,7 @@ struct WatchCommand: AsyncParsableCommand {
             --start to continue from there instead.
 
             With several --from, it prints only the verdicts on which a quorum of those detectors agrees, with their votes. \
-            docs/how-to/high-availability.md explains them.
+            docs/how-to/high-availability.md explains them. If commands are slow, a suspicion that has ended meanwhile may then be left out.
 
             The exit status is 1 if a command failed, and so did all its repetitions. It is 2 if no detector was reached.
 

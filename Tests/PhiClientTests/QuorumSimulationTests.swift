@@ -41,23 +41,28 @@ private struct SimulatedVantagePoint {
 private struct Transcript {
     struct Start: Hashable { var node: String, incarnation: UInt32 }
     var suspecting: [Start: Set<Int>] = [:]
+    /// The same, without what detectors have lost in a restart.
+    var stillSuspecting: [Start: Set<Int>] = [:]
     var beacons: [Int: (second: Int, isHolding: Bool)] = [:]
     var verdicts: [String: TransitionMessage] = [:]
     var published: Set<Start> = []
     var faults: [String] = []
 
-    /// Number of detectors that suspect it, without a hold, and with a beacon since this second.
-    func votes(against start: Start, since second: Int) -> Int {
-        suspecting[start, default: []].count { beacons[$0].map { $0.second >= second && !$0.isHolding } ?? false }
+    /// How many of them have no hold, and a beacon since this second.
+    func votes(of detectors: Set<Int>?, since second: Int) -> Int {
+        (detectors ?? []).count { beacons[$0].map { $0.second >= second && !$0.isHolding } ?? false }
     }
 
     mutating func note(_ item: FeedSubscriber.Item, from detector: Int) {
+        if case .gap = item { stillSuspecting = stillSuspecting.mapValues { $0.subtracting([detector]) } }
         guard case .event(.transition(let change), _) = item else { return }
         let start = Start(node: change.node, incarnation: change.incarnation)
         if change.to == .suspected {
             suspecting[start, default: []].insert(detector)
+            stillSuspecting[start, default: []].insert(detector)
         } else {
             suspecting[start]?.remove(detector)
+            stillSuspecting[start]?.remove(detector)
         }
     }
 
@@ -71,9 +76,10 @@ private struct Transcript {
             {
                 faults.append("duplicate")
             }
+            if change.to == .forgotten { verdicts[change.node] = nil }
             guard change.to == .suspected else { continue }
             published.insert(start)
-            if votes(against: start, since: second - 5) < required { faults.append("without a quorum") }
+            if votes(of: suspecting[start], since: second - 5) < required { faults.append("without a quorum") }
         }
     }
 }
@@ -130,7 +136,7 @@ private struct Transcript {
             for node in nodes {
                 let (name, verdict) = (node.identity.name, transcript.verdicts[node.identity.name]?.to)
                 let start = Transcript.Start(node: name, incarnation: node.incarnation)
-                if transcript.votes(against: start, since: second) >= required,
+                if transcript.votes(of: transcript.stillSuspecting[start], since: second) >= required,
                     verdict != .suspected || !transcript.published.contains(start)
                 {
                     transcript.faults.append("missed")

@@ -31,6 +31,11 @@ struct QuorumReader {
         for detector in detectors { tally.receive(.event(.transition(transition), json: []), from: detector) }
     }
 
+    mutating func sayRestarted(_ incarnation: Double, by detectors: Int...) {
+        let notice = NoticeMessage(code: "restarted", group: "g", node: "a", numbers: ["new_incarnation": incarnation])
+        for detector in detectors { tally.receive(.event(.notice(notice), json: []), from: detector) }
+    }
+
     mutating func events() -> [QuorumEvent] {
         tally.dequeueElements().compactMap { if case .event(let event) = $0 { event } else { nil } }
     }
@@ -120,6 +125,40 @@ struct QuorumReader {
             reader.say(.trusted, 5, by: detector)
         }
         try reader.expect("restarted", "suspected 9", "restarted", "trusted 5", within: 100)
+    }
+
+    @Test func `does not take the old incarnation in a snapshot for a restart`() throws {
+        var reader = try trusting(1, of: 1)
+        reader.sayRestarted(2, by: 0)
+        reader.tally.receive(.gap(after: 1, epoch: 1), from: 0)
+        reader.say(.trusted, 1, by: 0)
+        try reader.expect("restarted", "vote-lost", "vote-regained", within: 100)
+    }
+
+    @Test func `counts a suspicion that lasts over a restart only with a new one`() throws {
+        var reader = try trusting(of: 2)
+        reader.say(.suspected, by: 0, 1)
+        reader.sayRestarted(2, by: 0, 1)
+        reader.say(.trusted, 2, by: 1)
+        try reader.expect("suspected 1")
+        reader.say(.suspected, 2, by: 1)
+        try reader.expect("restarted", "suspected 2")
+    }
+
+    @Test func `counts the suspicion of a detector that forgot the node, and forgets it with the next one`() throws {
+        var reader = try trusting(of: 2)
+        reader.say(.suspected, by: 0)
+        reader.say(.forgotten, by: 0)
+        reader.say(.suspected, by: 1)
+        reader.tally.receive(.gap(after: 1, epoch: 2), from: 1)
+        try reader.expect("suspected 1", "vote-lost", "vote-regained", "forgotten 1", within: 100)
+    }
+
+    @Test func `does not take its own pause for silence`() throws {
+        var reader = try trusting()
+        try reader.tally.advance(to: Instant(nanoseconds: 60_000_000_000), civil: Timestamp(unixNanoseconds: 0))
+        let events = reader.events()
+        #expect(events.isEmpty)
     }
 
     @Test func `takes a missed goodbye for a goodbye`() throws {

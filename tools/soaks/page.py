@@ -1,9 +1,8 @@
 """The API and the live page under load: generated requests, a flood, many listeners, and 100,000 nodes."""
 import contextlib
+import gc
 import http.server
 import json
-import os
-import selectors
 import signal
 import statistics
 import sys
@@ -17,6 +16,10 @@ from live import ROOT, Run, call, get, quantile, until
 from served import Detector, Listener, open_page
 
 UNLIMITED = {"PHI_LIMITS": "{new_nodes: off}"}
+READER = """import os, select, sys
+sockets = select.epoll()
+for descriptor in sys.argv[1:]: sockets.register(int(descriptor), select.EPOLLIN)
+while all(os.read(descriptor, 1 << 16) for descriptor, _ in sockets.poll()): pass"""
 # Opens 100 connections each 10 ms, and does not wait for answers.
 FLOOD = """import socket, struct, sys, time
 paths = ['status', 'overview', 'nodes?state=held', 'history', 'log', 'groups', 'node?node=swarm/node-1', '%00', 'events?to=x']
@@ -149,21 +152,12 @@ def large(run):
 def listening(detector, count, query, reads=True):
     """In another process, with a low priority: real listeners have other machines."""
     clients = [detector.connect(query) for _ in range(count)]
-    if (reader := os.fork()) == 0:
-        try:
-            os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
-            signal.alarm(120)
-            selector = selectors.DefaultSelector()
-            for client in clients * reads:
-                selector.register(client, selectors.EVENT_READ)
-            while all(key.fileobj.recv(1 << 16) for key, _ in selector.select()):
-                pass
-        finally:
-            os._exit(0)
+    descriptors = [client.fileno() for client in clients * reads]
+    reader = detector.run.start("chrt", "--idle", 0, sys.executable, "-c", READER, *descriptors, pass_fds=descriptors)
     yield
     detector.run.expect(detector.metric("phi_http_listeners") == count * reads, "those that read stay, and the others are disconnected")
-    os.kill(reader, signal.SIGKILL)
-    os.waitpid(reader, 0)
+    reader.kill()
+    reader.wait()
     for client in clients:
         client.close()
     until("the listeners to end", lambda: not detector.metric("phi_http_listeners"))
@@ -182,6 +176,7 @@ def latency(run):
     detector.swarm(2000, "--group=healthy")
     detector.swarm(200, "--every=2s", "--jitter=100ms", "--seed", run.seed)  # each heartbeat ends a suspicion
     time.sleep(10)
+    gc.disable()  # it would stop the subscriber for tens of milliseconds
     events = run.transitions(detector.at["events"])
 
     def measure(seconds):

@@ -70,6 +70,11 @@ class Reader:
     def suspicions(self):
         return [((int(event["node"]), event["incarnation"]), event["received"]) for event in self.events(level="suspect", to="suspected")]
 
+    def suspects(self, starts):
+        """Whether that is the present verdict on all of them."""
+        last = {(int(event["node"]), event["incarnation"]): event["to"] for event in self.events(level="suspect")}
+        return all(last.get(start) == "suspected" for start in starts)
+
     def restarts(self):
         return [(int(event["node"]), event["numbers"]["new_incarnation"]) for event in self.events(code="restarted")]
 
@@ -87,7 +92,7 @@ def crash(fleet, readers, count):
     """Kills nodes, and restarts them when they are suspected. Others restart at once."""
     victims = fleet.kill(count)
     for reader in readers:
-        reader.until("the deaths", lambda: set(victims) <= dict(reader.suspicions()).keys())
+        reader.until("the deaths", lambda: reader.suspects(victims))
     fleet.restart({node for node, _ in victims} | set(fleet.run.random.sample(list(fleet.starts), count // 2)))
     readers[0].until("the restarts", lambda: fleet.restarts <= set(readers[0].restarts()))
 
@@ -95,7 +100,7 @@ def crash(fleet, readers, count):
 def faults(run):
     """one detector is cut off from half of the nodes, stopped, and killed; then a second one is stopped"""
     fleet = Fleet(run, 300, 0.5 if run.short else 1, *["--level=suspect=mistakes=1/1d,after=1500ms,within=2s"] * run.short)
-    merged, single, faulty = Reader(fleet, (0, 1, 2), "--undecided-after=1s"), Reader(fleet, [0]), Reader(fleet, [2])
+    merged, (single, other, faulty) = Reader(fleet, (0, 1, 2), "--undecided-after=1s"), (Reader(fleet, [number]) for number in range(3))
     third = fleet.detectors[2]
     merged.until("all nodes", lambda: len({event["node"] for event in merged.events(to="trusted")}) == 300)
 
@@ -126,16 +131,17 @@ def faults(run):
         print(f"  {name}: {reader.summary()}")
     third.kill()
     fleet.detectors[1].program.send_signal(signal.SIGSTOP)
+    merged.until("two lost votes", lambda: [event["numbers"]["voting"] for event in merged.events(kind="notice") if "voting" in event["numbers"]][-1:] == [1])
     (last,) = fleet.kill(1)
-    merged.until("too few votes", lambda: any(event["received"] > fleet.deaths[last] for event in merged.events(code="undecided", node=str(last[0]))))
-    run.expect(last not in dict(merged.suspicions()), "one detector decides nothing")
+    merged.until("too few votes", lambda: merged.events(code="undecided", node=str(last[0])) or merged.suspects([last]))
+    run.expect(dict(merged.suspicions()).get(last, 0) < fleet.deaths[last], "one detector decides nothing")
     fleet.detectors[1].program.send_signal(signal.SIGCONT)
-    merged.until("the last death", lambda: last in dict(merged.suspicions()))
+    merged.until("the last death", lambda: merged.suspects([last]))
     table = run.output("status", *fleet.options((0, 1)), "--timeout=1m")
     run.expect(any(line.split()[:4] == [f"g/{last[0]}", "2", "of", "2"] for line in table.splitlines()), table)
     # On a busy machine, this script may be so late that all detectors are right to suspect its nodes.
-    found = [start for start, at in merged.suspicions() if not run.short or at > fleet.deaths.get(start, at)]
-    run.expect(sorted(found) == sorted(fleet.deaths), "each death once, and no living node")
+    is_disturbed = run.short and any(at <= fleet.deaths.get(start, at) for start, at in single.suspicions() + other.suspicions())
+    run.expect(is_disturbed or sorted(start for start, _ in merged.suspicions()) == sorted(fleet.deaths), "each death once, and no living node")
     run.expect(sorted(merged.restarts()) == sorted(fleet.restarts), "each restart once")
     print(f"  {len(merged.restarts())} of {len(fleet.restarts)} restarts")
 

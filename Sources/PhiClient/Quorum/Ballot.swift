@@ -9,10 +9,19 @@ struct Ballot: Sendable {
     /// Why each detector has no vote on this node; nil for those that have one.
     typealias Absences = [Votes.Absence?]
 
+    /// Without the node, a detector's trust no longer counts. Its suspicion does: it would have said if it had heard the node again.
+    enum Validity: Sendable {
+        case current, forgotten
+        /// Not repeated since a gap in the detector's feed.
+        case lost
+    }
     struct Opinion: Sendable {
         var transition: TransitionMessage
         /// When it begins to count; nil if it does.
         var countsFrom: Instant?
+        var validity = Validity.current
+        /// A suspicion of the start before, which the detector has not lifted yet. It can only support that of another detector.
+        var isCarriedOver = false
     }
     /// A verdict on one start, with enough votes or without.
     struct Motion: Sendable {
@@ -44,10 +53,8 @@ struct Ballot: Sendable {
 
     /// Whether nothing is lost without it.
     var isOver: Bool {
-        if let verdict { return verdict.to == .forgotten }
-        return starts.allSatisfy { start in
-            start.newestFor.allSatisfy { start.opinions[$0]?.transition.to ?? .forgotten == .forgotten }
-        }
+        verdict?.to ?? .forgotten == .forgotten
+            && !starts.contains { start in start.newestFor.contains { start.opinions[$0]?.validity == .current } }
     }
     var nextOpinion: Instant? {
         starts.dropFirst(decided ?? 0).flatMap(\.opinions.values).compactMap(\.countsFrom).min()
@@ -55,7 +62,23 @@ struct Ballot: Sendable {
 
     // MARK: Opinions
 
+    private func newestStart(for detector: Int) -> Int? { starts.firstIndex { $0.newestFor.contains(detector) } }
+    private func newestOpinion(of detector: Int) -> Opinion? {
+        newestStart(for: detector).flatMap { starts[$0].opinions[detector] }
+    }
+
+    private mutating func set(_ validity: Validity, of detector: Int) {
+        if let index = newestStart(for: detector) { starts[index].opinions[detector]?.validity = validity }
+    }
+
     mutating func note(_ opinion: Opinion, of detector: Int) {
+        if opinion.transition.to == .forgotten { return set(.forgotten, of: detector) }
+        // A snapshot repeats the last transition, whose incarnation is out of date after a quick restart.
+        if let last = newestOpinion(of: detector), last.validity == .lost,
+            last.transition.place == opinion.transition.place
+        {
+            return set(.current, of: detector)
+        }
         let index = place(of: opinion.transition.incarnation, for: detector)
         for other in starts.indices where other != index {
             starts[other].newestFor.remove(detector)
@@ -73,28 +96,29 @@ struct Ballot: Sendable {
         }
     }
 
-    /// A node that is back before its timeout stays trusted, without a transition.
-    mutating func noteRestart(_ notice: NoticeMessage, of detector: Int) {
-        guard var last = starts.first(where: { $0.newestFor.contains(detector) })?.opinions[detector]?.transition,
-            last.to == .trusted,
+    /// A node that is back before its timeout stays trusted, and a flapping one stays suspected, without a transition.
+    mutating func noteRestart(_ notice: NoticeMessage, of detector: Int, at now: Instant) {
+        guard var last = newestOpinion(of: detector)?.transition, last.to == .trusted || last.to == .suspected,
             let incarnation = notice.numbers["new_incarnation"].flatMap(UInt32.init(exactly:))
         else { return }
         (last.incarnation, last.life) = (incarnation, notice.numbers["life"].flatMap(UInt32.init(exactly:)))
         (last.explanation, last.labels) = ("Heartbeats of a new start received.", notice.labels)
-        note(Opinion(transition: last), of: detector)
+        // Mostly, the transition that lifts a suspicion follows at once.
+        let isSuspected = last.to == .suspected
+        note(
+            Opinion(transition: last, countsFrom: isSuspected ? now + .seconds(1) : nil, isCarriedOver: isSuspected),
+            of: detector)
     }
 
-    /// The detector may have lost its state. It will say again which nodes it trusts, but nothing about a node that is down.
-    mutating func dropTrust(of detector: Int) {
-        for index in starts.indices where starts[index].opinions[detector]?.transition.to == .trusted {
-            starts[index].opinions[detector] = nil
-        }
+    /// The detector may have lost its state. What it still knows follows.
+    mutating func noteGap(of detector: Int) {
+        if newestOpinion(of: detector)?.validity == .current { set(.lost, of: detector) }
     }
 
     /// Finds a start, or adds it. The order in which a detector accepted starts counts more than their numbers: a node's clock may be wrong.
     private mutating func place(of incarnation: UInt32, for detector: Int) -> Int {
         if incarnation == 0, let decided { return decided }  // it expected the node, and heard no start at all
-        var own: Int? { starts.firstIndex { $0.newestFor.contains(detector) } }
+        var own: Int? { newestStart(for: detector) }
         var start = Start(incarnation: incarnation)
         if let known = starts.firstIndex(where: { $0.incarnation == incarnation }) {
             guard known < own ?? 0, known < decided ?? .max else { return known }
@@ -124,7 +148,7 @@ struct Ballot: Sendable {
                 }),
                 isNew(motion, on: index)
             else { continue }
-            motion.evidence.from = verdict?.to ?? .new
+            motion.evidence.from = verdict.flatMap { $0.to == .forgotten ? nil : $0.to } ?? .new
             if let decided {
                 if decided != index, starts[decided].incarnation != 0 {
                     motion.formerIncarnation = starts[decided].incarnation
@@ -134,7 +158,34 @@ struct Ballot: Sendable {
             starts[index].verdict = motion.evidence
             passed.append(motion)
         }
+        if let end = forget(by: quorum, without: absences) { passed.append(end) }
         return passed
+    }
+
+    /// Ends the verdict if a quorum no longer knows the node, whichever start each knew last.
+    private mutating func forget(by quorum: Quorum, without absences: Absences) -> Motion? {
+        guard let decided, var evidence = verdict, evidence.to != .forgotten else { return nil }
+        var votes = Votes(level: level, required: quorum.required)
+        for detector in absences.indices {
+            let validity = newestOpinion(of: detector)?.validity
+            // A trusted node that was only lost may be down by now. It becomes undecided instead.
+            let hasOpinion = validity != nil && (validity != .lost || evidence.to != .trusted)
+            let opinion = Votes.Opinion(
+                detector: quorum.detectors[detector].events.address,
+                reason: absences[detector] ?? (hasOpinion ? nil : .noOpinion),
+                verdict: (validity == .current
+                    ? newestOpinion(of: detector)?.transition.to : hasOpinion ? .forgotten : nil)?.rawValue)
+            votes.add(opinion, agrees: validity != .current)
+        }
+        guard votes.agreeing.count >= quorum.required, votes.against.count < quorum.required else { return nil }
+        (evidence.from, evidence.to, evidence.cause, evidence.explanation) = (
+            evidence.to, .forgotten, nil, "The node is no longer watched."
+        )
+        for index in starts.indices {
+            starts[index].opinions = starts[index].opinions.filter { $1.validity == .current }
+        }
+        starts[decided].verdict = evidence
+        return Motion(evidence: evidence, votes: votes)
     }
 
     /// What some detector claims, and too few can confirm or refute; nil if the verdict stands.
@@ -142,10 +193,14 @@ struct Ballot: Sendable {
         for index in starts.indices.dropFirst(decided ?? 0).reversed() where !starts[index].newestFor.isEmpty {
             let motions = motions(on: index, quorum, absences)
             if motions.contains(where: { $0.votes.agreeing.count >= quorum.required }) { return nil }
-            if let open = motions.first(where: { $0.evidence.to != .forgotten && isNew($0, on: index) }) { return open }
+            if let open = motions.first(where: { starts[index].verdict?.to != .forgotten && isNew($0, on: index) }) {
+                return open
+            }
         }
         // Too few detectors still know the node, so its death would go unnoticed.
-        guard let decided, verdict?.to == .trusted, starts[decided].opinions.count < quorum.required else { return nil }
+        guard let decided, verdict?.to == .trusted,
+            starts[decided].opinions.count(where: { $1.validity == .current }) < quorum.required
+        else { return nil }
         return standing(by: quorum, without: absences)
     }
 
@@ -158,7 +213,6 @@ struct Ballot: Sendable {
     private func isNew(_ motion: Motion, on index: Int) -> Bool {
         switch (starts[index].verdict?.to, motion.evidence.to) {
         case (.left, .suspected): false  // the detector that received the goodbye lost its vote
-        case (_, .forgotten) where decided == nil: false
         case (let before, let after): before != after
         }
     }
@@ -166,10 +220,11 @@ struct Ballot: Sendable {
     /// The verdicts that have any vote. If a quorum is no majority, two can pass, and the first one counts.
     private func motions(on index: Int, _ quorum: Quorum, _ absences: Absences) -> [Motion] {
         let cast = absences.indices.filter { absence(of: $0, on: index, absences) == nil }.compactMap {
-            starts[index].opinions[$0]?.transition
+            starts[index].opinions[$0]
         }
-        return [Verdict.left, .suspected, .trusted, .forgotten].compactMap { verdict in
-            guard var evidence = cast.first(where: { $0.to == verdict }) else { return nil }
+        return [Verdict.left, .suspected, .trusted].compactMap { verdict in
+            guard var evidence = cast.first(where: { $0.transition.to == verdict && !$0.isCarriedOver })?.transition
+            else { return nil }
             (evidence.incarnation, evidence.life) = (starts[index].incarnation, nil)
             return Motion(evidence: evidence, votes: votes(for: verdict, on: index, quorum, absences))
         }
@@ -177,10 +232,12 @@ struct Ballot: Sendable {
 
     private func absence(of detector: Int, on index: Int, _ absences: Absences) -> Votes.Absence? {
         if let absence = absences[detector] { return absence }
-        guard let opinion = starts[index].opinions[detector], ![.new, .learning].contains(opinion.transition.to) else {
+        guard let opinion = starts[index].opinions[detector], ![.new, .learning].contains(opinion.transition.to),
+            opinion.validity == .current || opinion.transition.to != .trusted
+        else {
             return .noOpinion
         }
-        return opinion.countsFrom == nil ? nil : .cause
+        return opinion.countsFrom == nil ? nil : opinion.isCarriedOver ? .noOpinion : .cause
     }
 
     private func votes(for verdict: Verdict, on index: Int, _ quorum: Quorum, _ absences: Absences) -> Votes {
@@ -190,13 +247,8 @@ struct Ballot: Sendable {
             let opinion = Votes.Opinion(
                 detector: quorum.detectors[detector].events.address, reason: absence(of: detector, on: index, absences),
                 verdict: said?.to.rawValue, life: said?.life, cause: said?.cause, policy: said?.threshold.policy)
-            if opinion.reason != nil {
-                votes.missing.append(opinion)
-            } else if said?.to == verdict || verdict == .left && said?.to == .suspected {  // it missed the goodbye
-                votes.agreeing.append(opinion)
-            } else {
-                votes.against.append(opinion)
-            }
+            // One that suspects a node that left has missed its goodbye.
+            votes.add(opinion, agrees: said?.to == verdict || verdict == .left && said?.to == .suspected)
         }
         return votes
     }

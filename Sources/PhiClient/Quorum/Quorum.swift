@@ -114,6 +114,16 @@ public struct Votes: Codable, Hashable, Sendable {
         case agreeing = "for"
     }
 
+    mutating func add(_ opinion: Opinion, agrees: Bool) {
+        if opinion.reason != nil {
+            missing.append(opinion)
+        } else if agrees {
+            agreeing.append(opinion)
+        } else {
+            against.append(opinion)
+        }
+    }
+
     var sentence: String {
         let others = (against + missing).map { "\($0.detector): \($0.reason?.rawValue ?? $0.verdict ?? "")" }
         return "Votes: \(agreeing.count) of \(agreeing.count + others.count)"

@@ -44,6 +44,8 @@ struct QuorumTally: Sendable {
     /// Call it before each batch of items, and ten times a second.
     /// - Throws: If the time went back.
     mutating func advance(to instant: Instant, civil: Timestamp) throws {
+        // The reader was stopped or slow, and has not read the beacons of that time.
+        if instant - now.instant > .seconds(1) { beacons.ignoreSilence(from: now.instant, to: instant) }
         now = (instant, civil)
         for change in try beacons.advance(to: instant) where change.to == .suspected {
             if let detector = Int(change.node) { set(Voter(), of: detector) }
@@ -68,11 +70,11 @@ struct QuorumTally: Sendable {
                 return emit(.restartsUnnamed, "\(name(of: detector)): \(notice.explanation)", numbers: notice.numbers)
             }
             for subject in (levels?.names ?? []).map({ Subject(node: node, level: $0) }) {
-                ballots[subject]?.noteRestart(notice, of: detector)
+                ballots[subject]?.noteRestart(notice, of: detector, at: now.instant)
                 count(subject)
             }
         case .gap, .rolledBack:
-            for index in ballots.indices { ballots.values[index].dropTrust(of: detector) }
+            for index in ballots.indices { ballots.values[index].noteGap(of: detector) }
             set(Voter(), of: detector)
         case .event, .live, .unknown, .feedSilent, .controlSilent, .listening: break
         }
