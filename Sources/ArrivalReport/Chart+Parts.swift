@@ -23,7 +23,10 @@ extension Tick {
     /// Ticks at ascending seconds. Close ones get as many digits as they need: on a LAN, timeouts of a second differ by milliseconds.
     fileprivate static func distinctDurations(_ values: [Double]) -> [Tick] {
         guard let step = zip(values.dropFirst(), values).map(-).min(), let last = values.last, step < last / 100 else {
-            return values.map { Tick($0, $0 == 0 ? "0" : NumberFormatting.tick($0)) }
+            let areMinutes = values.allSatisfy { abs($0.remainder(dividingBy: 30)) < 1e-6 }
+            return values.map {
+                Tick($0, $0 == 0 ? "0" : areMinutes ? NumberFormatting.tick($0) : $0.formattedDuration)
+            }
         }
         let (scale, unit) = last < 1 ? (1e3, "ms") : (1, "s")
         let decimals = [1, 0.1, 0.01, 1e-3, 1e-4, 1e-5].count { step * scale < $0 * 0.99 }
