@@ -13,6 +13,8 @@ extension GossipAgent {
     /// Quarters of an interval without a newer counter after which exchanges with other nodes come first. A wrong guess costs nothing, and
     /// after a cut no time is lost with nodes on the other side.
     private static var silentQuarters: Int64 { 6 }
+    /// Maximum number of other agents that an answer names to one that joins.
+    private static var referrals: Int { 2 }
 
     mutating func exchange(at now: Instant, into effects: inout GossipEffects) {
         changes.drop(olderThan: configuration.round, at: Tick(now))
@@ -45,15 +47,40 @@ extension GossipAgent {
     // MARK: Content
 
     /// The agent's own counter; with its name and address if the receiver may not know them.
-    func addMyself(to message: inout GossipMessage, forNewcomer: Bool = false, at now: Instant, room: inout Int) {
-        if forNewcomer || announcesItself(at: now) {
-            let myself = GossipMessage.NewPeer(peer: me, counter: counter)
-            message.newPeers.append(myself)
-            room -= myself.size
+    func addMyself(to message: inout GossipMessage, at now: Instant, room: inout Int) {
+        if announcesItself(at: now) {
+            addNames(of: [key], to: &message, room: &room)
         } else if room >= GossipMessage.Entry.size, message.entries.count < GossipMessage.maxEntries {
             message.entries.append(.init(key: key, counter: counter))
             room -= GossipMessage.Entry.size
         }
+    }
+
+    /// Adds names and addresses if there is any room. They may overdraw it: smaller parts would otherwise take all room before a name fits.
+    func addNames(of keys: [NodeKey], to message: inout GossipMessage, room: inout Int) {
+        guard room > 0 else { return }
+        for new in keys.compactMap(newPeer) {
+            message.newPeers.append(new)
+            room -= new.size
+        }
+    }
+
+    private func newPeer(_ key: NodeKey) -> GossipMessage.NewPeer? {
+        if key == self.key { return .init(peer: me, counter: counter) }
+        guard let number = knownNumber(of: key), let peer = directory[number] else { return nil }
+        return .init(peer: peer, counter: records[number].counter)
+    }
+
+    /// Whom an agent that joins should know first: this one, of which it has only an address, and some others. With those, many agents that
+    /// join at once learn each other's names from all, and not from their seed alone.
+    mutating func firstContacts(for newcomer: NodeKey, at now: Instant) -> [NodeKey] {
+        var contacts = [key]
+        for _ in 0..<Self.referrals {
+            guard let number = randomPeer(at: now) else { break }
+            let other = directory.key(of: number)
+            if other != newcomer, !contacts.contains(other) { contacts.append(other) }
+        }
+        return contacts
     }
 
     /// The counters that changed within the last period, the newest first.

@@ -8,6 +8,8 @@ extension GossipAgent {
     private static var clockTolerance: Int64 { 86_400 }  // s
     /// No agent raises its counter more often.
     private static var maxVersionsPerSecond: Int64 { 10 }
+    /// What is left of the largest message after all counters, less the names that overdraw it.
+    private static var maxNameBytes: Int { 24_000 }
 
     package mutating func receive(_ message: GossipMessage, at now: Instant, into effects: inout GossipEffects) {
         if message.sender == key {
@@ -23,6 +25,7 @@ extension GossipAgent {
         var answer = GossipMessage(sender: key)
         var room = max(
             0, min(budget.available(at: now) - configuration.maxBytes / 4, GossipMessage.maximumSize) - answer.size)
+        var unknown: [NodeKey] = []
         var covered = NumberSet(upTo: message.wantsAnswer ? records.count : 0)
         noteSilences(in: message, into: &effects)
         for entry in message.silences.isEmpty ? message.entries : message.entries + message.silences.map(\.entry) {
@@ -32,7 +35,7 @@ extension GossipAgent {
                 } else if knownCount >= configuration.maxNodes {
                     refusals.count(.nodeLimit)
                 } else if !entry.counter.isGoodbye, !ended.covers(entry.key, entry.counter) {
-                    request(entry, in: &answer, room: &room, at: now)
+                    request(entry, in: &unknown, at: now)
                 }
                 continue
             }
@@ -45,7 +48,7 @@ extension GossipAgent {
                 }
                 if entry.counter.generation > known.generation, !entry.counter.isGoodbye {
                     // After a new start, a node may have another address.
-                    request(entry, in: &answer, room: &room, at: now)
+                    request(entry, in: &unknown, at: now)
                 } else {
                     change(number, to: entry.counter, key: entry.key, at: now, into: &effects)
                 }
@@ -55,17 +58,13 @@ extension GossipAgent {
             }
         }
         self.answer(message.questions, in: &answer, at: now, room: &room)
-        for key in message.requests.prefix(GossipMessage.maxRequests) {
-            guard let new = newPeer(key) else { continue }
-            room -= new.size
-            guard room >= 0 else { break }
-            answer.newPeers.append(new)
-        }
+        let isNewcomer = message.wantsAnswer && message.newPeers.contains { $0.peer.announcement.key == message.sender }
+        let contacts = isNewcomer ? firstContacts(for: message.sender, at: now) : []
+        exchangeNames(
+            contacts: contacts, requested: message.requests, unknown: unknown, in: &answer, room: &room, at: now)
         if message.wantsAnswer {
             changes.drop(olderThan: configuration.round, at: Tick(now))
-            // An agent that joins knows only an address. Without the name behind it, it could ask no one about the others.
-            let isNewcomer = message.newPeers.contains { $0.peer.announcement.key == message.sender }
-            addMyself(to: &answer, forNewcomer: isNewcomer, at: now, room: &room)
+            if !isNewcomer { addMyself(to: &answer, at: now, room: &room) }
             addChanges(to: &answer, except: covered, room: &room)
         }
         guard let sender = knownNumber(of: message.sender) else { return }
@@ -85,19 +84,26 @@ extension GossipAgent {
         return age >= 0 && (counter.isGoodbye || Int64(counter.version) / Self.maxVersionsPerSecond <= age)
     }
 
-    private func newPeer(_ key: NodeKey) -> GossipMessage.NewPeer? {
-        if key == self.key { return .init(peer: me, counter: counter) }
-        guard let number = knownNumber(of: key), let peer = directory[number] else { return nil }
-        return .init(peer: peer, counter: records[number].counter)
+    private mutating func request(_ entry: GossipMessage.Entry, in unknown: inout [NodeKey], at now: Instant) {
+        if isPossible(entry.counter, at: now) { unknown.append(entry.key) } else { refusals.count(.future) }
     }
 
-    private mutating func request(
-        _ entry: GossipMessage.Entry, in answer: inout GossipMessage, room: inout Int, at now: Instant
+    /// Adds the names that the peer lacks, and requests those that this agent lacks. If counters leave no room, it uses `nameBudget`.
+    private mutating func exchangeNames(
+        contacts: [NodeKey], requested: [NodeKey], unknown: [NodeKey], in answer: inout GossipMessage, room: inout Int,
+        at now: Instant
     ) {
-        guard isPossible(entry.counter, at: now) else { return refusals.count(.future) }
-        guard answer.requests.count < GossipMessage.maxRequests, room >= GossipMessage.requestSize else { return }
-        answer.requests.append(entry.key)
-        room -= GossipMessage.requestSize
+        guard !(contacts.isEmpty && requested.isEmpty && unknown.isEmpty) else { return }
+        let reserve = nameBudget.available(at: now)
+        let before = min(max(room, reserve), Self.maxNameBytes)
+        var left = before
+        addNames(of: contacts, to: &answer, room: &left)
+        for key in requested { addNames(of: [key], to: &answer, room: &left) }
+        // No more than a peer with as much room could answer.
+        answer.requests = Array(unknown.prefix(min((max(0, left) + 63) / 64, GossipMessage.maxRequests)))
+        left -= answer.requests.count * GossipMessage.requestSize
+        if reserve > room { nameBudget.spend(before - left) }
+        room -= before - left
     }
 
     // MARK: Changes

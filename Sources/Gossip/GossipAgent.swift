@@ -65,6 +65,8 @@ package struct GossipAgent: Sendable {
     var changes = RecentChanges()
     var ended = EndedNodes()
     var budget: SendingBudget
+    /// The part of `budget` that names may take from counters. In a large cluster, counters alone would use all of it.
+    var nameBudget: SendingBudget
     var names: NameDefence
     var random: SplitMix64
     private let start: Instant
@@ -95,6 +97,7 @@ package struct GossipAgent: Sendable {
         counter = HeartbeatCounter(generation: UInt32(clamping: max(1, unixTime)), version: 1)
         (interval, formerInterval) = (configuration.every, configuration.every)
         budget = SendingBudget(rate: configuration.maxBytes, at: now)
+        nameBudget = SendingBudget(rate: configuration.maxBytes / 4, at: now)
         names = NameDefence()
         random = SplitMix64(seed: seed)
         (nextVersion, nextExchange) = (now + .nanoseconds(interval), now)

@@ -62,18 +62,35 @@ package struct GossipMeasurements {
 
     /// For each agent, the periods until it knew the new one.
     private func roundsOfJoin(_ number: Int, after agents: Int, in cluster: inout GossipCluster) -> [Double] {
-        let start = cluster.now
         cluster.start(number, joining: (number * 7) % agents)
+        return rounds(in: &cluster, untilEachOf: 0..<agents) { $0.counter(of: number) != nil }
+    }
+
+    /// For each agent, the periods until it met a condition, in rising order.
+    private func rounds(
+        in cluster: inout GossipCluster, untilEachOf agents: Range<Int>, _ isMet: (GossipAgent) -> Bool
+    ) -> [Double] {
+        let start = cluster.now
         var rounds: [Double] = []
-        var missing = Array(0..<agents)
+        var missing = Array(agents)
         while !missing.isEmpty, cluster.now < start + 100 * configuration.every {
             cluster.run(until: cluster.now + configuration.every / 10)
             let before = missing.count
-            missing.removeAll { cluster.agents[$0].counter(of: number) != nil }
+            missing.removeAll { isMet(cluster.agents[$0]) }
             let time = Double(cluster.now - start) / Double(configuration.every)
             rounds += Array(repeating: time, count: before - missing.count)
         }
         return rounds + Array(repeating: .infinity, count: missing.count)
+    }
+
+    /// Starts all agents within one period, with the first one as their only seed.
+    /// - Returns: The periods until an agent knew all others: of the agents' median, and of the last one.
+    package func massJoin(agents: Int) throws -> (median: Double, last: Double) {
+        var cluster = try cluster(of: agents, detectors: 0)
+        cluster.start(0..<1)
+        for number in 1..<agents { cluster.start(number, joining: 0) }
+        let rounds = rounds(in: &cluster, untilEachOf: 0..<agents) { $0.nodeCount == agents - 1 }
+        return (Self.quantile(0.5, of: rounds), Self.quantile(1, of: rounds))
     }
 
     private static func quantile(_ share: Double, of sorted: [Double]) -> Double {

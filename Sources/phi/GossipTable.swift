@@ -4,7 +4,7 @@ import PhiAccrual
 
 /// A table of `phi simulate-gossip`. Each row is a simulation of its own.
 enum GossipTable: String, CaseIterable, Sendable {
-    case spread, traffic, accuracy, cuts
+    case spread, joins, traffic, accuracy, cuts
 
     /// - Parameters:
     ///   - detectors: How many agents have a detector, for `spread`; nil: all.
@@ -14,6 +14,12 @@ enum GossipTable: String, CaseIterable, Sendable {
         print("\(agents) agents, seed \(seed)")
         switch self {
         case .spread: try Self.spread(measurements, agents, detectors ?? agents, print)
+        case .joins:
+            let found = try measurements.massJoin(agents: agents)
+            let (median, slowest) = (Self.rounds(found.median), Self.rounds(found.last))
+            print(
+                "started at once with one seed: an agent knows all others after \(median) periods (p50), \(slowest) periods (last)"
+            )
         case .traffic: try Self.traffic(measurements, agents, print)
         case .accuracy: try Self.accuracy(measurements, agents, print)
         case .cuts: try Self.cuts(measurements, agents, print)

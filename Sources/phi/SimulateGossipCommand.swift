@@ -16,7 +16,7 @@ struct SimulateGossipCommand: ParsableCommand {
             Example: phi simulate-gossip spread --agents 100
             """)
 
-    @Argument(help: "Table to print: spread, traffic, accuracy, or cuts.")
+    @Argument(help: "Table to print: spread, joins, traffic, accuracy, or cuts.")
     var table: GossipTable
     @Option(help: ArgumentHelp("Number of agents.", valueName: "number"))
     var agents = 100

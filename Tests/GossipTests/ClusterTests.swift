@@ -30,6 +30,27 @@ import Testing
         #expect(cluster.agents[size].nodeCount == size)
     }
 
+    @Test(arguments: [1, 2, 3] as [UInt64])
+    func `learns all names within the limit on bytes when many join through one seed at once`(seed: UInt64) throws {
+        let size = 60
+        var cluster = try Self.cluster(of: size, seed: seed)
+        cluster.start(0..<1)
+        for number in 1..<size { cluster.start(number, joining: 0) }
+        cluster.run(until: 6 * Self.second)  // log₂ 64 periods
+        #expect(cluster.agents.allSatisfy { $0.nodeCount == size - 1 })
+    }
+
+    @Test func `learns all names, and keeps its limit, when counters alone would use all bytes`() throws {
+        var cluster = try Self.cluster(of: 10, maxBytes: 1000)
+        cluster.start(0..<1)
+        for number in 1..<10 { cluster.start(number, joining: 0) }
+        cluster.run(until: 9 * Self.second)
+        // The bytes of one second at once, and what names overdraw.
+        #expect(cluster.bytes <= 10 * (1000 * 10 + 500))
+        cluster.run(until: 30 * Self.second)
+        #expect(cluster.agents.allSatisfy { $0.nodeCount == 9 })
+    }
+
     @Test func `spreads a goodbye`() throws {
         var cluster = try Self.cluster(of: 40)
         cluster.start(0..<40)

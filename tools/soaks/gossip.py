@@ -7,6 +7,7 @@ import re
 import signal
 import sys
 import time
+from datetime import datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
@@ -62,6 +63,20 @@ class Serf(Cluster):
         """Serf publishes no event while it only suspects a member, so its verdict is `member-failed`."""
         return [(at, number, int(match[1])) for number, agent in enumerate(self.agents) for at, line in agent.lines
                 if (match := re.search(r"EventMemberFailed: (\d+)", line))]
+
+
+def joins(run):
+    """all agents start at once, with one seed"""
+    size, options = 6 if run.short else 60, ["gossip", "--cluster=joins", "--group=agents", "--http=off", "--bind=tcp://127.0.0.1:*"]
+    seed = run.start(run.phi, *options, "--node=0", *run.endpoints(0))
+    start, join = time.time(), f"--join={seed.ready()['address']}"
+    agents = [seed] + [run.start(run.phi, *options, f"--node={number}", *run.endpoints(number), join) for number in range(1, size)]
+    started = max(next(at for at, line in agent.lines if "message=ready" in line) for agent in agents if agent.ready())
+    for agent in agents:
+        until("all agents to be trusted", lambda: f"{size - 1} trusted" in run.output("status", "--control", agent.ready()["control"]))
+    last = max(datetime.fromisoformat(node["since"][:26] + "+00:00").timestamp() for agent in agents
+               for node in json.loads(run.output("status", "--json", "--control", agent.ready()["control"]))["nodes"])
+    print(f"  {size} agents ran after {started - start:.1f} s; each trusted all others {last - started:.1f} s later")
 
 
 def costs(run, clusters, seconds):
@@ -158,4 +173,4 @@ def simulated(run):
         run.expect("missed 0 of" in table, "every detector finds every crash")
 
 
-Run(__doc__).main(live, plan, hub, simulated)
+Run(__doc__).main(live, joins, plan, hub, simulated)
