@@ -111,10 +111,10 @@ extension SystemTests {
                     }.max() ?? .infinity
                 }
                 let before = try await maxTimeout()
-                for round in 1...2 {
+                for (round, seconds) in [(1, 4), (2, 9)] {
                     let last = watch.events.last
-                    // Three times a node's timeout.
-                    let stop = try await detector.program.freeze(for: .seconds(4))
+                    // Three times a node's timeout, and then more than twice that, or the notice would come a minute later.
+                    let stop = try await detector.program.freeze(for: .seconds(seconds))
                     try await watch.expectStop(of: stop, after: last)
                     // Events are ordered: the event of this new node comes after every earlier suspicion.
                     _ = try bed.beat("newcomer-\(round)", to: detector, every: "200ms")

@@ -27,9 +27,10 @@ extension SystemTests {
                 let watch = try await bed.watch(detector)
                 // Ten thousand heartbeats a second keep the detector busy for much of the time.
                 _ = try await bed.swarm("load", of: 1000, every: "100ms", to: detector, seenBy: watch)
-                for _ in 1...5 {
+                // Each is more than twice as long as the last. Otherwise its notice would come in a sum, a minute later.
+                for time in [.milliseconds(400), .seconds(1), .milliseconds(2400)] as [Duration] {
                     let before = watch.events.last
-                    try await watch.expectStop(of: try await detector.program.freeze(for: .seconds(1)), after: before)
+                    try await watch.expectStop(of: try await detector.program.freeze(for: time), after: before)
                     // The detector thread answers only after it has reported the stop. Before that, it would not notice
                     // another one.
                     _ = try detector.status
