@@ -253,6 +253,17 @@ let package = Package(
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
             exclude: ["Page"], swiftSettings: strict, plugins: ["EmbedPage"]),
+        .target(
+            name: "DetectorCluster",
+            dependencies: [
+                "CCurl", "DetectorService", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient",
+                "PhiConfiguration",
+                "Platform", "PlatformFoundation", "ReceivingService",
+                .product(name: "DequeModule", package: "swift-collections"),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ],
+            swiftSettings: strict),
         .plugin(name: "EmbedPage", capability: .buildTool(), path: "Sources/EmbedPage"),
 
         // The two programs, and what they share.
@@ -284,7 +295,7 @@ let package = Package(
             dependencies: [
                 "ChildProcesses", "Comparison", "ComparisonReport", "DetectorService", "Evaluation", "EventLoop",
                 "ArrivalReport", "CommandSupport", "DetectorHTTP", "Gossip", "GossipService", "GossipSimulation",
-                "NodeCommands",
+                "NodeCommands", "DetectorCluster",
                 "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
                 "PhiAccrual", "PhiClient", "Planning", "Platform", "Prober", "Probes", "ProfileFitting",
                 "ReceivingService", "Recordings",
@@ -397,6 +408,10 @@ let package = Package(
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
+            swiftSettings: strict),
+        .testTarget(
+            name: "DetectorClusterTests",
+            dependencies: ["DetectorCluster", "DetectorService", "HeartbeatProtocol", "PhiAccrual"],
             swiftSettings: strict),
         .testTarget(
             name: "DetectorHTTPTests",

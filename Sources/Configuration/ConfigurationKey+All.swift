@@ -64,7 +64,7 @@ extension ConfigurationKey {
                     help: """
                         Share of all nodes to watch, such as 2/4, the second of four shares (default 1/1: all nodes).
                         """,
-                    example: "2/4")
+                    example: "1/1")
             ],
             meaning: """
                 Share of all nodes that this detector watches: `2/4` is the second of four equal shares. There are at \
@@ -345,7 +345,7 @@ extension ConfigurationKey {
 
     private static let operation: [ConfigurationKey] = [
         limits,
-        http, security, insecure,
+        http, cluster, security, insecure,
         .init(
             "log",
             .text(

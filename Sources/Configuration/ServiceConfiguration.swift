@@ -50,6 +50,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var limits = Limits()
     /// Where metrics and health checks are served; nil: nowhere.
     package var http: HTTPAddress? = .standard
+    package var cluster = ClusterSettings()
     package var security = SecuritySettings()
     package var log = LogFormat.logfmt
     package var logLevel = LogLevel.info

@@ -111,6 +111,22 @@ extension ValueCodec {
             notation: { ByteCount.notation($0) })
     }
 
+    /// - Parameter parse: One item may stand for several.
+    static func list<Item: Equatable & CustomStringConvertible & SendableMetatype>(
+        _ part: WritableKeyPath<ServiceConfiguration, [Item]> & Sendable, expected: String,
+        parse: @escaping @Sendable (String) throws -> [Item]
+    ) -> ValueCodec {
+        ValueCodec(
+            parse: { builder, value, path in
+                guard let items = builder.items(of: value, path, expected: expected) else { return }
+                do { builder.set(path, part, try items.map(\.text).flatMap(parse), at: value.location) } catch {
+                    builder.report(value.location, "\(error)")
+                }
+            },
+            print: { text, path in text.add(path, list: text.configuration[keyPath: part].map(\.description)) },
+            isEqual: { $0[keyPath: part] == $1[keyPath: part] })
+    }
+
     static func endpoints(_ part: WritableKeyPath<ServiceConfiguration, [Endpoint]> & Sendable) -> ValueCodec {
         ValueCodec(
             parse: { builder, value, path in

@@ -15,6 +15,7 @@ enum DetectorLoopInput: Sendable {
     case census(PendingCensus)
     case overview(OverviewSurvey)
     case arrivals(ArrivalsRequest)
+    case cluster([ClusterLink.Request])
 }
 
 extension DetectorLoopInput {
@@ -36,6 +37,7 @@ extension DetectorLoop {
         case .stateStoreLost: learnedStateSchedule = nil
         case .overview(let survey): longRequests.append(.fleet(survey))
         case .arrivals(let request): do { try answer(request, at: now) } catch { request.deliver(.failure(error)) }
+        case .cluster(let requests): for request in requests { apply(request, at: now) }
         case .reset, .census: break  // `receiveRequests` takes them out
         case .request(let request, let sink):
             do throws(ControlError) {
@@ -200,23 +202,29 @@ extension DetectorLoop {
 
     // MARK: Reconfiguration
 
-    mutating func expect(_ identities: [NodeIdentity], at now: Instant) {
-        for identity in identities {
-            let key = NodeKey(of: identity)
-            guard shard.contains(key), expected.insert(identity).inserted else { continue }
-            detector.apply(.expectation(identity, key, until: now + joinWithin[identity.group], at: now), into: &events)
-        }
-    }
-
-    private mutating func apply(_ reload: Reload, at now: Instant) {
-        let configuration = reload.configuration
-        joinWithin = configuration.joinTimes
-        let wanted = Set(configuration.expected)
+    /// Expects the configured nodes of the present shards, and no longer those that were so before.
+    mutating func updateExpectations(at now: Instant) {
+        let wanted = configured.filter { shards.contains(NodeKey(of: $0).firstByte) }
         for identity in expected.subtracting(wanted) {
             detector.apply(.noExpectation(NodeKey(of: identity), at: now), into: &events)
         }
         expected.formIntersection(wanted)
-        expect(configuration.expected, at: now)
+        for identity in wanted where expected.insert(identity).inserted {
+            expect(identity, within: joinWithin[identity.group], at: now)
+        }
+    }
+
+    mutating func expect(_ identity: NodeIdentity, within time: Duration, at now: Instant) {
+        let key = NodeKey(of: identity)
+        let wasNamed = detector.detector.hasName(key)
+        detector.apply(.expectation(identity, key, until: now + time, at: now), into: &events)
+        if !wasNamed { pauseIfSelected(identity, key, at: now) }
+    }
+
+    private mutating func apply(_ reload: Reload, at now: Instant) {
+        let configuration = reload.configuration
+        (joinWithin, configured) = (configuration.joinTimes, configuration.expected)
+        updateExpectations(at: now)
         detector.apply(.rules(configuration.rules, at: now), into: &events)
         if configuration.maintenance != maintenance.windows { maintenance = MaintenancePlan(configuration.maintenance) }
         // Tuned policies are not in the configuration. They stay.

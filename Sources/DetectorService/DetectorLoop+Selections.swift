@@ -50,10 +50,12 @@ struct BulkChange: Sendable {
         case pause(SelectionPause)
         case resume
         case forget
+        /// Forgets the nodes of other shards.
+        case release(keeping: Set<UInt8>)
     }
     let action: Action
     let selection: NodeSelection
-    /// Who waits for the answer; nil for a maintenance window.
+    /// Who waits for the answer; nil for a maintenance window, and for a cluster.
     let sink: ReplySink?
     /// The slot of the next node.
     var cursor = 0
@@ -138,7 +140,8 @@ extension DetectorLoop {
         case .resume:
             guard detector.detector.status(of: key, at: now)?.pause != nil else { return false }
             detector.apply(.resumption(key, at: now), into: &events)
-        case .forget: detector.apply(.forgetting(key, at: now), into: &events)
+        case .release(let shards) where shards.contains(key.firstByte): return false
+        case .forget, .release: detector.apply(.forgetting(key, at: now), into: &events)
         }
         return true
     }
@@ -167,7 +170,7 @@ extension DetectorLoop {
         case .resume:
             let hasEnded = endPauses { $0.selection == change.selection }
             if change.count == 0, hasEnded { return change.sink.map { .answer(SelectionAnswer(nodes: 0), to: $0) } }
-        case .pause, .forget: break
+        case .pause, .forget, .release: break
         }
         guard let sink = change.sink else { return nil }
         guard change.count > 0 else {

@@ -27,8 +27,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     var mustReset = false
     /// When `SelfObservation` was last told that nodes cannot connect.
     var disconnectedAt = MonotonicClock.now
-    /// The nodes whose heartbeats are received.
-    let shard: Shard
+    /// The first bytes of the keys of the nodes whose heartbeats are received.
+    var shards: Set<UInt8>
     var detector: RecordingDetector<Model>
     var loop: EventLoop
     let requests: Mailbox<DetectorLoopInput>
@@ -68,7 +68,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private(set) var wallOffset: Int64
     private var lastFlush = MonotonicClock.now
     let whatIfThread = BackgroundThread(), arrivalsThread = BackgroundThread()
-    /// Nodes that should be heard, and how long each may take to join.
+    /// Nodes that should be heard: all that are configured, those in its shards, and how long each may take to join.
+    var configured: [NodeIdentity]
     var expected: Set<NodeIdentity> = []
     var joinWithin: JoinTimes
     var selfObservation = SelfObservation(at: MonotonicClock.now)
@@ -98,7 +99,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     var learnedStateSchedule: LearnedStateSchedule?
 
     init(
-        sockets: consuming HeartbeatSockets, detector: Detector<Model>, shard: Shard, expected: [NodeIdentity],
+        sockets: consuming HeartbeatSockets, detector: Detector<Model>, shards: Set<UInt8>, expected: [NodeIdentity],
         joinWithin: JoinTimes, learnedStateSchedule: LearnedStateSchedule?, recording: RecordingSession,
         requests: Mailbox<DetectorLoopInput>,
         publisher: Mailbox<EventPublisherInput>, report: LoopReport, limits: LimitLedger,
@@ -115,7 +116,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         sockets.add(to: &loop)
         agentSlot = if let agent = source?.agent { loop.add(agent.reports) } else { nil }
         self.sockets = sockets
-        self.shard = shard
+        (self.shards, configured) = (shards, expected)
         let now = MonotonicClock.now
         self.detector = RecordingDetector(detector, at: now)
         self.recording = recording
@@ -125,7 +126,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         (self.clocks, self.logger, self.joinWithin) = (clocks, logger, joinWithin)
         heartbeats.reserveCapacity(Self.batch)
         self.learnedStateSchedule = learnedStateSchedule
-        expect(expected, at: now)
+        updateExpectations(at: now)
     }
 
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.

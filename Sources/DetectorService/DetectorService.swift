@@ -16,6 +16,8 @@ import ZeroMQ
 package final class DetectorService: Service {
     package let endpoints: ServiceEndpoints
     package let monitor: ServiceMonitor
+    /// Nil unless the detector is to join a cluster. It then receives no heartbeats until shards are assigned through this.
+    package let cluster: ClusterLink?
     private let detectorLoop: SocketThread
     private let publisher: SocketThread
     private let stopDetectorLoop: WakeUp
@@ -65,6 +67,12 @@ package final class DetectorService: Service {
             levels: configuration.levels.map(\.name), bounds: configuration.limits, loop: report, feed: feed,
             limits: limits, access: access,
             requests: requests, inputs: inputs)
+        cluster = try configuration.cluster.name.map {
+            try ClusterLink(
+                ClusterStatus(name: $0, detector: configuration.cluster.detectorName), loop: report, requests: requests,
+                publisher: inputs)
+        }
+        cluster?.reports.put(.restored(recovered.verdicts))
         var start = DetectorLoopStart(
             configuration: configuration, recovered: recovered, context: context, source: source, requests: requests,
             publisher: inputs, access: access,
@@ -85,7 +93,8 @@ package final class DetectorService: Service {
                 owning: EventPublisher(
                     sockets: eventSockets, log: log, labels: labels, store: recovered.store,
                     levels: configuration.levels, endpoints: endpoints, inputs: inputs, detectorLoop: requests,
-                    report: report, feed: feed, limits: limits, clocks: clocks, logger: logger, stop: stopPublisher)
+                    report: report, feed: feed, limits: limits, cluster: cluster, clocks: clocks, logger: logger,
+                    stop: stopPublisher)
             ) { publisher in
                 var publisher = publisher
                 failure.catching { try publisher.run() }
@@ -147,10 +156,11 @@ private struct DetectorLoopStart: ModelVisitor {
         detectorConfiguration.policies = recovered.policies(over: configuration.policies, for: model, logger: logger)
         detectorConfiguration.rules = configuration.rules
         if let refusal = detectorConfiguration.refusal { throw refusal }
+        let shard = configuration.cluster.name == nil ? configuration.shard : nil
         let sockets = try HeartbeatSockets(
             bind: access.secured(configuration.heartbeats, as: .heartbeats),
             connect: access.secured(configuration.connect, as: .heartbeats) + (source.map { [$0.endpoint] } ?? []),
-            shard: configuration.shard, in: context)
+            shard: shard, in: context)
         let bound = sockets.bound
         var detector = Detector<Model>(detectorConfiguration)
         let (unpersisted, away, events) = recovered.restore(
@@ -166,7 +176,8 @@ private struct DetectorLoopStart: ModelVisitor {
         let failure = failure
         let recording = RecordingSession(bounds: configuration.record, detector: configuration.model.description)
         var detectorLoop = try DetectorLoop(
-            sockets: sockets, detector: detector, shard: configuration.shard, expected: configuration.expected,
+            sockets: sockets, detector: detector, shards: shard.map { Set($0.firstBytes) } ?? [],
+            expected: configuration.expected,
             joinWithin: configuration.joinTimes, learnedStateSchedule: learnedStateSchedule,
             recording: recording, requests: requests, publisher: publisher, report: report, limits: limits,
             newNodes: configuration.limits.newNodes, delivered: delivered, labels: labels,

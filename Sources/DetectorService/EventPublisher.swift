@@ -38,6 +38,7 @@ struct EventPublisher: ~Copyable {
     private let started = MonotonicClock.now
     private var log: EventLog
     private let labels: NodeLabels
+    private var cluster: ClusterOutbox?
     private var operatorLog: OperatorLog
     /// Logged once they are published, because a line takes longer than an event.
     private var unlogged: [EventMessage] = []
@@ -61,7 +62,7 @@ struct EventPublisher: ~Copyable {
         sockets: consuming EventSockets, log: EventLog, labels: NodeLabels, store: sending StoreWriter?,
         levels: [Level],
         endpoints: ServiceEndpoints, inputs: Mailbox<EventPublisherInput>, detectorLoop: Mailbox<DetectorLoopInput>,
-        report: LoopReport, feed: FeedReport, limits: LimitLedger, clocks: ServiceClocks,
+        report: LoopReport, feed: FeedReport, limits: LimitLedger, cluster: ClusterLink?, clocks: ServiceClocks,
         logger: Logger,
         stop: WakeUp
     ) {
@@ -73,6 +74,7 @@ struct EventPublisher: ~Copyable {
         (self.labels, counter) = (labels, FeedCounter(feed, at: started))
         operatorLog = OperatorLog(logger: logger)
         self.store = store
+        self.cluster = cluster.map(ClusterOutbox.init)
         (self.inputs, self.detectorLoop, self.report, self.limits) = (inputs, detectorLoop, report, limits)
         (self.clocks, self.logger) = (clocks, logger)
     }
@@ -129,6 +131,7 @@ struct EventPublisher: ~Copyable {
             }
         }
         try publishPending()
+        cluster?.flush()
         let end = MonotonicClock.now + Self.requestTimePerTurn
         while limit == .max || MonotonicClock.now < end, let input = lanes.nextReply() { reply(to: input) }
         sendReplies()
@@ -174,13 +177,16 @@ struct EventPublisher: ~Copyable {
         }
         changes += changes(after: event)
         counter.count(event)
-        if case .notice(let notice) = event, !admits(notice) { return }
+        let isFolded = if case .notice(let notice) = event { !admits(notice) } else { false }
+        if isFolded, cluster == nil { return }  // a cluster needs each restart
         var message = EventMessage(event, levels: levels, publishedLate: publishedLate) { topic, instant in
             let civil = instant.nanoseconds.addingSaturated(pending.wallOffset)
             return log.nextPlace(on: topic, at: Timestamp(unixNanoseconds: civil))
         }
         if case .transition(let transition) = event { message.labels = labels[transition.node] }
         if case .notice(let notice) = event, let node = notice.node { message.labels = labels[node] }
+        cluster?.add(&message)
+        if isFolded { return }
         unlogged.append(message)
         try number(message)
         // The last of a node's events.
@@ -390,6 +396,6 @@ struct EventPublisher: ~Copyable {
             }, limits: limits.status(at: MonotonicClock.now),
             holds: report.turn(at: MonotonicClock.now).heldGroups.map { $0 ?? "all" },
             overrides: status.policies.overrides, gossip: status.gossip, httpFailure: endpoints.http.failure,
-            security: sockets.access.status)
+            security: sockets.access.status, cluster: cluster?.link.status)
     }
 }

@@ -14,10 +14,12 @@ struct HeartbeatSockets: ~Copyable {
     /// Reports the connections of `connecting`.
     private let monitor: Monitor
     private var abandoned: AbandonedEndpoints?
+    /// The shards that a cluster has assigned.
+    private var assigned: Set<UInt8> = []
 
-    /// - Parameter shard: The nodes whose heartbeats are received.
-    init(bind: [Endpoint], connect: [Endpoint], shard: Shard = .whole, in context: Context) throws(ZeroMQError) {
-        let prefixes = Self.prefixes(of: shard)
+    /// - Parameter shard: The nodes whose heartbeats are received; nil if a cluster assigns them.
+    init(bind: [Endpoint], connect: [Endpoint], shard: Shard? = .whole, in context: Context) throws(ZeroMQError) {
+        let prefixes = shard.map(Self.prefixes) ?? []
         let listening = try NodeListener(
             .subscribe, at: bind, reporting: [.accepted, .acceptFailed, .disconnected], in: context
         ) { (socket) throws(ZeroMQError) in
@@ -38,6 +40,16 @@ struct HeartbeatSockets: ~Copyable {
         shard == .whole ? [[]] : shard.firstBytes.map { HeartbeatFrame.magic + [$0] }
     }
 
+    /// Changes the assigned shards. Heartbeats of others are dropped even if they have arrived already.
+    mutating func receiveOnly(_ shards: Set<UInt8>) throws(ZeroMQError) {
+        for shard in shards.symmetricDifference(assigned) {
+            let (prefix, isOn) = (HeartbeatFrame.magic + [shard], shards.contains(shard))
+            try listening.set(subscription: prefix, to: isOn)
+            if isOn { try connecting.subscribe(to: prefix) } else { try connecting.unsubscribe(from: prefix) }
+        }
+        assigned = shards
+    }
+
     var bound: [Endpoint] { listening.bound }
 
     borrowing func add(to loop: inout EventLoop) {
@@ -51,6 +63,7 @@ struct HeartbeatSockets: ~Copyable {
     /// Closes the socket of nodes that connect to the service, with all that they sent. `bindAgain` opens it to them again.
     mutating func reset(at now: Instant, in loop: inout EventLoop) throws(ZeroMQError) {
         try listening.reset(at: now, in: &loop)
+        for shard in assigned { try listening.set(subscription: HeartbeatFrame.magic + [shard], to: true) }
     }
     var isBound: Bool { listening.isBound }
     /// Returns whether nodes can connect again since this call.

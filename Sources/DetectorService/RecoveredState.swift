@@ -59,6 +59,21 @@ struct RecoveredState {
         return open.sorted { $0 ?? "" < $1 ?? "" }.map { .holdReleased(group: $0) }
     }
 
+    /// Parses the last transition of each node and level. A restart before the timeout has none, so the incarnation is brought up to date.
+    var verdicts: @Sendable () -> [EventMessage] {
+        { [state = kept?.found.state ?? [], lives = kept?.found.lives ?? [:]] in
+            state.compactMap { event in
+                guard case .transition(var transition)? = try? EventMessage(event),
+                    let node = try? NodeIdentity(group: transition.group, name: transition.node)
+                else { return nil }
+                if let life = lives[NodeKey(of: node)] {
+                    (transition.incarnation, transition.life) = (life.incarnation, life.life)
+                }
+                return .transition(transition)
+            }
+        }
+    }
+
     /// The planned absences of selections. Removes those that are over.
     func selectionPauses(civilOffset: Int64) -> [SelectionPause] {
         guard let kept else { return [] }

@@ -32,6 +32,12 @@ package final class WakeUp: Sendable {
         while write(writingEnd, &byte, 1) < 0, errno == EINTR {}
     }
 
+    /// Whether there was a signal since the last `clear()`.
+    package var isSignalled: Bool {
+        var file = pollfd(fd: fileDescriptor, events: Int16(POLLIN), revents: 0)
+        return poll(&file, 1, 0) > 0
+    }
+
     /// Resets all signals so far.
     package func clear() {
         withUnsafeTemporaryAllocation(byteCount: 64, alignment: 1) { bytes in

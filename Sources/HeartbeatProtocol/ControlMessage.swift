@@ -314,6 +314,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var overrides: Overrides?
     /// Nil unless the detector is that of an agent of `phi gossip`.
     public var gossip: GossipStatus?
+    /// Nil unless the detector is a member of a cluster on etcd.
+    public var cluster: ClusterStatus?
     /// Why the detector serves no HTTP at its default port; nil if it does, or if HTTP is off.
     public var httpFailure: String?
     /// Nil from a detector before version 0.2.
@@ -332,9 +334,9 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         heartbeats: [String: Int64], malformed: [String: Int64], timestampUncertaintySeconds: Double,
         endpoints: [String: [String]], stateStore: StateStoreStatus? = nil, limits: [LimitStatus]? = nil,
         holds: [String]? = nil, overrides: Overrides? = nil, gossip: GossipStatus? = nil, httpFailure: String? = nil,
-        security: SecurityStatus? = nil
+        security: SecurityStatus? = nil, cluster: ClusterStatus? = nil
     ) {
-        (self.holds, self.overrides, self.security) = (holds, overrides, security)
+        (self.holds, self.overrides, self.security, self.cluster) = (holds, overrides, security, cluster)
         (self.limits, self.gossip, self.httpFailure) = (limits, gossip, httpFailure)
         (self.epoch, self.sequence, self.uptimeSeconds, self.levels) = (epoch, sequence, uptimeSeconds, levels)
         (self.nodes, self.heartbeats, self.malformed, self.endpoints) = (nodes, heartbeats, malformed, endpoints)
@@ -342,7 +344,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     }
     private enum CodingKeys: String, CodingKey {
         case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
-        case security
+        case security, cluster
         case stateStore = "state_store"
         case httpFailure = "http_failure"
         case uptimeSeconds = "uptime_seconds"

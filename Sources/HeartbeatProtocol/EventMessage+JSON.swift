@@ -40,6 +40,7 @@ extension TransitionMessage: JSONObject {
         try fields.field("prev", &place.previous)
         try fields.field("published_late_seconds", &publishedLateSeconds)
         try fields.field("samples", &samples)
+        if scope != nil || Fields.self == JSONFieldReader.self { try fields.field("scope", &scope) }  // only in a cluster
         try fields.field("sender_late_seconds", &senderLateSeconds)
         try fields.field("sequence", &place.sequence)
         try fields.field("silence_seconds", &silenceSeconds)
@@ -103,6 +104,7 @@ extension NoticeMessage: JSONObject {
 }
 
 extension Verdict: JSONScalar {}
+extension VerdictScope: JSONScalar {}
 extension NoticeMessage.Kind: JSONScalar {}
 
 extension EventMessage: Codable {

@@ -80,9 +80,21 @@ public enum EventMessage: Hashable, Sendable {
     }
 
     package var place: EventPosition {
-        switch self {
-        case .transition(let message): message.place
-        case .notice(let message): message.place
+        get {
+            switch self {
+            case .transition(let message): message.place
+            case .notice(let message): message.place
+            }
+        }
+        set {
+            switch self {
+            case .transition(var message):
+                message.place = newValue
+                self = .transition(message)
+            case .notice(var message):
+                message.place = newValue
+                self = .notice(message)
+            }
         }
     }
 }
@@ -202,6 +214,8 @@ public struct TransitionMessage: Hashable, Sendable {
     public var discarded: Discarded?
     /// What other agents said of the silence; nil if none was asked.
     public var peers: Peers?
+    /// In a cluster on etcd: `cluster` in its feed, and `local` in that of a detector that cannot use etcd. Otherwise nil.
+    public var scope: VerdictScope?
     /// The reasons in sentences, for people.
     public var explanation = ""
 
@@ -209,6 +223,11 @@ public struct TransitionMessage: Hashable, Sendable {
 }
 
 extension TransitionMessage {
+    /// A transition without evidence.
+    package init(about node: NodeIdentity, level: String) {
+        (group, self.node, self.level) = (node.group, node.name, level)
+    }
+
     package init(_ transition: Transition, level: String, publishedLate: Duration = .zero, at place: EventPosition) {
         let evidence = transition.evidence
         self.place = place

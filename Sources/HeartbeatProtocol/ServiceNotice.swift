@@ -33,6 +33,10 @@ package enum ServiceNotice: Hashable, Sendable {
     /// Another agent of the cluster is up under the name of this one.
     case duplicateAgent(NodeIdentity)
     case access(AccessNotice)
+    /// The detector takes part in the verdicts of the cluster with this name.
+    case clusterJoined(String)
+    /// It does not, for this reason.
+    case clusterLost(String)
 
     /// A hold for one group, or for all groups, was active when the service ended.
     case holdReleased(group: String?)
@@ -139,6 +143,12 @@ extension NoticeMessage {
         case .access(let notice):
             (code, explanation, by) = (notice.code.rawValue, notice.explanation, notice.by)
             numbers["count"] = notice.count.map(Double.init)
+        case .clusterJoined(let name):
+            code = "cluster-joined"
+            explanation = "The detector takes part in the verdicts of the cluster \(name)."
+        case .clusterLost(let reason):
+            code = "cluster-lost"
+            explanation = "Verdicts are local until the cluster can be used: \(reason)."
         case .reloaded(let what):
             code = "reloaded"
             explanation = "Configuration reloaded: \(what)"

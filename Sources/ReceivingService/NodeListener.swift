@@ -53,6 +53,10 @@ package struct NodeListener: ~Copyable {
     @inline(__always) package borrowing func receive(into message: inout Message) throws(ZeroMQError) -> Bool {
         try listening.socket.receive(into: &message)
     }
+    /// Adds or removes a subscription, until the next reset.
+    package borrowing func set(subscription prefix: [UInt8], to isOn: Bool) throws(ZeroMQError) {
+        if isOn { try listening.socket.subscribe(to: prefix) } else { try listening.socket.unsubscribe(from: prefix) }
+    }
     package borrowing func send(_ bytes: [UInt8]) throws(ZeroMQError) { try listening.socket.send(bytes) }
 
     /// The next unread event of a connection; nil if all were read.

@@ -26,11 +26,16 @@ struct DetectCommand: AsyncParsableCommand {
             """)
 
     @OptionGroup var options: ServiceOptions
+    @OptionGroup(title: "Cluster") var cluster: ClusterOptions
+    @OptionGroup(title: "Cluster") var member: MemberOptions
     @Flag(help: "Check the configuration, print each effective value with its origin, and exit.")
     var checkConfig = false
 
     func run() async throws {
-        let effective = try InvalidConfiguration.reported(options.read)
+        let read: @Sendable () throws -> EffectiveConfiguration = {
+            try options.read(adding: cluster.settings + member.settings)
+        }
+        let effective = try InvalidConfiguration.reported(read)
         let plan = try InvalidConfiguration.reported { try effective.configuration.probe.map(ProbeFile.read) }
         if checkConfig {
             for warning in effective.warnings { Console.note("phi: \(warning)") }
@@ -43,7 +48,7 @@ struct DetectCommand: AsyncParsableCommand {
             try checkFolders(of: configuration)
             return
         }
-        var process = try await DetectorProcess(effective, from: options, label: "phi.detect")
+        var process = try await DetectorProcess(effective, from: read, label: "phi.detect")
         process.onReady = { [logger = process.logger] in
             // In a task of its own, because it is slow in debug builds.
             Task.detached { for sentence in effective.configuration.timeoutForecast { logger.info("\(sentence)") } }

@@ -1,4 +1,5 @@
 import CommandSupport
+import DetectorCluster
 import DetectorHTTP
 import DetectorService
 import EventLoop
@@ -16,12 +17,16 @@ struct DetectorProcess {
     let logger: Logger
     let access: AccessControl
     var onReady: @Sendable () -> Void = {}
-    private let options: ServiceOptions
+    private let read: @Sendable () throws -> EffectiveConfiguration
     private let effective: EffectiveConfiguration
     private let hangUps: UnixSignalsSequence
 
-    init(_ effective: EffectiveConfiguration, from options: ServiceOptions, label: String) async throws {
-        (configuration, self.options, self.effective) = (effective.configuration, options, effective)
+    /// - Parameter read: Reads the configuration again.
+    init(
+        _ effective: EffectiveConfiguration, from read: @escaping @Sendable () throws -> EffectiveConfiguration,
+        label: String
+    ) async throws {
+        (configuration, self.read, self.effective) = (effective.configuration, read, effective)
         logger = configuration.log.logger(
             label: label, level: Logger.Level(rawValue: configuration.logLevel.rawValue) ?? .info)
         // Trap SIGHUP before anything runs: without a handler, it terminates the process.
@@ -44,14 +49,15 @@ struct DetectorProcess {
         defer { http?.stop() }
         let service = try await startDetector(with: source, http: binding)
         let reloads = ReloadOnHangUp(
-            hangUps: hangUps, options: options, start: configuration, access: access, logger: logger
+            hangUps: hangUps, read: read, start: configuration, access: access, logger: logger
         ) {
             service.reload($0)
             http?.show(yaml: $1.yaml, pending: $0.refused)
         }
         let health = HealthReports(monitor: service.monitor, http: http) { logReady(service.endpoints, address) }
+        let member = try service.cluster.map { try ClusterService($0, configuration, logger: logger) }
         // The last service ends first.
-        let services: [(any Service)?] = [last, service, first, reloads, health]
+        let services: [(any Service)?] = [last, service, member, first, reloads, health]
         try await ServiceGroup(
             services: services.compactMap(\.self), gracefulShutdownSignals: [.sigterm, .sigint],
             logger: configuration.log.logger(label: "phi.life", level: .error)
@@ -134,7 +140,7 @@ private struct HealthReports: Service {
 /// Reloads the configuration at each SIGHUP. If it is invalid, the current one stays in effect.
 private struct ReloadOnHangUp: Service {
     let hangUps: UnixSignalsSequence
-    let options: ServiceOptions
+    let read: @Sendable () throws -> EffectiveConfiguration
     let start: ServiceConfiguration
     let access: AccessControl
     let logger: Logger
@@ -147,7 +153,7 @@ private struct ReloadOnHangUp: Service {
             defer { ServiceManager.notify(.ready) }
             access.reload()
             do {
-                let effective = try options.read()
+                let effective = try read()
                 for warning in effective.warnings { logger.warning("\(warning)") }
                 let reload = effective.configuration.changes(from: current)
                 try await apply(reload, effective)

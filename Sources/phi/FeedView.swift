@@ -1,4 +1,5 @@
 import CommandSupport
+import DetectorCluster
 import Evaluation
 import HeartbeatProtocol
 import PhiAccrual
@@ -23,6 +24,8 @@ final class FeedView: Sendable {
         var isLive = false
         /// The epoch in which the feed was last up to date; nil if it was interrupted since.
         var liveEpoch: UInt64?
+        /// Why a cluster could not be read since it was last up to date.
+        var problems: [String] = []
     }
 
     init(
@@ -35,6 +38,28 @@ final class FeedView: Sendable {
     var isConnected: Bool { state.withLock { $0.isConnected } }
     var isReceiving: Bool { state.withLock { $0.liveEpoch != nil } }
     var summary: String { state.withLock { $0.tally.summary } }
+
+    func show(_ item: ClusterFeed.Item) {
+        switch item {
+        case .event(let event): show(.event(event.message, json: event.json))
+        case .live(let epoch, let sequence):
+            state.withLock { $0.problems = [] }
+            show(FeedSubscriber.Item.live(epoch: epoch, sequence: sequence))
+        case .rolledBack(let sequence, let epoch): show(FeedSubscriber.Item.rolledBack(to: sequence, epoch: epoch))
+        case .compacted(let revision):
+            Console.note(
+                "etcd has compacted the events after revision \(revision); the last change of each node since then follows, unless it was forgotten"
+            )
+        case .problem(let problem):
+            let isNew = state.withLock { state in
+                state.liveEpoch = nil
+                guard state.problems.count < 100, !state.problems.contains(problem) else { return false }
+                state.problems.append(problem)
+                return true
+            }
+            if isNew { Console.note(problem) }
+        }
+    }
 
     func show(_ item: FeedSubscriber.Item) {
         if let problem = problem(with: item) {

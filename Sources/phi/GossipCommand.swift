@@ -78,7 +78,7 @@ struct GossipCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let effective = try InvalidConfiguration.reported(options.read)
+        let effective = try InvalidConfiguration.reported { try options.read() }
         let configuration = effective.configuration
         var gossip = try gossip
         let security = configuration.security
@@ -90,7 +90,10 @@ struct GossipCommand: AsyncParsableCommand {
             throw ValidationError(
                 "an agent does not probe: run 'phi probe' beside it, with --to and its endpoint of heartbeats")
         }
-        var process = try await DetectorProcess(effective, from: options, label: "phi.gossip")
+        guard configuration.cluster.name == nil else {
+            throw ValidationError("an agent does not use etcd: remove 'cluster' from its configuration")
+        }
+        var process = try await DetectorProcess(effective, from: { try options.read() }, label: "phi.gossip")
         process.configuration.confirmations = confirmation.confirm
         let (access, logger) = (process.access, process.logger)
         gossip.join = try servers.secured(join, key: access.key, isInsecure: security.isInsecure)

@@ -17,7 +17,7 @@ struct Phi: AsyncParsableCommand {
         version: ProgramVersion.current,
         subcommands: [
             DetectCommand.self, GossipCommand.self, RelayCommand.self, BeatCommand.self, SwarmCommand.self,
-            WatchCommand.self,
+            WatchCommand.self, LeadCommand.self,
             ProbeCommand.self,
             StatusCommand.self, TopCommand.self, ExplainCommand.self, HistoryCommand.self,
             TuneCommand.self, PlanCommand.self, KeygenCommand.self, KeyCommand.self,

@@ -41,15 +41,30 @@ struct ServiceOptions: ParsableArguments {
     @Option(help: .declared("--log-level", value: "level")) var logLevel: String?
 
     func validate() throws {
-        let optionSettings = try Parsing.explained { try self.optionSettings }
-        try Parsing.explained { try ConfigurationSources.check(optionSettings) }
+        try validateSettings()
         if let profile = try profile.map(ProfileOption.init(parsing:)), let detector {
             try profile.validate(for: DetectorSpec(parsing: detector))
         }
     }
 
-    /// The settings that the options above make, found by the names of their properties.
-    private var optionSettings: [OptionSetting] {
+    /// Reads the options, the environment, and the configuration file as they are now.
+    /// - Parameter more: From other options of the command.
+    /// - Throws: `InvalidConfiguration`, or the error that occurred when the file was read.
+    func read(adding more: [OptionSetting] = []) throws -> EffectiveConfiguration {
+        let environment = ProcessInfo.processInfo.environment
+        let path = config ?? environment[ConfigurationSources.fileVariable].flatMap { $0.isEmpty ? nil : $0 }
+        let file = try path.map {
+            (name: $0, contents: try InputFile.contents(ofFile: $0, upTo: ConfigurationSources.maxFileSize))
+        }
+        return try ConfigurationSources(file: file, environment: environment, options: settings + more).read { name in
+            try ProfileOption(parsing: name).load()?.lateness
+        }
+    }
+}
+
+extension ParsableArguments {
+    /// The settings that these options make, found by the names of their properties.
+    var settings: [OptionSetting] {
         get throws {
             let properties = Mirror(reflecting: self).children.compactMap {
                 child -> (name: String, values: [String])? in
@@ -66,18 +81,7 @@ struct ServiceOptions: ParsableArguments {
         }
     }
 
-    /// Reads the options, the environment, and the configuration file as they are now.
-    /// - Throws: `InvalidConfiguration`, or the error that occurred when the file was read.
-    func read() throws -> EffectiveConfiguration {
-        let environment = ProcessInfo.processInfo.environment
-        let path = config ?? environment[ConfigurationSources.fileVariable].flatMap { $0.isEmpty ? nil : $0 }
-        let file = try path.map {
-            (name: $0, contents: try InputFile.contents(ofFile: $0, upTo: ConfigurationSources.maxFileSize))
-        }
-        return try ConfigurationSources(file: file, environment: environment, options: optionSettings).read { name in
-            try ProfileOption(parsing: name).load()?.lateness
-        }
-    }
+    func validateSettings() throws { try Parsing.explained { try ConfigurationSources.check(settings) } }
 }
 
 extension ConfigurationOption {
@@ -91,7 +95,7 @@ extension ConfigurationOption {
 extension ArgumentHelp {
     /// The help text in the declaration of a configuration key's option.
     /// - Parameter value: Stands for the option's value in the help; by default the option's name.
-    fileprivate static func declared(_ name: String, value: String? = nil, _ addition: String? = nil) -> ArgumentHelp {
+    static func declared(_ name: String, value: String? = nil, _ addition: String? = nil) -> ArgumentHelp {
         guard let option = ConfigurationOption.all.first(where: { $0.name == name }) else {
             preconditionFailure("no configuration key declares \(name)")
         }

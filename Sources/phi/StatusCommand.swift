@@ -144,6 +144,15 @@ struct StatusCommand: AsyncParsableCommand {
         return lines
     }
 
+    private static func line(_ cluster: ClusterStatus) -> String {
+        let part = "cluster \(cluster.name): \(cluster.detector) watches \(cluster.shards) of 256 shards"
+        let scope =
+            cluster.scope == .cluster
+            ? "\(counted(cluster.detectors, "detector")) registered"
+            : "its verdicts are local: \(cluster.problem ?? "it has not joined yet")"
+        return "\(part); \(scope)".escapingControls
+    }
+
     private static func lines(_ security: SecurityStatus) -> [String] {
         var lines = security.problems.map {
             "invalid role file, whose old rules stay in effect: \($0.escapingControls)"
@@ -166,6 +175,7 @@ struct StatusCommand: AsyncParsableCommand {
                 "; other policies for \(counted(overrides.groups, "group")) and \(counted(overrides.nodes, "single node"))"
         }
         if let gossip = service.gossip { lines += Self.lines(gossip) }
+        if let cluster = service.cluster { lines.append(Self.line(cluster)) }
         if let security = service.security { lines += Self.lines(security) }
         if let reason = service.httpFailure { lines.append("no HTTP: \(reason.escapingControls)") }
         for scope in service.holds ?? [] {

@@ -43,6 +43,12 @@ final class SubscriberThread: Sendable {
         }
     }
 
+    /// - Parameter follow: Returns when its argument is signalled.
+    convenience init(_ follow: @escaping @Sendable (WakeUp) throws -> Void) throws {
+        let wakeUp = try WakeUp()
+        try self.init(wakeUp, wakeUp) { try follow($0) }
+    }
+
     private init<Subscriber: ~Copyable>(
         _ subscriber: consuming sending Subscriber, _ wakeUp: WakeUp,
         run: @escaping @Sendable (inout Subscriber) throws -> Void

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ChildProcesses
 import CommandSupport
+import DetectorCluster
 import Evaluation
 import HeartbeatProtocol
 import PhiAccrual
@@ -30,6 +31,9 @@ struct WatchCommand: AsyncParsableCommand {
 
             With several --from, it prints only the verdicts on which a quorum of those detectors agrees, with their votes. \
             docs/how-to/high-availability.md explains them. If commands are slow, a suspicion that has ended meanwhile may then be left out.
+
+            With --cluster and --etcd, it prints the verdicts of a cluster of detectors. Each has the revision in which etcd \
+            stored it. If etcd has compacted the events after a cursor, the last change of each node since then follows instead.
 
             The exit status is 1 if a command failed, and so did all its repetitions. It is 2 if no detector was reached.
 
@@ -116,6 +120,9 @@ struct WatchCommand: AsyncParsableCommand {
         name: .customLong("for"), help: ArgumentHelp("Stop after this time.", valueName: "duration"),
         transform: Parsing.duration)
     var time: Duration?
+    @OptionGroup(title: "Cluster") var cluster: ClusterOptions
+    @Option(help: ArgumentHelp("Begin with the events of a cluster after this revision.", valueName: "number"))
+    var afterRevision: Int64?
     @OptionGroup(title: "Security") var keys: KeyOptions
 
     enum RequiredCause: String, ExpressibleByArgument, CaseIterable { case timeout }
@@ -136,6 +143,16 @@ struct WatchCommand: AsyncParsableCommand {
         if !detectors.isVoting, undecidedAfter != nil || requireCause != nil {
             throw ValidationError(
                 "--undecided-after and --require-cause are about votes: add --quorum, or a second --from")
+        }
+        if try cluster.access(isInsecure: keys.isInsecure) != nil,
+            detectors.isVoting || !(detectors.from + detectors.control).isEmpty
+        {
+            throw ValidationError(
+                "a cluster counts the votes itself: use either --cluster, or --from, --control, and --quorum")
+        }
+        if let afterRevision, cluster.cluster == nil || start != nil || !(0..<1 << 49).contains(afterRevision) {
+            throw ValidationError(
+                "--after-revision needs --cluster and the revision of one of its events, and replaces --start")
         }
         let needsCommand = [
             ("--cursor", cursor != nil), ("--retry", retry > 0), ("--on-failure", onFailure != nil),
@@ -164,7 +181,7 @@ struct WatchCommand: AsyncParsableCommand {
 
     func run() async throws {
         let signals = await trapStopSignals()  // before the first command starts
-        var quorum = try detectors.detectors(keys.secured)
+        var quorum = try detectors.detectors(cluster.cluster == nil ? keys.secured : { $0 })
         (quorum.undecidedAfter, quorum.requiresTimeout) = (undecidedAfter ?? quorum.undecidedAfter, requireCause != nil)
         if let warning = quorum.warning { Console.note(warning) }
         let file = try cursor.map { try CursorFile(path: $0) }
@@ -180,23 +197,18 @@ struct WatchCommand: AsyncParsableCommand {
         let view = FeedView(
             filter: try filter, text: asJSON ? nil : EventText(times: times.text()), hooks: hooks,
             known: start == nil ? known : nil, onError: { report.yield($0) })
-        let subscriber =
-            detectors.isVoting
-            ? try SubscriberThread(quorum, skipsState: start == .now) { view.show($0) }
-            : try SubscriberThread(
-                events: quorum.detectors[0].events, control: quorum.detectors[0].control,
-                from: start ?? (file == nil ? .snapshot : .now), after: known
-            ) { view.show($0) }
-        try quorum.detectors.map(\.events).reportSecurityProblems(as: .subscribe, unless: { view.isReceiving })
+        let subscriber = try subscribe(view, to: quorum, after: known)
         let first = FirstProblem()
-        await untilStopped(by: signals) { [time, timeout, quorum] in
+        await untilStopped(by: signals) { [time, timeout, quorum, name = cluster.cluster] in
             await withTaskGroup { group in
                 group.addTask { for await _ in subscriber.ended {} }
                 group.addTask { try? await Task.sleep(for: time ?? .forever) }
                 group.addTask { for await error in problems { return first.note(error) } }
                 group.addTask {
                     guard (try? await Task.sleep(for: timeout)) != nil else { return }
-                    if !view.isConnected { return first.note(NoDetector(quorum: quorum, timeout: timeout)) }
+                    if !view.isConnected {
+                        return first.note(NoDetector(quorum: quorum, cluster: name, timeout: timeout))
+                    }
                     try? await Task.sleep(for: .forever)
                 }
                 await group.next()
@@ -212,10 +224,31 @@ struct WatchCommand: AsyncParsableCommand {
             if hooks.hasFailures { throw ExitCode(1) }
         }
     }
+
+    private func subscribe(_ view: FeedView, to quorum: Quorum, after known: EventCursor?) throws -> SubscriberThread {
+        let start = start ?? (cursor == nil ? .snapshot : .now)
+        if let (name, etcd) = try cluster.access(isInsecure: keys.isInsecure) {
+            let position =
+                known.map { (Optional($0.epoch), $0.through) }
+                ?? afterRevision.map { (nil, ClusterEvent.lastSequence(of: $0)) }
+            return try SubscriberThread { stop in
+                var feed = ClusterFeed(cluster: name, etcd: etcd, from: start, after: position, stop: stop)
+                try feed.run { view.show($0) }
+            }
+        }
+        let subscriber =
+            detectors.isVoting
+            ? try SubscriberThread(quorum, skipsState: start == .now) { view.show($0) }
+            : try SubscriberThread(
+                events: quorum.detectors[0].events, control: quorum.detectors[0].control, from: start, after: known
+            ) { view.show($0) }
+        try quorum.detectors.map(\.events).reportSecurityProblems(as: .subscribe, unless: { view.isReceiving })
+        return subscriber
+    }
 }
 
 /// Why a watcher had to end.
-private final class FirstProblem: Sendable {
+final class FirstProblem: Sendable {
     private let first = Mutex<(any Error)?>(nil)
     var error: (any Error)? { first.withLock { $0 } }
     func note(_ error: any Error) { first.withLock { $0 = $0 ?? error } }
@@ -224,9 +257,11 @@ private final class FirstProblem: Sendable {
 /// No detector was reached in time.
 private struct NoDetector: Error, CustomStringConvertible {
     let quorum: Quorum
+    let cluster: String?
     let timeout: Duration
     var description: String {
         let (endpoint, time) = (quorum.detectors[0].events, timeout.nanoseconds.seconds.formattedDuration)
+        if let cluster { return "the cluster \(cluster) could not be read within \(time)" }
         guard quorum.detectors.count == 1 else {
             return
                 "fewer than \(quorum.required) of the detectors could vote within \(time): 'phi status' with the same --from shows which answer"

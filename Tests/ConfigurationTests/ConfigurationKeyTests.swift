@@ -21,7 +21,9 @@ import Testing
         let option = try #require(ConfigurationOption.all.first { $0.name == name })
         let settings = try option.settings([option.example])
         #expect(settings.count == 1)
-        let effective = try read("security: {key: a, roles: b}", options: settings, lateness: { _ in try .bare() })
+        let effective = try read(
+            "security: {key: a, roles: b}\ncluster: {name: a, etcd: 'https://e'}", options: settings,
+            lateness: { _ in try .bare() })
         #expect(effective.yaml.contains { $0.hasSuffix("# \(name)") }, "\(effective.yaml)")
         #expect(try option.settings([]).isEmpty)
     }
@@ -44,7 +46,8 @@ import Testing
             "maintenance: [{group: a, cron: 0 3 * * 0, for: 1h}]",
             "hold: off", "on_close: off", "damping: {}", "trust_again_after: 2", "state: s", "record: r",
             "limits: {events: 1}",
-            "http: off", "security: {ipc_mode: 0660}", "insecure: true", "log: json", "log_level: debug",
+            "http: off", "cluster: {replicas: 3}", "security: {ipc_mode: 0660}", "insecure: true", "log: json",
+            "log_level: debug",
         ]
         let keys = changes.compactMap { $0.split(separator: ":").first.map(String.init) }
         #expect(keys == ConfigurationKey.all.map(\.name))

@@ -39,7 +39,9 @@ import Testing
             effectivePolicy: .init(policy: .phi(8)), from: .new, to: .learning, at: Instant(nanoseconds: 0),
             evidence: Evidence(
                 phi: nil, silence: 0, expected: nil, timeout: nil, missing: 0, senderLate: nil, ownLate: 0, samples: 0))
-        let message = EventMessage.transition(TransitionMessage(transition, level: "suspect", at: place))
+        var change = TransitionMessage(transition, level: "suspect", at: place)
+        change.scope = .local
+        let message = EventMessage.transition(change)
         #expect(try names(in: ["Fields of all events", "Fields of transitions"]) == keys(of: message))
         let notice = EventMessage.notice(NoticeMessage(.stopped, at: place))
         #expect(try names(in: ["Fields of all events", "Fields of notices"]) == keys(of: notice))
@@ -57,12 +59,13 @@ import Testing
                 .feedBehind(.zero), .feedCaughtUp(.zero), .stateStoreLost(""), .recordingStopped(""),
                 .tuned(level: "suspect", scope: .everyone, .phi(8), effectivePolicy: policy),
                 .tuned(level: "suspect", scope: .everyone, nil, effectivePolicy: policy), .reloaded(""),
-                .holdReleased(group: nil), .duplicateAgent(try NodeIdentity(group: "a", name: "b")),
+                .holdReleased(group: nil), .duplicateAgent(try NodeIdentity(group: "a", name: "b")), .clusterJoined(""),
+                .clusterLost(""),
             ] + AccessNotice.Code.allCases.map { .access(AccessNotice($0, "")) }
         for notice in notices {
             switch notice {  // A new case does not compile here: add it to the list above, too.
             case .started, .stopped, .observed, .pausedRepeatedly, .restarted, .unnamed, .limitReached, .socketReset,
-                .feedBehind, .access,
+                .feedBehind, .access, .clusterJoined, .clusterLost,
                 .feedCaughtUp, .stateStoreLost, .recordingStopped, .tuned, .reloaded, .duplicateAgent, .holdReleased:
                 break
             }

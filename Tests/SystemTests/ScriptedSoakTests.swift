@@ -25,10 +25,27 @@ extension SystemTests.Soaks {
     @Test(Soak.quorum.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `a quorum finds each death and each restart once`() async throws { try await runScript(of: .quorum) }
 
-    private func runScript(of soak: Soak) async throws {
+    /// `tools/test --all` finds it by its name, and runs it beside the other system tests.
+    @Test(
+        Soak.fleet.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython),
+        .enabled(
+            if: ["/usr/bin/etcd", "/usr/bin/etcdctl", "/usr/sbin/nginx"].allSatisfy(FileManager.default.fileExists),
+            "needs etcd and nginx: run tools/setup --all-tests"),
+        arguments: [
+            "refusals", "outages", "examples", "hooks", "leaders", "kill_leader", "kill_detector", "kill_both", "cut",
+            "pause",
+            "compact",
+            "restart_all",
+        ])
+    func `a cluster on etcd keeps its promises`(part: String) async throws {
+        try await runScript(of: .fleet, part: part)
+    }
+
+    private func runScript(of soak: Soak, part: String = "") async throws {
         try await TestBed.run { bed in
             let script = try bed.python(
-                .tool("soaks/\(soak.rawValue).py"), "--phi", try TestBed.phi, "--short", "--seed", "\(try soak.seed())")
+                .tool("soaks/\(soak.rawValue).py"), "--phi", try TestBed.phi, "--short", "--seed", "\(try soak.seed())",
+                part)
             try await script.expectSuccess()
         }
     }

@@ -10,6 +10,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case coldStart = "cold-start"  // kills and stops young nodes, and closes connections: for 20 s or 20 minutes
     case corruption  // damages files of a state folder after a crash: 60 or 1,000 times
     case faults  // simulates random mixtures of all faults: the same 2,000 each time, or 20,000 new ones
+    case fleet  // kills, cuts, and stops etcd and three detectors that share 300 nodes, or 10,000 in ten rounds
     case frames  // sends mutated frames to all ports: 100,000 or ten million
     case gossip  // stops and kills agents: 6, or 60 beside those of Serf; simulates 30, or 1,000 and 10,000
     case groups  // freezes 20 groups of nodes that beat at very different intervals

@@ -66,7 +66,7 @@ class Run(contextlib.ExitStack):
         parser.add_argument("--seed", type=int, default=random.randrange(10**9))
         parser.add_argument("parts", nargs="*", help="run only these parts")
         options = parser.parse_args()
-        self.phi, self.short, self.seed, self.parts = options.phi, options.short, options.seed, options.parts
+        self.phi, self.short, self.seed, self.parts = options.phi, options.short, options.seed, list(filter(None, options.parts))
         self.random, self.failed = random.Random(self.seed), False
         sys.stdout.reconfigure(line_buffering=True)
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
@@ -178,6 +178,38 @@ def get(address, path, **headers):
             return response.status, response.read().decode()
     except (OSError, http.client.HTTPException) as error:
         return 0, str(error)
+
+
+class Cable:
+    """Forwards TCP connections to ports of this machine, or to sockets in files. While it is cut, bytes wait, as in a network that drops them, and arrive late."""
+
+    def __init__(self, run, *targets):
+        self.is_whole, self.addresses = threading.Event(), []
+        self.is_whole.set()
+        for target in targets:
+            listener = run.enter_context(socket.create_server(("127.0.0.1", 0)))
+            self.addresses.append(f"127.0.0.1:{listener.getsockname()[1]}")
+            threading.Thread(target=self._accept, args=(listener, target), daemon=True).start()
+
+    def _accept(self, listener, target):
+        with contextlib.suppress(OSError):
+            while True:
+                near, is_port = listener.accept()[0], isinstance(target, int)
+                far = socket.socket(socket.AF_INET if is_port else socket.AF_UNIX)
+                for end in (near, far)[:1 + is_port]:
+                    end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                if far.connect_ex(("127.0.0.1", target) if is_port else target):
+                    near.close()
+                    continue
+                for ends in [(near, far), (far, near)]:
+                    threading.Thread(target=self._forward, args=ends, daemon=True).start()
+
+    def _forward(self, source, target):
+        with contextlib.suppress(OSError):
+            while (data := source.recv(1 << 20)) and self.is_whole.wait():
+                target.sendall(data)
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_RDWR)
 
 
 class Notifications:

@@ -1,91 +1,26 @@
 """Three detectors watch the same nodes, and 'phi watch' counts their votes, while detectors and nodes fail."""
-import json
 import shutil
 import signal
 import subprocess
 import sys
-import threading
 import time
 from pathlib import Path
 
-import zmq
-
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from live import Run, quantile, until
-from secured import heartbeat
+from live import Run, quantile
 from served import Detector
+from watched import Nodes, Reader
 
 
-class Fleet:
-    """Nodes with a connection to each detector. `is_lost(node, detector)` is the network."""
-
+class Fleet(Nodes):
     def __init__(self, run, size, interval, *options):
-        self.run, self.interval, self.is_lost = run, interval, lambda node, detector: False
-        self.detectors = [Detector(run, f"--state=state-{number}", *options) for number in range(3)]
-        self.starts, self.deaths, self.restarts = {node: (1, 0) for node in range(size)}, {}, set()
-        self.round, self.ended = 0, threading.Event()
-        sender = threading.Thread(target=self.send)
-        sender.start()
-        run.callback(sender.join)
-        run.callback(self.ended.set)
-
-    def send(self):
-        sockets, start = [zmq.Context.instance().socket(zmq.PUB) for _ in self.detectors], time.time()
-        for socket, detector in zip(sockets, self.detectors):
-            socket.linger, socket.immediate = 0, 1
-            socket.connect(detector.at["heartbeats"])
-        while not self.ended.is_set():
-            for node, (incarnation, first) in self.starts.items():
-                time.sleep(max(0, start + (self.round + node / len(self.starts)) * self.interval - time.time()))
-                for number, socket in enumerate(sockets):
-                    if (node, incarnation) not in self.deaths and not self.is_lost(node, number):
-                        socket.send(heartbeat(f"g/{node}", self.round - first, incarnation, self.interval))
-            self.round += 1
-        for socket in sockets:
-            socket.close()
-
-    def kill(self, count):
-        victims = [(node, self.starts[node][0]) for node in self.run.random.sample(list(self.starts), count)]
-        self.deaths.update(dict.fromkeys(victims, time.time()))
-        return victims
-
-    def restart(self, nodes):
-        for node in nodes:
-            self.starts[node] = (self.starts[node][0] + 1, self.round)
-            self.restarts.add((node, self.starts[node][0]))
+        super().__init__(run, [Detector(run, f"--state=state-{number}", *options) for number in range(3)], size, interval)
 
     def options(self, numbers=(0, 1, 2)):
         return [f"--{option}={self.detectors[number].at[kind]}" for number in numbers for option, kind in [("from", "events"), ("control", "control")]]
 
-
-class Reader:
-    def __init__(self, fleet, numbers, *options):
-        self.fleet, self.parsed = fleet, []
-        self.program = fleet.run.start(fleet.run.phi, "watch", *fleet.options(numbers), "--timeout=2m", *options)
-
-    def events(self, **wanted):
-        self.parsed += [{**json.loads(line), "received": at} if line.startswith("{") else {} for at, line in self.program.lines[len(self.parsed):]]
-        return [event for event in self.parsed if all(event.get(key) == value for key, value in wanted.items())]
-
-    def suspicions(self):
-        return [((int(event["node"]), event["incarnation"]), event["received"]) for event in self.events(level="suspect", to="suspected")]
-
-    def suspects(self, starts):
-        """Whether that is the present verdict on all of them."""
-        last = {(int(event["node"]), event["incarnation"]): event["to"] for event in self.events(level="suspect")}
-        return all(last.get(start) == "suspected" for start in starts)
-
-    def restarts(self):
-        return [(int(event["node"]), event["numbers"]["new_incarnation"]) for event in self.events(code="restarted")]
-
-    def until(self, what, find):
-        return until(what, find, self.program)
-
-    def summary(self):
-        deaths, found = self.fleet.deaths, self.suspicions()
-        times = [at - deaths[start] for start, at in found if at > deaths.get(start, at)]
-        return (f"{len(times)} of {len(deaths)} deaths after {quantile(times, 0.5):.2f} s (p50), {quantile(times, 0.99):.2f} s (p99); "
-                f"{len(found) - len(times)} false suspicions")
+    def reader(self, numbers, *options):
+        return Reader(self, *self.options(numbers), *options)
 
 
 def crash(fleet, readers, count):
@@ -100,7 +35,7 @@ def crash(fleet, readers, count):
 def faults(run):
     """one detector is cut off from half of the nodes, stopped, and killed; then a second one is stopped"""
     fleet = Fleet(run, 300, 0.5 if run.short else 1, *["--level=suspect=mistakes=1/1d,after=1500ms,within=2s"] * run.short)
-    merged, (single, other, faulty) = Reader(fleet, (0, 1, 2), "--undecided-after=1s"), (Reader(fleet, [number]) for number in range(3))
+    merged, (single, other, faulty) = fleet.reader((0, 1, 2), "--undecided-after=1s"), (fleet.reader([number]) for number in range(3))
     third = fleet.detectors[2]
     merged.until("all nodes", lambda: len({event["node"] for event in merged.events(to="trusted")}) == 300)
 
@@ -111,9 +46,9 @@ def faults(run):
             time.sleep(3)
             crash(fleet, [merged, single], 8)
 
-    fleet.is_lost = lambda node, detector: detector == 2 and node % 2
+    fleet.cable.is_whole.clear()
     crashes(45)
-    fleet.is_lost = lambda node, detector: False
+    fleet.cable.is_whole.set()
     if not run.short:
         crashes(10)
         third.program.send_signal(signal.SIGSTOP)
@@ -161,7 +96,7 @@ def refusals(run):
 def loss(run):
     """the way to one detector begins to lose 30 % of the heartbeats"""
     fleet = Fleet(run, 300, 1)
-    readers = {f"{required} of {len(numbers)}": Reader(fleet, numbers, f"--quorum={required}", "--undecided-after=1ms")
+    readers = {f"{required} of {len(numbers)}": fleet.reader(numbers, f"--quorum={required}", "--undecided-after=1ms")
                for required, numbers in [(2, (0, 1, 2)), (1, (0, 1, 2)), (2, (1, 2))]}
     time.sleep(30)
     fleet.is_lost, start = lambda node, detector: detector == 2 and run.random.random() < 0.3, time.time()

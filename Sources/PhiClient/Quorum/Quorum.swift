@@ -85,7 +85,7 @@ public struct Votes: Codable, Hashable, Sendable {
     }
     /// What one detector says about one start of a node at one level. All but `detector` and `reason` are from its last transition.
     public struct Opinion: Codable, Hashable, Sendable {
-        /// Its endpoint for events.
+        /// Its endpoint for events, or its name in a cluster on etcd.
         public var detector: String
         /// Nil if it has a vote.
         public var reason: Absence?
@@ -97,6 +97,14 @@ public struct Votes: Codable, Hashable, Sendable {
         public var cause: String?
         /// Detectors may have different ones.
         public var policy: String?
+
+        package init(
+            detector: String, reason: Absence?, verdict: String?, life: UInt32? = nil, cause: String? = nil,
+            policy: String? = nil
+        ) {
+            (self.detector, self.reason, self.verdict) = (detector, reason, verdict)
+            (self.life, self.cause, self.policy) = (life, cause, policy)
+        }
     }
     /// The level that was voted on.
     public var level: String
@@ -114,7 +122,9 @@ public struct Votes: Codable, Hashable, Sendable {
         case agreeing = "for"
     }
 
-    mutating func add(_ opinion: Opinion, agrees: Bool) {
+    package init(level: String, required: Int) { (self.level, self.required) = (level, required) }
+
+    package mutating func add(_ opinion: Opinion, agrees: Bool) {
         if opinion.reason != nil {
             missing.append(opinion)
         } else if agrees {
@@ -124,7 +134,7 @@ public struct Votes: Codable, Hashable, Sendable {
         }
     }
 
-    var sentence: String {
+    package var sentence: String {
         let others = (against + missing).map { "\($0.detector): \($0.reason?.rawValue ?? $0.verdict ?? "")" }
         return "Votes: \(agreeing.count) of \(agreeing.count + others.count)"
             + (others.isEmpty ? "." : " (\(others.joined(separator: ", "))).")

@@ -1,0 +1,113 @@
+import PhiAccrual
+import PhiClient
+
+/// Counts the opinions on one node. Every detector comes to the same result from the same keys.
+///
+/// A verdict needs a majority of the detectors that have a vote on the node. Unlike the fixed quorum of a reader, that may be one vote alone.
+struct ClusterBallot {
+    /// An owner of the node, or another detector that still has an opinion.
+    struct Voter {
+        var name: String
+        /// Why it has no vote on any node of this group; nil if it has one.
+        var absence: Votes.Absence?
+        var opinion: Opinion?
+    }
+    /// A verdict that has a majority.
+    struct Motion {
+        var verdict: Verdict
+        var votes: Votes
+        /// The detectors whose evidence explains it. Only they write it.
+        var authors: [String]
+    }
+    let voters: [Voter]
+    let record: NodeRecord?
+    let levels: [String]
+
+    /// A start of the node that the cluster has not accepted yet, with the verdict on it at the first level.
+    var newStart: (incarnation: UInt32, motion: Motion)? {
+        for incarnation in Set(established.filter(isNewer).map(\.incarnation)).sorted(by: >) {
+            if let motion = majority(on: incarnation, level: 0) { return (incarnation, motion) }
+        }
+        return nil
+    }
+
+    func motion(on incarnation: UInt32, level: Int) -> Motion? {
+        let isKnown = established.contains { $0.incarnation == incarnation || $0[0].verdict == .trusted }
+        return isKnown ? majority(on: incarnation, level: level) : silence(of: incarnation, level: level)
+    }
+
+    /// Whether every detector that knew the node has forgotten it.
+    var isForgotten: Bool {
+        let opinions = voters.compactMap(\.opinion)
+        return !opinions.isEmpty && opinions.allSatisfy(\.isForgotten)
+    }
+
+    func forgetting(level: Int) -> Motion {
+        count(.forgotten, level: level, hasVote: { $0 != nil }, agrees: \.isForgotten)
+    }
+
+    private var established: [Opinion] { voters.compactMap(\.opinion).filter(\.isEstablished) }
+
+    /// Clocks of nodes may be wrong, so a start that is heard now counts more than a higher number.
+    private func isNewer(_ opinion: Opinion) -> Bool {
+        guard let record else { return true }
+        guard opinion.incarnation != record.incarnation else { return false }
+        let isUp = opinion[0].verdict == .trusted
+        guard record.former.contains(opinion.incarnation) else {
+            return isUp || opinion.incarnation > record.incarnation
+        }
+        // The node uses a number again, or this detector is behind.
+        return isUp && established.allSatisfy { $0.incarnation == opinion.incarnation }
+    }
+
+    /// A detector that trusts another start votes against. One that suspects another start knows nothing of this one.
+    private func majority(on incarnation: UInt32, level: Int) -> Motion? {
+        func hasVote(_ opinion: Opinion?) -> Bool {
+            guard let opinion, opinion.isEstablished else { return false }
+            return opinion.incarnation == incarnation || opinion[0].verdict == .trusted
+        }
+        return [Verdict.left, .suspected, .trusted].lazy.map { verdict in
+            count(verdict, level: level, hasVote: hasVote) {
+                // One that suspects a node that left has missed its goodbye.
+                let said = $0[level].verdict
+                return $0.incarnation == incarnation && (said == verdict || verdict == .left && said == .suspected)
+            }
+        }.first(where: \.isPassed)
+    }
+
+    /// No detector has heard this start: it died while it had no owner, or is only expected. Then all owners vote on their silence.
+    private func silence(of incarnation: UInt32, level: Int) -> Motion? {
+        let hasLeft = voters.contains { $0.opinion?.incarnation == incarnation && $0.opinion?[level].verdict == .left }
+        var motion = count(hasLeft ? .left : .suspected, level: level, hasVote: { _ in true }) {
+            [.suspected, .left].contains($0[level].verdict)
+        }
+        if motion.authors.isEmpty { motion.authors = motion.votes.agreeing.map(\.detector) }
+        return motion.isPassed ? motion : nil
+    }
+
+    private func count(_ verdict: Verdict, level: Int, hasVote: (Opinion?) -> Bool, agrees: (Opinion) -> Bool) -> Motion
+    {
+        var votes = Votes(level: levels[level], required: 0)
+        for voter in voters {
+            let said = voter.opinion?[level]
+            votes.add(
+                Votes.Opinion(
+                    detector: voter.name, reason: voter.absence ?? (hasVote(voter.opinion) ? nil : .noOpinion),
+                    verdict: said?.verdict.rawValue, life: voter.opinion?.life, cause: said?.cause, policy: said?.policy
+                ),
+                agrees: voter.opinion.map(agrees) ?? false)
+        }
+        votes.required = (votes.agreeing.count + votes.against.count) / 2 + 1
+        return Motion(
+            verdict: verdict, votes: votes,
+            authors: votes.agreeing.filter { $0.verdict == verdict.rawValue }.map(\.detector))
+    }
+}
+
+extension ClusterBallot.Motion {
+    fileprivate var isPassed: Bool { votes.agreeing.count >= votes.required && !authors.isEmpty }
+}
+
+extension Opinion {
+    var isEstablished: Bool { isHeard && !isForgotten }
+}

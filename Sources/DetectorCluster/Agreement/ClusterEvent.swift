@@ -1,0 +1,98 @@
+import HeartbeatProtocol
+import PhiAccrual
+import PhiClient
+
+/// An event of a cluster's feed.
+package struct ClusterEvent: Sendable {
+    package var message: EventMessage
+    /// Nil for a hold.
+    var opinions: Votes?
+    /// Nil until etcd has stored it.
+    var revision: Int64?
+
+    /// A sequence is the revision times this, plus the event's place within the revision.
+    package static let perRevision: UInt64 = 10_000
+
+    /// The sequence that no event of a revision exceeds.
+    package static func lastSequence(of revision: Int64) -> UInt64 {
+        UInt64(clamping: revision) * perRevision + perRevision - 1
+    }
+
+    /// That of the message, with the fields `opinions`, `revision`, and `votes`.
+    package var json: [UInt8] {
+        let added = Added(opinions: opinions, revision: revision, votes: opinions?.agreeing.count)
+        guard let json = try? WireJSON.encode(added), json.count > 2 else { return message.json }
+        return message.json.dropLast() + ",".utf8 + json.dropFirst()
+    }
+    private struct Added: Codable {
+        var opinions: Votes?
+        var revision: Int64?
+        var votes: Int?
+    }
+}
+
+extension ClusterEvent {
+    /// Nil for a deletion, and for a value that is no event.
+    init?(_ version: KeyVersion) {
+        struct Parts: Decodable {
+            let message: EventMessage, added: Added
+            init(from decoder: any Decoder) throws {
+                (message, added) = (try .init(from: decoder), try .init(from: decoder))
+            }
+        }
+        guard let parts = Stored<Parts>(version).value, parts.message.place.sequence < Self.perRevision else {
+            return nil
+        }
+        self.init(message: parts.message, opinions: parts.added.opinions, revision: version.revision)
+        message.place.sequence += UInt64(clamping: version.revision) * Self.perRevision
+    }
+}
+
+/// Writes the events of one transaction, and numbers them within it.
+struct EventWriter {
+    private var place: EventPosition
+
+    init(epoch: UInt64, at time: Timestamp) { place = EventPosition(epoch: epoch, sequence: 0, previous: 0, at: time) }
+
+    private mutating func nextPlace() -> EventPosition {
+        place.sequence += 1
+        return place
+    }
+
+    /// - Parameter evidence: The last transition of the detector that writes; nil if it does not know the node.
+    mutating func transition(
+        of node: NodeIdentity, from before: Verdict, to record: NodeRecord, _ motion: ClusterBallot.Motion,
+        evidence: TransitionMessage?, labels: [String: String]
+    ) -> [UInt8] {
+        var message = evidence ?? TransitionMessage(about: node, level: motion.votes.level)
+        (message.place, message.from, message.to, message.scope) = (nextPlace(), before, motion.verdict, .cluster)
+        (message.incarnation, message.life, message.labels) = (record.incarnation, record.life, labels)
+        message.explanation =
+            evidence.map { "\(motion.votes.sentence) \($0.explanation)" } ?? "No detector knows the node any more."
+        return ClusterEvent(message: .transition(message), opinions: motion.votes).json
+    }
+
+    mutating func restart(
+        of node: NodeIdentity, from old: UInt32, to record: NodeRecord, labels: [String: String], _ votes: Votes
+    ) -> [UInt8] {
+        var notice = NoticeMessage(code: Notice.Code.restarted.rawValue, about: node, at: nextPlace())
+        notice.numbers = [
+            "old_incarnation": Double(old), "new_incarnation": Double(record.incarnation), "life": Double(record.life),
+        ]
+        (notice.labels, notice.explanation) = (labels, "\(node) was started again. \(votes.sentence)")
+        return ClusterEvent(message: .notice(notice), opinions: votes).json
+    }
+
+    mutating func hold(_ scope: GroupName, begins: Bool, holding: Int, of detectors: Int) -> [UInt8] {
+        let phase: HoldChange.Phase = begins ? .begins : .released
+        var notice = NoticeMessage(code: phase.rawValue, about: nil, at: nextPlace())
+        (notice.kind, notice.group) = (.hold, scope == .all ? nil : scope.description)
+        notice.numbers = ["holding": Double(holding), "detectors": Double(detectors)]
+        let subject = notice.group.map { "group \($0)" } ?? "all groups"
+        notice.explanation =
+            begins
+            ? "Many nodes fell silent at once, and \(holding) of \(counted(detectors, "detector")) hold the suspicions in \(subject)."
+            : "No detector holds the suspicions in \(subject) any more."
+        return ClusterEvent(message: .notice(notice)).json
+    }
+}

@@ -1,0 +1,66 @@
+import PhiAccrual
+
+/// The keys of one cluster in etcd. `docs/reference/cluster.md` describes their values.
+struct ClusterKeys: Sendable {
+    /// What a key that detectors read stands for.
+    enum Meaning: Equatable {
+        case definition, formerLife
+        case detector(String), hold(GroupName), leader(GroupName)
+        case node(NodeIdentity), opinion(NodeIdentity, detector: String), presence(NodeIdentity)
+    }
+    let prefix: String
+
+    init(cluster: String) { prefix = "/phi/\(cluster)/" }
+
+    var definition: String { prefix + "cluster" }
+    var formerLife: String { prefix + "life" }
+    var lastWriter: String { prefix + "last-writer" }
+    var detectors: KeyRange { .below(prefix + "detectors/") }
+    func detector(_ name: String) -> String { detectors.start + name }
+    func hold(_ scope: GroupName) -> String { "\(prefix)hold/\(scope)" }
+    func leader(_ group: GroupName) -> String { "\(prefix)leader/\(group)" }
+    func node(_ node: NodeIdentity) -> String { "\(prefix)nodes/\(node)" }
+    func opinions(on node: NodeIdentity) -> KeyRange { .below("\(prefix)opinions/\(node)/") }
+    func opinion(on node: NodeIdentity, of detector: String) -> String { opinions(on: node).start + detector }
+    func presence(_ node: NodeIdentity) -> String { "\(prefix)present/\(node)" }
+
+    /// The events. They sort last, so one watch gives a detector all other keys.
+    var feed: KeyRange { .below(prefix + "verdicts/") }
+    var state: KeyRange { KeyRange(start: prefix, end: feed.start) }
+    func verdict(on node: NodeIdentity, level: String) -> String { "\(feed.start)\(level)/\(node)" }
+    func restartNotice(_ node: NodeIdentity) -> String { "\(feed.start)-/restarted/\(node)" }
+    func holdNotice(_ scope: GroupName) -> String { "\(feed.start)-/hold/\(scope)" }
+
+    /// Nil for a key that this version does not know.
+    func meaning(of key: String) -> Meaning? {
+        let parts = key.utf8.dropFirst(prefix.utf8.count).split(separator: UInt8(ascii: "/")).map {
+            String(decoding: $0, as: UTF8.self)
+        }
+        let node = parts.count > 2 ? try? NodeIdentity(group: parts[1], name: parts[2]) : nil
+        return switch (parts.first, parts.count) {
+        case ("cluster", 1): .definition
+        case ("life", 1): .formerLife
+        case ("detectors", 2): .detector(parts[1])
+        case ("hold", 2): .hold(GroupName(parts[1]))
+        case ("leader", 2): .leader(GroupName(parts[1]))
+        case ("nodes", 3): node.map(Meaning.node)
+        case ("opinions", 4): node.map { .opinion($0, detector: parts[3]) }
+        case ("present", 3): node.map(Meaning.presence)
+        default: nil
+        }
+    }
+}
+
+/// The name of a group, compared by its bytes as keys are.
+struct GroupName: Hashable, Sendable, Codable, CustomStringConvertible {
+    private let bytes: [UInt8]
+
+    /// The scope of a hold of all nodes. No group can have this name.
+    static let all = GroupName("-")
+
+    init(_ name: String) { bytes = Array(name.utf8) }
+    var description: String { String(decoding: bytes, as: UTF8.self) }
+
+    init(from decoder: any Decoder) throws { self.init(try String(from: decoder)) }
+    func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
+}

@@ -1,0 +1,115 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+// What a detector writes besides the keys of single nodes.
+
+extension ClusterMember {
+    /// etcd allows 128 operations, of which a node's own take some.
+    static var maxBatch: Int { 100 }
+    /// Nodes that one call examines, so that the lease is renewed in time.
+    private static var maxExamined: Int { 2000 }
+
+    /// Whether `nextTransaction` may find something without a further change.
+    var hasWork: Bool { isRegistered && !(pending.isEmpty && pendingGroups.isEmpty) }
+
+    /// The next writes. Call it again once the view has them, or if they failed.
+    /// - Parameter limit: Maximum number of nodes or groups in it.
+    mutating func nextTransaction(limit: Int, at now: Instant, civil: Timestamp) -> Transaction? {
+        guard let definition = view.definition.value, !isNameTaken else { return nil }
+        let key = keys.detector(name)
+        guard isRegistered, view.detectors[name]?.value == registration else {
+            return Transaction(
+                conditions: [.revision(of: key, is: view.detectors[name]?.revision ?? 0)],
+                operations: [.put(key, json: registration, lease: lease)])
+        }
+        var events = EventWriter(epoch: definition.epoch, at: civil)
+        // Apart, so that no node is elected in the revision that ends its presence.
+        var parts = holds(&events, limit: limit)
+        if parts.isEmpty { parts = elections(definition, limit: limit) }
+        if parts.isEmpty { parts = nodeWrites(definition, &events, limit: limit, at: now) }
+        guard !parts.isEmpty else { return nil }
+        // The fence: nothing is written by a detector that has lost its lease, or that has missed a change of votes.
+        return Transaction(
+            conditions: [.lease(of: key, is: lease), .unchanged(keys.detectors, since: view.revision)],
+            // etcd counts only writes at the top towards its quota. Without this one, a cluster would go on until the disk is full.
+            operations: [.put(keys.lastWriter, json: name)] + parts.map(Transaction.Operation.nested))
+    }
+
+    /// A hold of the cluster lasts from when most detectors have it until none does.
+    private func holds(_ events: inout EventWriter, limit: Int) -> [Transaction] {
+        let detectors = view.detectors.values.compactMap(\.value)
+        var parts: [Transaction] = []
+        for scope in Set(detectors.flatMap(\.holds)).union(view.holds.keys) where parts.count < limit {
+            let (count, began) = (detectors.count { $0.isHolding(scope) }, view.holds[scope])
+            let begins = 2 * count > detectors.count && (scope == .all || view.holds[.all] == nil)
+            guard began == nil ? begins : count == 0 else { continue }
+            let notice = events.hold(scope, begins: began == nil, holding: count, of: detectors.count)
+            parts.append(
+                Transaction(
+                    conditions: [.revision(of: keys.hold(scope), is: began ?? 0)],
+                    operations: [
+                        began == nil ? .put(keys.hold(scope), notice) : .delete(keys.hold(scope)),
+                        .put(keys.holdNotice(scope), notice),
+                    ]))
+        }
+        return parts
+    }
+
+    private mutating func elections(_ definition: ClusterDefinition, limit: Int) -> [Transaction] {
+        var parts: [Transaction] = []
+        for group in pendingGroups where parts.count < limit {
+            if let election = election(in: group, definition) {
+                parts.append(election)
+            } else {
+                pendingGroups.remove(group)
+            }
+        }
+        return parts
+    }
+
+    /// The revision of the write is the leader's token. Nil while the leader is present.
+    private func election(in name: GroupName, _ definition: ClusterDefinition) -> Transaction? {
+        guard let group = view.groups[name] else { return nil }
+        if let leader = group.leader.value, let node = try? NodeIdentity(group: name.description, name: leader.node),
+            group.present[node]?.revision == leader.since
+        {
+            return nil
+        }
+        let key = keys.leader(name)
+        let unchanged = Transaction.Condition.revision(of: key, is: group.leader.revision)
+        guard
+            let (node, presence) = group.present.min(by: {
+                ($0.value.revision, $0.key.name) < ($1.value.revision, $1.key.name)
+            })
+        else { return Transaction(conditions: [unchanged], operations: [.delete(key)]) }
+        let leader = LeaderRecord(node: node.name, since: presence.revision, labels: presence.value ?? [:])
+        return Transaction(
+            conditions: [unchanged, .revision(of: keys.presence(node), is: presence.revision)],
+            operations: [.put(key, json: leader, lease: definition.presenceLease)])
+    }
+
+    private mutating func nodeWrites(
+        _ definition: ClusterDefinition, _ events: inout EventWriter, limit: Int, at now: Instant
+    ) -> [Transaction] {
+        var (parts, unfinished, formerLife) = ([Transaction](), [NodeIdentity](), view.formerLife.value ?? 0)
+        for _ in 0..<Self.maxExamined {
+            guard unfinished.count < limit, let node = pending.dequeue() else { break }
+            if let record = view.nodes[node]?.record.value, record.isForgotten, record.life > view.formerLife.value ?? 0
+            {
+                // Before its keys are deleted: if it returns, its life must be higher.
+                formerLife = max(formerLife, record.life)
+            } else if let part = writes(for: node, definition, &events, at: now) {
+                parts.append(part)
+            } else {
+                continue
+            }
+            unfinished.append(node)
+        }
+        for node in unfinished { examineSoon(node) }
+        guard formerLife > view.formerLife.value ?? 0 else { return parts }
+        let raise = Transaction(
+            conditions: [.revision(of: keys.formerLife, is: view.formerLife.revision)],
+            operations: [.put(keys.formerLife, json: formerLife)])
+        return parts + [raise]
+    }
+}

@@ -1,0 +1,131 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+// The values of a cluster's keys, as JSON.
+
+/// What all detectors of a cluster must agree on. The first one writes it.
+struct ClusterDefinition: Codable, Hashable, Sendable {
+    var id: String
+    /// Unix milliseconds at which it was written. Revisions of another epoch are no cursors in this one.
+    var epoch: UInt64
+    var levels: [String]
+    var replicas: Int
+    /// The level at which a node must be trusted to be present; nil without presence and leaders.
+    var presence: String?
+    /// The one lease of all keys of presence and leaders, which every detector renews.
+    var presenceLease: Int64
+
+    private enum CodingKeys: String, CodingKey {
+        case id, epoch, levels, replicas, presence
+        case presenceLease = "presence_lease"
+    }
+
+    /// Why a detector with the settings of `own` cannot be a member; nil if it can.
+    func difference(from own: ClusterDefinition) -> String? {
+        if levels != own.levels {
+            let (names, ownNames) = (levels.joined(separator: ", "), own.levels.joined(separator: ", "))
+            return "the cluster has the levels \(names), and this detector has \(ownNames): "
+                + "give all detectors the same levels in the same order"
+        }
+        if replicas != own.replicas {
+            return "the cluster has --replicas \(replicas), and this detector has \(own.replicas): use the same number"
+        }
+        guard presence != own.presence else { return nil }
+        let (theirs, mine) = (presence ?? "off", own.presence ?? "off")
+        return "the cluster has --presence \(theirs), and this detector has \(mine): use the same level"
+    }
+}
+
+/// A living detector.
+struct Registration: Codable, Hashable, Sendable {
+    var isListening = false
+    /// Groups whose suspicions it holds.
+    var holds: [GroupName] = []
+
+    private enum CodingKeys: String, CodingKey {
+        case holds
+        case isListening = "listening"
+    }
+
+    func isHolding(_ scope: GroupName) -> Bool { holds.contains(.all) || holds.contains(scope) }
+}
+
+/// What one detector says about one node.
+struct Opinion: Codable, Hashable, Sendable {
+    struct AtLevel: Codable, Hashable, Sendable {
+        var verdict = Verdict.new
+        var cause: String?
+        var policy: String?
+    }
+    var incarnation: UInt32
+    /// Counted by this detector.
+    var life: UInt32?
+    /// Whether it has had three heartbeats of the node.
+    var isHeard: Bool
+    var levels: [AtLevel]
+
+    private enum CodingKeys: String, CodingKey {
+        case incarnation, life, levels
+        case isHeard = "heard"
+    }
+
+    subscript(level: Int) -> AtLevel { levels.indices.contains(level) ? levels[level] : AtLevel() }
+    var isForgotten: Bool { self[0].verdict == .forgotten }
+}
+
+/// The verdicts of the cluster on one node.
+struct NodeRecord: Codable, Hashable, Sendable {
+    var incarnation: UInt32
+    /// The last starts before that one.
+    var former: [UInt32] = []
+    /// Each accepted restart adds 1.
+    var life: UInt32
+    /// By level.
+    var verdicts: [Verdict]
+    /// The node's timeout at the last verdict of each level, in seconds. A new owner waits that long for it.
+    var timeouts: [Double?] = []
+
+    private enum CodingKeys: String, CodingKey {
+        case incarnation, former, life, verdicts
+        case timeouts = "timeout_seconds"
+    }
+
+    subscript(level: Int) -> Verdict { verdicts.indices.contains(level) ? verdicts[level] : .new }
+    var isForgotten: Bool { self[0] == .forgotten }
+}
+
+/// The node of a group that has been present longest.
+struct LeaderRecord: Codable, Hashable, Sendable {
+    var node: String
+    /// The revision since which it is present.
+    var since: Int64
+    var labels: [String: String]
+}
+
+/// A value with the revision of its last write.
+struct Stored<Value: Decodable & Sendable>: Sendable {
+    /// Nil if the key does not exist, or cannot be parsed. Detectors then overwrite it.
+    var value: Value?
+    /// 0 if the key does not exist.
+    var revision: Int64 = 0
+    var lease: Int64 = 0
+
+    var exists: Bool { revision != 0 }
+}
+
+extension Stored {
+    init(_ version: KeyVersion?) {
+        guard let version, let bytes = version.value else {
+            self.init()
+            return
+        }
+        self.init(
+            value: try? WireJSON.decode(Value.self, from: bytes), revision: version.revision, lease: version.lease)
+    }
+}
+
+extension Transaction.Operation {
+    static func put(_ key: String, json value: some Encodable, lease: Int64 = 0) -> Self {
+        .put(key, (try? WireJSON.encode(value)) ?? [], lease: lease)
+    }
+}

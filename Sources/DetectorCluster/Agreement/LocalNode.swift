@@ -1,0 +1,42 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// What this detector's own events have said about a node.
+struct LocalNode: Sendable {
+    /// The last one of each level.
+    private(set) var transitions: [TransitionMessage?]
+    private(set) var labels: [String: String] = [:]
+    private var incarnation: UInt32 = 0
+    private var life: UInt32?
+    private(set) var isHeard = false
+
+    init(levels: Int) { transitions = Array(repeating: nil, count: levels) }
+
+    /// Nil while the node is being learned, and if it was forgotten before that ended.
+    var opinion: Opinion? {
+        let verdict = transitions[0]?.to ?? .new
+        guard ![.new, .learning].contains(verdict), verdict != .forgotten || isHeard else { return nil }
+        return Opinion(
+            incarnation: incarnation, life: life, isHeard: isHeard,
+            levels: transitions.map { .init(verdict: $0?.to ?? .new, cause: $0?.cause, policy: $0?.threshold.policy) })
+    }
+    var isForgotten: Bool { transitions[0]?.to == .forgotten }
+
+    mutating func apply(_ transition: TransitionMessage, level: Int) {
+        if level == 0, transition.from == .new { isHeard = false }
+        // Three heartbeats have two gaps.
+        if transition.to == .trusted || transition.from == .trusted || transition.samples >= 2 {
+            isHeard = true
+        }
+        (transitions[level], incarnation, life, labels) = (
+            transition, transition.incarnation, transition.life, transition.labels
+        )
+    }
+
+    /// A node that is back before its timeout stays trusted, without a transition.
+    mutating func apply(restart notice: NoticeMessage) {
+        guard let new = notice.numbers["new_incarnation"].flatMap(UInt32.init(exactly:)) else { return }
+        (incarnation, life, labels) = (new, notice.numbers["life"].flatMap(UInt32.init(exactly:)), notice.labels)
+
+    }
+}

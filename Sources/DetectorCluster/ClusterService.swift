@@ -1,0 +1,35 @@
+import DetectorService
+import EventLoop
+import HeartbeatProtocol
+import Logging
+import PhiConfiguration
+import ReceivingService
+import ServiceLifecycle
+
+/// Makes a detector a member of a cluster on etcd. It has its own thread, and no thread of the detector ever waits for it.
+package final class ClusterService: Service {
+    private let thread: ServiceThread
+
+    /// Starts. etcd need not be running.
+    package init(_ link: ClusterLink, _ configuration: ServiceConfiguration, logger: Logger) throws {
+        let (status, stop) = (link.status, try WakeUp())
+        let member = ClusterMember(
+            name: status.detector, cluster: status.name, levels: configuration.levels.map(\.name),
+            retention: configuration.retention, joinWithin: configuration.joinWithin)
+        if configuration.security.key == nil, configuration.cluster.presence != "off" {
+            logger.warning(
+                "without keys, any peer can state the labels of any node, such as its address in the keys of presence")
+        }
+        thread = try ServiceThread(
+            name: "phi-cluster",
+            owning: ClusterRun(
+                member, ClusterIdentity(cluster: status.name, configuration), etcd: configuration.cluster.etcd,
+                link: link,
+                logger: logger, stop: stop), until: stop
+        ) { try $0.run() }
+    }
+
+    /// Runs until the task is cancelled or the service group shuts down, and then leaves the cluster.
+    /// - Throws: If the cluster refuses the detector at its start.
+    package func run() async throws { try await thread.run(stoppingWith: thread.stop) }
+}

@@ -1,0 +1,25 @@
+/// Whose verdict an event is, in a cluster on etcd.
+public enum VerdictScope: String, Codable, Hashable, Sendable {
+    /// That of one detector which cannot use etcd at present.
+    case local
+    /// That of a majority.
+    case cluster
+}
+
+/// The condition of a detector in a cluster on etcd.
+public struct ClusterStatus: Codable, Hashable, Sendable {
+    /// The name of the cluster.
+    public var name: String
+    /// The name of this detector in it.
+    public var detector: String
+    /// `local` while the detector takes no part in the verdicts of the cluster.
+    public var scope = VerdictScope.local
+    /// Why it takes none; nil if it does, or has not tried yet.
+    public var problem: String?
+    /// Number of registered detectors, with this one; 0 while the scope is `local`.
+    public var detectors = 0
+    /// How many of the 256 shards it watches.
+    public var shards = 0
+
+    package init(name: String, detector: String) { (self.name, self.detector) = (name, detector) }
+}
