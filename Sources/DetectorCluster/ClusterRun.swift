@@ -69,7 +69,7 @@ struct ClusterRun: ~Copyable {
     private mutating func takePart() throws {
         guard link.listening != .stalled else {
             goOnAlone(because: "the detector no longer receives heartbeats")
-            return etcd.pause(Self.tick)
+            return etcd.pause(.seconds(1))
         }
         guard let (definition, revision) = try join() else { return }
         etcd.watch(member.keys.state, after: member.view.revision)
@@ -183,7 +183,7 @@ struct ClusterRun: ~Copyable {
 
     /// Restored nodes must be heard before their deadlines, however long etcd takes to say which.
     private mutating func receiveIfLate() {
-        if MonotonicClock.now - started > .seconds(1) { member.goOnAlone() }
+        if MonotonicClock.now - started > .seconds(1), !member.locals.isEmpty { member.goOnAlone() }
         exchangeWithDetector()
     }
 

@@ -23,6 +23,7 @@ struct Metrics: Sendable {
             text.addEvents(service)
             text.addCondition(service)
             text.addSecurity(service.security)
+            if let cluster = service.cluster { text.addCluster(cluster) }
             if let store = service.feed.store { text.addStore(store) }
         }
         text.addProcess(process, http)
@@ -122,6 +123,17 @@ extension Exposition {
         add(service.feed.lag)
         gauge("phi_subscribers", "Number of TCP connections to the event feed, up to five seconds ago.")
         add(service.subscribers)
+    }
+
+    fileprivate mutating func addCluster(_ cluster: ClusterStatus) {
+        gauge(
+            "phi_cluster_joined",
+            "1 while the detector takes part in the verdicts of its cluster on etcd. Only in a cluster.")
+        add(cluster.scope == .cluster)
+        gauge("phi_cluster_detectors", "Registered detectors of the cluster; 0 while this one cannot use etcd.")
+        add(cluster.detectors)
+        gauge("phi_cluster_shards", "How many of the 256 shards the detector watches. Only in a cluster.")
+        add(cluster.shards)
     }
 
     fileprivate mutating func addSecurity(_ security: SecurityStatus) {

@@ -63,16 +63,16 @@ package final class DetectorService: Service {
         let report = LoopReport(at: MonotonicClock.now)
         let limits = LimitLedger(configuration.limits)
         let feed = FeedReport(levels: configuration.levels.count)
-        monitor = ServiceMonitor(
-            levels: configuration.levels.map(\.name), bounds: configuration.limits, loop: report, feed: feed,
-            limits: limits, access: access,
-            requests: requests, inputs: inputs)
         cluster = try configuration.cluster.name.map {
             try ClusterLink(
                 ClusterStatus(name: $0, detector: configuration.cluster.detectorName), loop: report, requests: requests,
                 publisher: inputs)
         }
         cluster?.reports.put(.restored(recovered.verdicts))
+        monitor = ServiceMonitor(
+            levels: configuration.levels.map(\.name), bounds: configuration.limits, loop: report, feed: feed,
+            limits: limits, access: access, cluster: cluster,
+            requests: requests, inputs: inputs)
         var start = DetectorLoopStart(
             configuration: configuration, recovered: recovered, context: context, source: source, requests: requests,
             publisher: inputs, access: access,

@@ -13,6 +13,7 @@ package struct ServiceMonitor: Sendable {
     let feed: FeedReport
     let limits: LimitLedger
     let access: AccessControl
+    let cluster: ClusterLink?
     let requests: Mailbox<DetectorLoopInput>
     let inputs: Mailbox<EventPublisherInput>
 
@@ -37,7 +38,7 @@ package struct ServiceMonitor: Sendable {
         return ServiceMeasurements(
             levels: levels, listening: turn.listening, sinceLastTurn: now - turn.at, holds: turn.heldGroups.count,
             limits: limits.status(at: now), subscribers: limits.subscribers, feed: feed, detector: detector,
-            security: access.status)
+            security: access.status, cluster: cluster?.status)
     }
 
     /// Why verdicts are delayed at present, one sentence each.
@@ -129,6 +130,7 @@ package struct ServiceMeasurements: Sendable {
     /// Nil if the loop did not answer in time.
     package var detector: OfDetector?
     package var security = SecurityStatus()
+    package var cluster: ClusterStatus?
 }
 
 /// A census that the detector loop works on, one step in each turn.

@@ -31,7 +31,7 @@ import Testing
             feed: feed,
             detector: .init(
                 status: status, census: watch.census(at: watch.lastArrival + .milliseconds(100)), pendingRequests: 0,
-                wallOffset: .seconds(1000)))
+                wallOffset: .seconds(1000)), cluster: ClusterStatus(name: "c", detector: "d"))
         return Metrics(process: Self.process, http: .init(), service: service)
     }
 

@@ -32,7 +32,7 @@ class Fleet(Nodes):
                      for number, cable in enumerate(self.cables)]
         super().__init__(run, detectors, size, 0.5 if run.short else 1)
         self.options = ["--cluster=shop", self.etcd.option]
-        self.feed, self.times = Reader(self, *self.options), collections.defaultdict(list)
+        self.feed, self.times = Reader(self, *self.options, "--group=g"), collections.defaultdict(list)
         self.until_watched(range(3), size)
         self.feed.until("all nodes", lambda: len({event["node"] for event in self.feed.events(group="g", to="trusted")}) == size)
 
@@ -44,7 +44,7 @@ class Fleet(Nodes):
         until("the owners", lambda: all(self.status(number)["detectors"] == len(numbers) for number in numbers), self.detectors[numbers[0]].program)
         owned = time.time()
         until("the votes", lambda: [value["listening"] for value in self.etcd.values(PREFIX + "detectors/").values()] == [True] * len(numbers))
-        until("the opinions", lambda: time.sleep(0.1) or self.etcd.count(PREFIX + "opinions/") >= 2 * nodes)
+        until("the opinions", lambda: time.sleep(0.1 if self.run.short else 0.5) or self.etcd.count(PREFIX + "opinions/") >= 2 * nodes)
         return owned, time.time()
 
     def until_settled(self):
@@ -67,8 +67,8 @@ class Fleet(Nodes):
         self.restart({node for node, _ in victims} | set(self.run.random.sample(list(self.starts), 3)))
         self.feed.until("the restarts", lambda: self.restarts <= set(self.feed.restarts()))
 
-    def local(self, number):
-        reader = Reader(self, f"--from={self.detectors[number].at['events']}", f"--control={self.detectors[number].at['control']}", "--start=now")
+    def local(self, number, *options):
+        reader = Reader(self, f"--from={self.detectors[number].at['events']}", f"--control={self.detectors[number].at['control']}", "--start=now", *options)
         reader.program.line("up to date")
         return reader
 
@@ -113,15 +113,17 @@ def kill_both(fleet):
 
 def cut(fleet):
     number = fleet.run.random.randrange(3)
-    local = fleet.local(number)
+    local = fleet.local(number, "--to=suspected")
+    notices = fleet.local(number, "--kind=notice")
     with fleet.fault("a detector cut off from etcd", sorted({0, 1, 2} - {number})):
         fleet.cables[number].is_whole.clear()
-    local.until("the notice", lambda: local.events(code="cluster-lost"))
+    notices.until("the notice", lambda: notices.events(code="cluster-lost"))
     victims = fleet.kill(20)
     local.until("a local verdict", lambda: local.events(to="suspected", scope="local"))
     fleet.cables[number].is_whole.set()
-    local.until("the return", lambda: local.events(code="cluster-joined"))
+    notices.until("the return", lambda: notices.events(code="cluster-joined"))
     local.program.kill()
+    notices.program.kill()
     fleet.feed.until("the deaths", lambda: fleet.feed.suspects(victims))
     fleet.revive(victims)
 
@@ -141,7 +143,7 @@ def compact(fleet):
     for is_compacted in (False, True):
         if is_compacted:
             fleet.etcd.compact()
-        late = Reader(fleet, *fleet.options, f"--after-revision={cursor}")
+        late = Reader(fleet, *fleet.options, "--group=g", f"--after-revision={cursor}")
         late.until("the missed deaths", lambda: late.suspects(victims))
         late.program.kill()
         said, sequences = "".join(line for _, line in late.program.lines), [event["sequence"] for event in late.events() if event]
@@ -189,6 +191,21 @@ def hooks(run):
     fleet.feed.until("the new cluster", lambda: len({event["node"] for event in fleet.feed.events(level="suspect", to="trusted") if event["epoch"] != epoch}) == 14)
 
 
+def relayed(run):
+    """shards move while the nodes are behind a relay"""
+    etcd = Etcd(run, 1)
+    detectors = [Detector(run, "--cluster=shop", etcd.option, f"--name=d{number}", "--replicas=1", *PATIENT) for number in range(2)]
+    relay = run.start(run.phi, "relay", f"--listen=ipc://{run.folder}/relay", *(f"--to={detector.at['heartbeats']}" for detector in detectors))
+    run.start(run.phi, "swarm", f"--to=ipc://{run.folder}/relay", "--nodes=100", "--every=200ms", "--for=1h")
+    until("all nodes", lambda: etcd.count(PREFIX + "present/") == 100, relay)
+    detectors[0].program.terminate()
+    until("the move", lambda: [key[-2:] for key, value in etcd.values(PREFIX + "opinions/").items() if value["heard"]] == ["d1"] * 100, relay)
+    detectors[0].start()
+    until("the handover", lambda: sum(detector.get("status")["nodes"] for detector in detectors) == etcd.count(PREFIX + "opinions/") == 100
+          and all(detector.get("status")["nodes"] for detector in detectors), relay)
+    run.expect(not [event for event in etcd.values(PREFIX + "verdicts/").values() if event["from"] != "new"], "no verdict changed")
+
+
 def short(fault, members):
     def part(run):
         fleet = Fleet(run, members, 300, *PATIENT)
@@ -202,22 +219,26 @@ def faults(run):
     """10,000 nodes of the swarm, and ten rounds of all faults"""
     fleet, rounds, size = Fleet(run, 3, 100), int(os.environ.get("PHI_SOAK_ROUNDS", 10)), 10_000
     targets = [f"--to={detector.at['heartbeats']}" for detector in fleet.detectors]
-    swarm = run.start(run.phi, "swarm", *targets, f"--nodes={size}", f"--crash={30 * rounds}", f"--for={150 * rounds}s", f"--seed={run.seed}", "--truth=truth.csv")
-    until("the swarm", lambda: fleet.etcd.count(PREFIX + "present/") > size)
+    feed = Reader(fleet, *fleet.options, "--group=swarm", "--level=suspect")
+    swarm = run.start(run.phi, "swarm", *targets, f"--nodes={size}", f"--crash={60 * rounds}", f"--for={300 * rounds}s", f"--seed={run.seed}", "--truth=truth.csv")
+    fleet.until_watched(range(3), size)
+    fleet.until_settled()
     for _ in range(rounds):
         for fault in (kill_leader, compact, kill_detector, kill_both, cut, restart_all):
+            start = time.time()
             fault(fleet)
-            fleet.until_watched(range(3), size - 30 * rounds)
+            fleet.until_watched(range(3), size - 60 * rounds)
             fleet.until_settled()
+            print(f"  {fault.__name__}: {time.time() - start:.0f} s until all was as before")
     swarm.terminate()
     swarm.wait()
     truth = {row["node"].split("/")[-1]: row for row in csv.DictReader((run.folder / "truth.csv").open()) if row["event"] != "start"}
 
     def verdicts():
-        return {event["node"]: event["to"] for event in fleet.feed.events(group="swarm", level="suspect")}
-    fleet.feed.until("the end of the swarm", lambda: time.sleep(1) or "trusted" not in verdicts().values())
+        return {event["node"]: event["to"] for event in feed.events(level="suspect")}
+    feed.until("the end of the swarm", lambda: time.sleep(1) or "trusted" not in verdicts().values())
     run.expect(verdicts() == {node: {"crash": "suspected", "leave": "left"}[row["event"]] for node, row in truth.items()}, "the feed agrees with the truth")
-    times = [event["received"] - int(truth[event["node"]]["at_unix_ns"]) / 1e9 for event in fleet.feed.events(group="swarm", level="suspect", to="suspected")]
+    times = [event["received"] - int(truth[event["node"]]["at_unix_ns"]) / 1e9 for event in feed.events(to="suspected")]
     crashes = sum(row["event"] == "crash" for row in truth.values())
     run.expect(len(times) == crashes and min(times) > 0, "each crash of the swarm once, and no living node")
     print(f"  swarm: {len(times)} suspicions for {crashes} crashes, after {quantile(times, 0.5):.2f} s (p50), {quantile(times, 0.99):.2f} s (p99); {sum(t <= 0 for t in times)} false")
@@ -238,7 +259,7 @@ def costs(run):
         time.sleep(15)
         print(f"  {fleet.etcd.count(PREFIX + 'present/')} nodes: {(calm := (fleet.etcd.requests() - before) / 15):.1f} requests a second, with one reader; "
               f"a detector has {fleet.detectors[0].program.megabytes():.0f} MB, a member of etcd {fleet.etcd.members[0].megabytes():.0f} MB")
-    locals_ = [fleet.local(number) for number in range(3)]
+    locals_ = [fleet.local(number, "--group=g") for number in range(3)]
     for _ in range(20):
         victims = fleet.kill(2)
         fleet.feed.until("the deaths", lambda: fleet.feed.suspects(victims))
@@ -249,12 +270,14 @@ def costs(run):
     for name, choose in [("first", min), ("second", max)]:
         added = [(at - choose(owners[death])) * 1000 for death, at in fleet.feed.suspicions()]
         print(f"  verdict after the {name} owner's own: {quantile(added, 0.5):.0f} ms (p50), {max(added):.0f} ms (max of {len(added)})")
+    feed = Reader(fleet, *fleet.options, "--group=mass", "--start=now")
+    feed.program.line("up to date")
     mass.kill()
-    fleet.feed.until("the hold", lambda: fleet.feed.events(kind="hold", code="begins"))
-    run.expect(list(fleet.etcd.values(PREFIX + "hold/")) == ["mass"] and not fleet.feed.events(group="mass", to="suspected"), "one hold, and no verdict")
+    feed.until("the hold", lambda: feed.events(kind="hold", code="begins"))
+    run.expect(list(fleet.etcd.values(PREFIX + "hold/")) == ["mass"] and not feed.events(group="mass", to="suspected"), "one hold, and no verdict")
     before, start = fleet.etcd.requests(), time.time()
-    fleet.feed.until("the deaths", lambda: len(fleet.feed.events(group="mass", to="suspected")) == 2000)
-    requests, events = fleet.etcd.requests() - before - calm * (time.time() - start), fleet.feed.events(group="mass", to="suspected")
+    feed.until("the deaths", lambda: len(feed.events(group="mass", to="suspected")) == 2000)
+    requests, events = fleet.etcd.requests() - before - (calm + 1) * (time.time() - start), feed.events(group="mass", to="suspected")
     batches = collections.Counter(event["revision"] for event in events if event["level"] == "suspect")
     run.expect(max(batches.values()) <= 128, "small batches")
     print(f"  1,000 deaths, 2,000 transitions: {requests:.0f} further requests, {len(batches)} revisions, all within {events[-1]['received'] - events[0]['received']:.1f} s")
@@ -446,4 +469,4 @@ def outages(run):
 
 run = Run(__doc__)
 SHORT = [short(kill_leader, 3), short(kill_detector, 1), short(kill_both, 3), short(cut, 1), short(pause, 1), short(compact, 1), short(restart_all, 1)]
-run.main(refusals, outages, examples, hooks, leaders, *SHORT if run.short else [costs, faults])
+run.main(refusals, outages, examples, hooks, leaders, *SHORT if run.short else [relayed, costs, faults])
