@@ -195,7 +195,7 @@ def relayed(run):
     """shards move while the nodes are behind a relay"""
     etcd = Etcd(run, 1)
     detectors = [Detector(run, "--cluster=shop", etcd.option, f"--name=d{number}", "--replicas=1", *PATIENT) for number in range(2)]
-    relay = run.start(run.phi, "relay", f"--listen=ipc://{run.folder}/relay", *(f"--to={detector.at['heartbeats']}" for detector in detectors))
+    relay = run.start(run.phi, "relay", f"--from=ipc://{run.folder}/relay", *(f"--to={detector.at['heartbeats']}" for detector in detectors))
     run.start(run.phi, "swarm", f"--to=ipc://{run.folder}/relay", "--nodes=100", "--every=200ms", "--for=1h")
     until("all nodes", lambda: etcd.count(PREFIX + "present/") == 100, relay)
     detectors[0].program.terminate()
@@ -291,7 +291,8 @@ def leaders(run):
     def elections(reader=readers[0]):
         return [{**json.loads(line), "received": at} for at, line in reader.lines if line.startswith("{")]
     gaps, stale = [], []
-    for turn in range(2 if run.short else 100):
+    while len(fleet.deaths) < (3 if run.short else 200):
+        turn = len(gaps)
         leader = until("a leader", lambda: elections() and elections()[-1].get("node") and elections()[-1], readers[0])
         start = int(leader["node"]), fleet.starts[int(leader["node"])][0]
         victims = {start, *fleet.kill(1)}
