@@ -3,10 +3,7 @@ struct NodeColdState: Sendable {
     var identity: NodeIdentity?
     /// In an array, which takes eight bytes while it is empty: most nodes have none of it.
     private var exceptions: [Exceptions] = []
-    /// Number of all heartbeats that were discarded.
-    var discarded: Int64 = 0
     var emitted: Set<Notice.Code> = []
-    var pause: Pause?
     /// Start of the present silence for retention, if it is not the last arrival: the end of a pause, or the last
     /// arrival in an earlier run.
     var silentSince: Int64?  // ns
@@ -38,6 +35,8 @@ struct NodeColdState: Sendable {
         /// The newest heartbeat of the incarnation before the present one.
         var former: AcceptedNumber?
         var heldSilence: HeldSilence?
+        var pause: Pause?
+        var discarded: Int64 = 0
     }
     // Changed in place: a node whose heartbeats are often discarded has exceptions all the time.
     private var exception: Exceptions {
@@ -60,6 +59,15 @@ struct NodeColdState: Sendable {
     var heldSilence: HeldSilence? {
         get { exceptions.first?.heldSilence }
         set { if newValue != nil || !exceptions.isEmpty { exception.heldSilence = newValue } }
+    }
+    var pause: Pause? {
+        get { exceptions.first?.pause }
+        set { if newValue != nil || !exceptions.isEmpty { exception.pause = newValue } }
+    }
+    /// Number of all heartbeats that were discarded.
+    var discarded: Int64 {
+        get { exceptions.first?.discarded ?? 0 }
+        set { if newValue != 0 || !exceptions.isEmpty { exception.discarded = newValue } }
     }
     mutating func forgetOtherSenders() { if !exceptions.isEmpty { exception.others = OtherSenders() } }
 }
