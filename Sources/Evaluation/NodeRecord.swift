@@ -3,7 +3,7 @@ import PhiAccrual
 /// The arrivals of one node as far as its next mistake depends on them. `MistakeRule` says what is a mistake.
 struct NodeRecord: Sendable {
     private var arrivals = 0
-    private(set) var last: Int64 = 0  // ns, arrival
+    private var last: Int64 = 0  // ns, arrival
     private var rule = MistakeRule()
     private var lastMistake: Int64?  // ns, start
     private var gaps: Int128 = 0  // ns, sum of the gaps between numbered heartbeats
@@ -21,9 +21,12 @@ struct NodeRecord: Sendable {
     /// Above what jitter and lost heartbeats do to the ratio of mean and median.
     private static let distortion = 1.5
 
-    /// - Returns: Whether the arrival counts as a sample, that is, comes after the first `warmUp` arrivals.
-    mutating func record(_ arrival: JudgedArrival, warmUp: Int, into sums: inout MistakeSums) -> Bool {
-        let isSample = arrivals >= warmUp
+    /// - Returns: Whether the arrival counts as a sample, that is, comes after the first `warmUp` arrivals; and the
+    ///   arrival before it.
+    mutating func record(_ arrival: JudgedArrival, warmUp: Int, into sums: inout MistakeSums) -> (
+        isSample: Bool, previous: Int64?
+    ) {
+        let (isSample, previous) = (arrivals >= warmUp, arrivals > 0 ? last : nil)
         let now = arrivals == 0 ? arrival.at : max(arrival.at, last)
         if arrivals > 0, let step = arrival.step, step > 0 {
             gaps += Int128(now) - Int128(last)
@@ -33,7 +36,7 @@ struct NodeRecord: Sendable {
         if arrivals > 0, isSample { judge(arrival, now: now, into: &sums) }
         arrivals += 1
         last = now
-        return isSample
+        return (isSample, previous)
     }
 
     private mutating func judge(_ arrival: JudgedArrival, now: Int64, into sums: inout MistakeSums) {

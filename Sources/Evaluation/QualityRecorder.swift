@@ -26,8 +26,9 @@ package struct QualityRecorder: Sendable {
     /// - Returns: The gap that it ends; nil during the warm-up, and if it neither follows a heartbeat of the same start nor is a mistake.
     @discardableResult
     package mutating func record(_ arrival: JudgedArrival) -> JudgedGap? {
-        let (last, mistakesBefore) = (nodes[arrival.node]?.last, mistakes.count)
-        let isSample = nodes[arrival.node, default: NodeRecord()].record(arrival, warmUp: warmUp, into: &mistakes)
+        let mistakesBefore = mistakes.count
+        let (isSample, last) = nodes[arrival.node, default: NodeRecord()].record(
+            arrival, warmUp: warmUp, into: &mistakes)
         isEveryDelayKnown = isEveryDelayKnown && arrival.delay != nil
         guard isSample else { return nil }
 

@@ -20,6 +20,7 @@ package struct TraceReplay<Model: ArrivalModel> {
 
     private var detector: Detector<Model>
     private let announcedInterval: Int64
+    private let needsEveryPhi: Bool
     private var quality: QualityRecorder
     private var lastFresh: [Int64?] = []  // sequence number, by the trace's index of the node
     private var lastArrivals: [Int64] = []  // ns, by the same index
@@ -31,7 +32,11 @@ package struct TraceReplay<Model: ArrivalModel> {
     /// - Parameters:
     ///   - interval: The interval that every node announces; nil: the detector learns it from the trace.
     ///   - warmUp: Number of fresh heartbeats per node before judging begins.
-    package init(levels: [Level], model: Model.Parameters, interval: Duration? = nil, warmUp: Int = 0) {
+    ///   - needsEveryPhi: If false, steps may give a φ below 1 as 0. The report stays the same.
+    package init(
+        levels: [Level], model: Model.Parameters, interval: Duration? = nil, warmUp: Int = 0, needsEveryPhi: Bool = true
+    ) {
+        self.needsEveryPhi = needsEveryPhi
         detector = Detector(.init(levels: levels, model: model, retention: nil, capacity: Int(Int32.max)))
         announcedInterval = interval?.nanoseconds ?? 0
         quality = QualityRecorder(warmUp: warmUp)
@@ -41,6 +46,8 @@ package struct TraceReplay<Model: ArrivalModel> {
     /// does not count as silence.
     ///
     /// - Parameter onProgress: Called periodically with the share of the file that was read, or nil if it is unknown.
+    @specialized(where Model == AdaptiveModel)
+    @specialized(where Model == NormalModel)
     package mutating func run(
         _ trace: consuming TraceReader, onEvent: (Event) throws -> Void = { _ in },
         onProgress: (Double?) -> Void = { _ in }, onStep: (Step) throws -> Void
@@ -65,7 +72,7 @@ package struct TraceReplay<Model: ArrivalModel> {
                 detector.announce(identity, key: key, at: now, into: &events)
             }
             detector.advanceIdeally(before: now, into: &events)
-            let phi = detector.phi(of: key, at: now)
+            let phi = needsEveryPhi ? detector.phi(of: key, at: now) : detector.coarsePhi(of: key, at: now)
             let previousDeadline = detector.deadline(of: key)
             let reception = detector.receive(
                 Heartbeat(

@@ -164,19 +164,14 @@ package struct AdaptiveModel: ArrivalModel {
     private mutating func tally(_ gap: Double, in group: inout GroupHistograms) {
         let centre = drift.expectedGap
         let scale = scale
-        var lateness = InlineArray<3, Float>(repeating: 0)
-        lateness[Family.last.rawValue] = Float(gap - Double(unit)) / (Family.lastScale * unit)
-        lateness[Family.schedule.rawValue] = Float(gap - centre) / scale
-        lateness[Family.bursts.rawValue] = Float(gap - Double(unit)) / scale
-        var states = InlineArray<3, Int>(repeating: 0)
-        var buckets = InlineArray<3, Int>(repeating: 0)
-        for family in Family.allCases {
-            let state = state(of: family)
-            states[family.rawValue] = state
-            buckets[family.rawValue] =
-                family.firstBucket(ofState: state)
-                + LatenessBuckets.bucket(of: lateness[family.rawValue], early: family.early)
-        }
+        let late = Float(gap - Double(unit))
+        // Not a loop over the families: what differs between them is then a constant.
+        let states: InlineArray<3, Int> = [state(of: .last), state(of: .schedule), state(of: .bursts)]
+        let buckets: InlineArray<3, Int> = [
+            Family.last.bucket(of: late / (Family.lastScale * unit), inState: states[0]),
+            Family.schedule.bucket(of: Float(gap - centre) / scale, inState: states[1]),
+            Family.bursts.bucket(of: late / scale, inState: states[2]),
+        ]
         tables.tally(buckets, centre: Float(centre) / unit, scale: scale / unit)
         group.tally(buckets, states: states, deviation: min(8, deviation / unit))
     }
@@ -295,7 +290,7 @@ package struct AdaptiveModel: ArrivalModel {
     @inline(__always) func timeout(_ choice: TimeoutChoice) -> Int64 {
         let lateness = choice.lateness(inState: state(of: choice.family))
         let timeout = centre(of: choice.family) + Double(lateness * scale(of: choice.family))
-        return Int64(saturating: max(0, timeout).rounded(.up))
+        return Int64(saturatingRoundedUp: max(0, timeout))
     }
     /// The minimum timeout: the expected arrival plus the timestamp uncertainty. 0 where the uncertainty is not known.
     @inline(__always) func earliestTimeout(of family: Family, timestampUncertainty: Int64) -> Int64 {
@@ -306,6 +301,11 @@ package struct AdaptiveModel: ArrivalModel {
 
     package func phi(after silence: Int64) -> Double? {
         isExpecting ? suspicion.phi(after: Double(max(0, silence))) : nil
+    }
+    @inline(__always) package func isPhiSurelyBelowOne(after silence: Int64) -> Bool {
+        guard isExpecting else { return false }
+        return SuspicionCurve.isSurelyBelowOne(
+            after: Double(max(0, silence)), tables.counts.span, unit: Double(unit), scale: Double(scale))
     }
     var suspicion: SuspicionCurve { SuspicionCurve(tables, unit: Double(unit), scale: Double(scale)) }
 

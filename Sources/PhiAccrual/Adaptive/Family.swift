@@ -46,8 +46,13 @@ enum Family: Int, CaseIterable, Sendable {
     var firstEdge: Int { early - 1 }
     var edgeCount: Int { bucketCount - 1 }
 
+    /// Index of the bucket of a lateness among the buckets of all families.
+    @inline(__always) func bucket(of lateness: Float, inState state: Int) -> Int {
+        firstBucket(ofState: state) + LatenessBuckets.bucket(of: lateness, early: early)
+    }
+
     /// Index of the state's first bucket among the buckets of all families.
-    func firstBucket(ofState state: Int) -> Int {
+    @inline(__always) func firstBucket(ofState state: Int) -> Int {
         self == .last ? 0 : Family.last.bucketCount + (state - 1) * bucketCount
     }
 }

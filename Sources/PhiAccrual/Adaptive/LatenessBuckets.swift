@@ -18,7 +18,7 @@ enum LatenessBuckets {
     static func count(early: Int) -> Int { early + 1 + afterLast }
 
     /// The bucket of any lateness, even an infinity or NaN.
-    static func bucket(of lateness: Float, early: Int) -> Int {
+    @inline(__always) static func bucket(of lateness: Float, early: Int) -> Int {
         let octave = Int(lateness.magnitude.bitPattern >> 23) - 127 - lowest
         guard octave >= 0 else { return early }
         guard lateness > 0 else { return max(0, early - 1 - octave) }  // also NaN
@@ -30,11 +30,14 @@ enum LatenessBuckets {
     }
 
     /// Upper edge of bucket `number`, where the next bucket begins.
-    static func edge(_ number: Int, early: Int) -> Float {
+    @inline(__always) static func edge(_ number: Int, early: Int) -> Float {
         let place = number - early
         guard place >= 0 else { return -Float(bitPattern: UInt32(127 + lowest - place - 1) << 23) }
         return Float(bitPattern: UInt32(quarters(toPlace: place) + (127 + lowest) * 4) << 21)
     }
+
+    /// Whether the next edge is a quarter octave away, and not half of one. Either kind begins at a whole octave.
+    static func isQuarterOctave(after place: Int) -> Bool { (fine..<coarse).contains(place) }
 
     /// Number of quarter octaves from the smallest lateness to the edge at this place.
     static func quarters(toPlace place: Int) -> Int {

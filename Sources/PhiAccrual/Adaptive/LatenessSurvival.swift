@@ -10,7 +10,7 @@ import CMath
 /// Statistics 3, 1975.
 struct LatenessSurvival: ~Copyable {
     /// Maximum number of heartbeats between the edge where the tail begins and the last edge.
-    private static let tailCount: Float = 10
+    static let tailCount: Float = 10
     /// Prior of the tail: its weight in heartbeats, and the reciprocal of its exponent.
     private static let priorWeight: Float = 3
     private static let priorIndex: Float = 1 / 3
@@ -40,6 +40,11 @@ struct LatenessSurvival: ~Copyable {
         // Sums the tail from its end: the number of heartbeats, and their positions in quarter octaves.
         var (weight, places): (Float, Float) = (0, 0)
         tailEdge = last - 1
+        // Most of the last buckets are empty.
+        while tailEdge > family.early, counts[tailEdge] == 0 {
+            tailEdge -= 1
+            above[tailEdge] = sum
+        }
         while tailEdge > family.early, weight + counts[tailEdge] <= Self.tailCount {
             let count = counts[tailEdge]
             weight += count
@@ -110,7 +115,8 @@ struct LatenessSurvival: ~Copyable {
 /// How a share falls from one edge to the next if it falls as a power of lateness. Edges have only six different
 /// ratios, so a whole tail costs four powers.
 struct ParetoTail {
-    private let quarters: InlineArray<4, Float>
+    private let quarters: SIMD4<Float>
+    private let halfOctaves: SIMD2<Float>
 
     init(index: Float) {
         // log₂ of 5/4, 6/5, 7/6, and 8/7.
@@ -118,12 +124,11 @@ struct ParetoTail {
             exp2f(-0.321_928_1 / index), exp2f(-0.263_034_4 / index), exp2f(-0.222_392_4 / index),
             exp2f(-0.192_645_1 / index),
         ]
+        halfOctaves = quarters.evenHalf * quarters.oddHalf
     }
 
     /// Factor by which the share falls from the edge at `place` to the next edge.
-    func fall(after place: Int) -> Float {
-        let from = LatenessBuckets.quarters(toPlace: place)
-        let first = quarters[from & 3]
-        return LatenessBuckets.quarters(toPlace: place + 1) - from == 1 ? first : first * quarters[from & 3 + 1]
+    @inline(__always) func fall(after place: Int) -> Float {
+        LatenessBuckets.isQuarterOctave(after: place) ? quarters[place & 3] : halfOctaves[place & 1]
     }
 }

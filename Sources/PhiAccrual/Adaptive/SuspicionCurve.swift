@@ -24,6 +24,25 @@ struct SuspicionCurve: ~Copyable {
         return max(0, 0 - PseudoCountPrior.mixed(logShare, of: Double(survival.total), with: prior) / ln10)
     }
 
+    /// True only if φ is below 1, and mostly then. It reads the first few buckets instead of making the curve.
+    ///
+    /// If a ninth of all heartbeats lie in later buckets than the silence, more than a tenth do with the prior. If they are more
+    /// than the tail has, the tail begins later than the silence.
+    static func isSurelyBelowOne(after silence: Double, _ counts: Span<ApproximateCounter>, unit: Double, scale: Double)
+        -> Bool
+    {
+        let family = Family.bursts
+        let own = max(family.early, LatenessBuckets.bucket(of: Float((silence - unit) / scale), early: family.early))
+        var (earlier, later): (Float, Float) = (0, 0)
+        for bucket in 0..<family.edgeCount {
+            var count: Float = 0
+            for state in family.states { count += counts[family.firstBucket(ofState: state) + bucket].value }
+            if bucket <= own { earlier += count } else { later += count }
+            if later > LatenessSurvival.tailCount, 8 * later > earlier { return true }
+        }
+        return false
+    }
+
     /// The silence at which φ reaches a threshold, in nanoseconds.
     /// - Parameter guess: Start of the search in nanoseconds, above 0. A guess near the result makes the search short.
     func timeout(until phi: Double, near guess: Double) -> Double {

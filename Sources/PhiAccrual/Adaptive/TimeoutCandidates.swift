@@ -186,33 +186,67 @@ struct TimeoutCandidates: ~Copyable {
     private static func minimumCost(
         at price: Float, _ timeouts: Span<SIMD4<Float>>, _ shares: Span<SIMD4<Float>>, _ weights: Span<Float>
     ) -> TimeoutChoice {
-        var best = TimeoutChoice()
-        var least = Float.infinity
+        // Costs first. Noting at which edges they are least takes longer, and only the best family needs it.
+        var (best, least): (Family?, Float) = (nil, .infinity)
         for family in Family.allCases {
-            var choice = TimeoutChoice(family)
+            let timeouts = timeouts.extracting(row(family.rawValue))
             var cost: Float = 0
             for state in family.states {
-                // Compares four edges at a time.
-                var leastOfState = SIMD4<Float>(repeating: .infinity)
-                var edges = SIMD4<UInt32>(repeating: UInt32(family.firstEdge))
-                var current = SIMD4<UInt32>(0, 1, 2, 3)
-                for vector in 0..<vectorCount {
-                    let cost =
-                        timeouts[family.rawValue * vectorCount + vector]
-                        + price * shares[state * vectorCount + vector]
-                    let isLess = cost .< leastOfState
-                    leastOfState.replace(with: cost, where: isLess)
-                    edges.replace(with: current, where: isLess)
-                    current &+= 4
-                }
-                let minimum = leastOfState.min()
-                let edge = edges.replacing(with: .max, where: leastOfState .!= minimum).min()
-                choice.edges[state - family.firstState] = UInt8(truncatingIfNeeded: edge)
-                cost += weights[state] * minimum
+                cost += weights[state] * minimum(of: leastCosts(at: price, timeouts, shares.extracting(row(state))))
             }
-            if cost < least { (best, least) = (choice, cost) }
+            if cost < least { (best, least) = (family, cost) }
         }
-        return best
+        guard let family = best else { return TimeoutChoice() }
+        var choice = TimeoutChoice(family)
+        for state in family.states {
+            let (costs, edges) = leastCostsWithEdges(
+                at: price, timeouts.extracting(row(family.rawValue)), shares.extracting(row(state)),
+                firstEdge: Float(family.firstEdge))
+            let least = minimum(of: costs)
+            var edge = Float(family.edgeCount)
+            for lane in 0..<4 where costs[lane] == least { edge = min(edge, edges[lane]) }
+            choice.edges[state - family.firstState] = UInt8(edge)
+        }
+        return choice
+    }
+
+    // These two compare four edges at a time, and give the result of each lane. Where they are inlined, the compiler splits the
+    // vectors, and they take several times as long.
+
+    @inline(never) private static func leastCosts(
+        at price: Float, _ timeouts: Span<SIMD4<Float>>, _ shares: Span<SIMD4<Float>>
+    ) -> SIMD4<Float> {
+        var least = SIMD4<Float>(repeating: .infinity)
+        for vector in 0..<vectorCount {
+            let costs = timeouts[vector] + price * shares[vector]
+            least.replace(with: costs, where: costs .< least)
+        }
+        return least
+    }
+
+    @inline(never) private static func leastCostsWithEdges(
+        at price: Float, _ timeouts: Span<SIMD4<Float>>, _ shares: Span<SIMD4<Float>>, firstEdge: Float
+    ) -> (costs: SIMD4<Float>, edges: SIMD4<Float>) {
+        var least = SIMD4<Float>(repeating: .infinity)
+        var edges = SIMD4<Float>(repeating: firstEdge)
+        var current = SIMD4<Float>(0, 1, 2, 3)
+        for vector in 0..<vectorCount {
+            let costs = timeouts[vector] + price * shares[vector]
+            let isLess = costs .< least
+            least.replace(with: costs, where: isLess)
+            edges.replace(with: current, where: isLess)
+            current += 4
+        }
+        return (least, edges)
+    }
+
+    /// The vectors of a family's timeouts, or of a state's shares.
+    @inline(__always) private static func row(_ number: Int) -> Range<Int> {
+        number * vectorCount..<number * vectorCount + vectorCount
+    }
+
+    @inline(__always) private static func minimum(of lanes: SIMD4<Float>) -> Float {
+        min(min(lanes[0], lanes[1]), min(lanes[2], lanes[3]))
     }
 
     private static func share(

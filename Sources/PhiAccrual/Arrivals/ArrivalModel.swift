@@ -87,6 +87,8 @@ package protocol ArrivalModel: Sendable {
     /// Suspicion φ after a silence in nanoseconds: 0 or more, finite, never falling as the silence grows. Nil while the
     /// interval is not known, and for models without φ.
     func phi(after silence: Int64) -> Double?
+    /// True only if φ is known and below 1. A model implements it if that is much cheaper to find than φ.
+    func isPhiSurelyBelowOne(after silence: Int64) -> Bool
     /// Expected time of the next heartbeat, in nanoseconds after the last arrival.
     var expectedGap: Int64? { get }
     /// Number of gaps that were observed and still count.
@@ -175,6 +177,7 @@ extension BaselineModel {
     package static func makeGroupState(_ parameters: Parameters) -> NoGroupState { NoGroupState() }
     package mutating func observe(_ arrival: Arrival, in group: inout NoGroupState) { observe(arrival) }
     package mutating func scaleInterval(by factor: Float) {}
+    package func isPhiSurelyBelowOne(after silence: Int64) -> Bool { false }
     package mutating func skip(_ gap: Int64) { begin(announcedInterval: 0) }
     package mutating func updateLevels(
         _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<NoLevelState>, after arrival: Arrival?,

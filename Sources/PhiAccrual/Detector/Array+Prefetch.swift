@@ -7,6 +7,17 @@ extension Array {
         if end < count { self = Array(self[..<end]) }
     }
 
+    /// Prefetches one element. Its size is a constant, so the compiler unrolls the loop.
+    @inline(__always) func prefetch(_ index: Int) {
+        withUnsafeBufferPointer { elements in
+            guard elements.indices.contains(index), let first = elements.baseAddress else { return }
+            let (start, size) = (UnsafeRawPointer(first + index), MemoryLayout<Element>.size)
+            for line in 0..<(size + 63) / 64 { phi_prefetch(start + 64 * line) }
+            // An element need not begin with a cache line.
+            if size > MemoryLayout<Element>.alignment { phi_prefetch(start + (size - 1)) }
+        }
+    }
+
     /// Prefetches some elements into the cache, and does not wait for them.
     @inline(__always) func prefetch(_ elements: Range<Int>) {
         withUnsafeBytes { bytes in

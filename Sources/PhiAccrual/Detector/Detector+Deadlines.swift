@@ -88,7 +88,7 @@ extension Detector {
     }
 
     /// Silence after which retention begins without a verdict: a policy may never suspect a node.
-    private static var longestWithoutVerdict: Int64 { 366 * 86_400_000_000_000 }  // ns
+    static var longestWithoutVerdict: Int64 { 366 * 86_400_000_000_000 }  // ns
 
     /// Schedules the node's next instant in the timing wheel.
     @inline(__always) mutating func rearm(_ slot: Int) { schedule.schedule(slot, at: nextInstant(of: slot)) }

@@ -220,7 +220,7 @@ extension Detector {
             updateLevels(slot, after: nil)
         } else {
             let arrival = Arrival(gap: silence, step: step)
-            nodes.observe(arrival, slot)
+            nodes.observe(arrival, slot, expected: nodes.models[slot].expectedGap)
             noteAnnouncement(heartbeat.announcedInterval, slot, &node)
             updateLevels(slot, after: arrival)
         }
@@ -286,17 +286,21 @@ extension Detector {
     private static var overload: Int64 { 900_000_000 }  // ns
     /// Timeout of a node whose interval is not known: it announces none, and too few of its heartbeats arrived. Without one, its
     /// death would never be found. Each later level waits twice as long as the one before.
-    private static var timeoutWithoutInterval: Int64 { 300_000_000_000 }  // ns
+    static var timeoutWithoutInterval: Int64 { 300_000_000_000 }  // ns
 
     /// Whether the silence between two heartbeats had another cause than the node, so that it must not be learned.
     @inline(__always) private func isExempt(_ slot: Int, _ node: WatchedNode, silence: Int64) -> Bool {
         if node.flags.contains(.exempt) || node.flags.contains(.paused) { return true }
-        // The detector is overloaded, or so slow that the timestamps say little about a gap.
-        if timestampUncertainty > min((nodes.models[slot].expectedGap ?? .max) / 2, Self.overload) { return true }
+        if isTooUncertain(for: nodes.models[slot].expectedGap) { return true }
         if node.lastArrival < suspendedUntil, suspendedUntil.subtractingSaturated(suspendedSince) > silence / 10 {
             return true
         }
         return !holds.isEmpty && holds.publishedSince(for: node) != nil
+    }
+
+    /// Whether the detector is overloaded, or so slow that the timestamps say little about a gap.
+    @inline(__always) func isTooUncertain(for expectedGap: Int64?) -> Bool {
+        timestampUncertainty > min((expectedGap ?? .max) / 2, Self.overload)
     }
 
     /// Whether the node's present silence has another cause than the node, such as a downtime of the detector.
@@ -330,7 +334,7 @@ extension Detector {
     }
 
     /// How much longer than expected the sender took for `step` heartbeats, by its own clock.
-    private static func senderLateness(
+    @inline(__always) static func senderLateness(
         _ heartbeat: Heartbeat, after node: WatchedNode, step: Int64, expected: Int64?
     ) -> Int64? {
         guard let sent = heartbeat.sent, let lastSent = node.lastSent, let expected else { return nil }

@@ -112,21 +112,34 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     @specialized(where Model == SelfTuningModel)
     package mutating func receive(_ batch: Span<Heartbeat>, at now: Instant, into events: inout [Event]) {
         var first = 0
+        var storage = InlineArray<16, Int?>(repeating: nil)
+        var slots = storage.mutableSpan
         while first < batch.count {
             let part = batch.extracting(first..<min(batch.count, first + Self.prefetchedAtOnce))
-            prefetch(part)
-            for index in part.indices { receive(part[index], at: now, into: &events) }
+            findAndPrefetch(part, into: &slots)
+            for index in part.indices {
+                if acceptRoutine(part[index], slots[index], at: now, into: &events) {
+                    heartbeatCounts.count(.fresh)
+                } else {
+                    heartbeatCounts.count(apply(part[index], at: now, into: &events))
+                }
+            }
             first += Self.prefetchedAtOnce
         }
     }
 
     private static var prefetchedAtOnce: Int { 16 }
+    /// Fewer nodes stay in the cache.
+    private static var minPrefetchedNodes: Int { 512 }
 
-    /// Prefetches what the heartbeats will need. Nodes lie far apart in memory, so this overlaps their cache misses.
-    @inline(__always) private func prefetch(_ batch: Span<Heartbeat>) {
-        for index in batch.indices { nodes.prefetch(batch[index].key) }
+    /// Finds the slots of the heartbeats' nodes, and prefetches what the heartbeats will need. Nodes lie far apart in
+    /// memory, so this overlaps their cache misses.
+    @inline(__always) private func findAndPrefetch(_ batch: Span<Heartbeat>, into slots: inout MutableSpan<Int?>) {
+        let prefetches = nodes.count >= Self.minPrefetchedNodes
+        if prefetches { for index in batch.indices { nodes.prefetch(batch[index].key) } }
         for index in batch.indices {
-            guard let slot = nodes.slot(of: batch[index].key) else { continue }
+            slots[index] = nodes.slot(of: batch[index].key)
+            guard prefetches, let slot = slots[index] else { continue }
             nodes.prefetch(slot)
             nodes.prefetchLevels(slot)
             schedule.prefetch(slot)
@@ -147,7 +160,8 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     package mutating func receive(_ heartbeat: Heartbeat, at now: Instant, into events: inout [Event])
         -> HeartbeatOutcome
     {
-        let outcome = apply(heartbeat, at: now, into: &events)
+        let isRoutine = acceptRoutine(heartbeat, nodes.slot(of: heartbeat.key), at: now, into: &events)
+        let outcome = isRoutine ? .fresh : apply(heartbeat, at: now, into: &events)
         heartbeatCounts.count(outcome)
         return outcome
     }

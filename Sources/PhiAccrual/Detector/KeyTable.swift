@@ -24,8 +24,7 @@ package struct KeyTable: Sendable {
 
     /// Prefetches a key's bucket.
     @inline(__always) func prefetch(_ key: UInt64) {
-        let home = home(of: key)
-        buckets.prefetch(home..<home + 1)
+        buckets.prefetch(home(of: key))
     }
 
     package subscript(key: UInt64) -> Int? {

@@ -161,8 +161,9 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     // MARK: Learning
 
     /// The node's model and its group learn a gap.
-    @inline(__always) mutating func observe(_ arrival: Arrival, _ slot: Int) {
-        if let expected = models[slot].expectedGap {
+    /// - Parameter expected: The model's expected gap.
+    @inline(__always) mutating func observe(_ arrival: Arrival, _ slot: Int, expected: Int64?) {
+        if let expected {
             let (due, overflow) = expected.multipliedReportingOverflow(by: arrival.step)
             groups.noteLateness(overflow ? 0 : arrival.gap.subtractingSaturated(due), in: records[slot].group)
             recentGaps[slot].append(deviation: arrival.gap.subtractingSaturated(expected))
@@ -206,9 +207,9 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
 
     /// Prefetches what a heartbeat of a node changes, except its levels.
     @inline(__always) func prefetch(_ slot: Int) {
-        records.prefetch(slot..<slot + 1)
-        models.elements.prefetch(slot..<slot + 1)
-        recentGaps.elements.prefetch(slot..<slot + 1)
+        records.prefetch(slot)
+        models.elements.prefetch(slot)
+        recentGaps.elements.prefetch(slot)
     }
 
     /// Prefetches the state of a node at all levels.

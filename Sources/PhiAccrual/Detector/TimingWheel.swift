@@ -29,6 +29,8 @@ package struct TimingWheel: Sendable {
     private var entries: [Entry] = []
     private var heads = [Int32](repeating: nowhere, count: wheels * slots)
     private var occupied = [UInt64](repeating: 0, count: wheels * slots / 64)  // a bit per place
+    /// The result of `findNextSlot`, until `occupied` changes. Each batch of heartbeats asks for it, and few change it.
+    private var knownNextSlot: Slot??
     private var tick: UInt64 = 0
     /// Entries of the present tick and before. Entries that were moved since are stale and skipped.
     private var imminent = InstantHeap()
@@ -38,7 +40,7 @@ package struct TimingWheel: Sendable {
     /// When `entry` is due; `Int64.max` if it is not scheduled.
     package func instant(of entry: Int) -> Int64 { entry < entries.count ? entries[entry].instant : .max }
     /// Prefetches an entry.
-    @inline(__always) func prefetch(_ entry: Int) { entries.prefetch(entry..<entry + 1) }
+    @inline(__always) func prefetch(_ entry: Int) { entries.prefetch(entry) }
 
     /// Schedules `entry` at `instant`, instead of its earlier instant.
     package mutating func schedule(_ entry: Int, at instant: Int64) {
@@ -121,7 +123,13 @@ package struct TimingWheel: Sendable {
         entries[entry].previous = Self.nowhere
         if head >= 0 { entries[Int(head)].previous = Int32(entry) }
         heads[place] = Int32(entry)
-        occupied[place / 64] |= 1 << UInt64(place % 64)
+        if head < 0 { mark(place, asOccupied: true) }
+    }
+
+    private mutating func mark(_ place: Int, asOccupied isOccupied: Bool) {
+        let bit: UInt64 = 1 << UInt64(place % 64)
+        if isOccupied { occupied[place / 64] |= bit } else { occupied[place / 64] &= ~bit }
+        knownNextSlot = .none
     }
 
     /// The lowest wheel that has a slot ahead for a tick.
@@ -142,7 +150,7 @@ package struct TimingWheel: Sendable {
             entries[Int(previous)].next = next
         } else {
             heads[place] = next
-            if next < 0 { occupied[place / 64] &= ~(1 << UInt64(place % 64)) }
+            if next < 0 { mark(place, asOccupied: false) }
         }
         entries[entry].place = -1
     }
@@ -153,7 +161,14 @@ package struct TimingWheel: Sendable {
     }
 
     /// The occupied slot that begins first. It never begins before the present tick, which never passes it.
-    private func nextSlot() -> Slot? {
+    private mutating func nextSlot() -> Slot? {
+        if let knownNextSlot { return knownNextSlot }
+        let slot = findNextSlot()
+        knownNextSlot = .some(slot)
+        return slot
+    }
+
+    private func findNextSlot() -> Slot? {
         var first: Slot?
         for wheel in 0..<UInt64(Self.wheels) {
             let digit = Self.digit(of: tick, wheel)
@@ -168,7 +183,7 @@ package struct TimingWheel: Sendable {
     /// Distance in slots to the first occupied one; the search wraps around.
     private func distanceToOccupied(from digit: Int, inWheel wheel: Int) -> Int? {
         let words = Self.slots / 64
-        // Most wheels are empty, and this is asked for each batch of heartbeats.
+        // Most wheels are empty.
         var all: UInt64 = 0
         for word in 0..<words { all |= occupied[wheel * words + word] }
         guard all != 0 else { return nil }
@@ -186,7 +201,7 @@ package struct TimingWheel: Sendable {
         tick = slot.tick
         var entry = heads[slot.place]
         heads[slot.place] = Self.nowhere
-        occupied[slot.place / 64] &= ~(1 << UInt64(slot.place % 64))
+        mark(slot.place, asOccupied: false)
         while entry >= 0 {
             let next = entries[Int(entry)].next
             entries[Int(entry)].place = -1

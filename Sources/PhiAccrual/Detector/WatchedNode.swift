@@ -66,6 +66,16 @@ struct WatchedNode: Sendable {
         return ahead > Self.plausibleJump(expectedInterval: expectedInterval) ? .implausibleJump : .fresh
     }
 
+    /// Whether this is the next heartbeat of an established and trusted node without any rare condition, and announces nothing new.
+    @inline(__always) func isContinued(by heartbeat: Heartbeat) -> Bool {
+        guard key == heartbeat.key.rawValue, heartbeat.report == .alive else { return false }
+        guard state.isTrusted, confirmations >= Self.establishedHeartbeats, flags.isSubset(of: .kept) else {
+            return false
+        }
+        guard heartbeat.incarnation == incarnation, heartbeat.sequence == sequence &+ 1 else { return false }
+        return ShortFloat(Float(heartbeat.announcedInterval)) == announcedInterval
+    }
+
     /// Applies only the number of a fresh heartbeat that arrived at the same instant as the one before and changes no
     /// verdict, so that no heartbeat counts as missing. Returns false if the heartbeat must be applied in full.
     mutating func coalesce(_ heartbeat: Heartbeat, at now: Int64) -> Bool {

@@ -94,8 +94,9 @@ package struct TimeoutRule: Hashable, Sendable {
     @inline(__always) func maximum(unit: Float, previous: Int64, hasGap: Bool, batch: Int64 = 0) -> Int64 {
         var longest = maximum.time(unit: unit)
         if shortestMaximum > 0 {
+            longest = max(longest, shortestMaximum, batch)
             // A stated minimum applies always.
-            longest = max(longest, shortestMaximum, minimum.time(unit: unit), batch)
+            if minimum != .none { longest = max(longest, minimum.time(unit: unit)) }
             longest = min(longest, laterMaximum.time(unit: unit))
         }
         // A multiple of an interval that was only announced is not exact.
@@ -106,8 +107,12 @@ package struct TimeoutRule: Hashable, Sendable {
     /// The minimum timeout in nanoseconds, apart from that of the level before.
     /// - Parameter isYoung: Whether the budget of a young node is in force.
     @inline(__always) func minimum(unit: Float, isYoung: Bool, hasGap: Bool) -> Int64 {
-        var shortest = minimum == .none ? 0 : minimum.time(unit: unit)
-        if isYoung, minimum == .none { shortest = Int64(saturating: Double(Self.minimumOfYoung) * Double(unit)) }
+        var shortest: Int64 = 0
+        if minimum != .none {
+            shortest = minimum.time(unit: unit)
+        } else if isYoung {
+            shortest = Int64(saturating: Double(Self.minimumOfYoung) * Double(unit))
+        }
         return hasGap ? shortest : max(shortest, Self.minimumWithoutGap)
     }
 }

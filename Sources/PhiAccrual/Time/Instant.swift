@@ -59,6 +59,16 @@ extension Int64 {
             self = Self.saturated(large: value)
         }
     }
+    /// The same for the least whole number that is not below the value.
+    @inline(__always) package init(saturatingRoundedUp value: Double) {
+        guard value.magnitude < 0x1p51 else {
+            self = Self.saturated(large: value.rounded(.up))
+            return
+        }
+        let shift = 0x1.8p52
+        let sum = value + shift
+        self = Int64(bitPattern: sum.bitPattern &- shift.bitPattern) &+ (sum - shift < value ? 1 : 0)
+    }
     @inline(never) @usableFromInline static func saturated(large value: Double) -> Int64 {
         // 2⁶³ is a Double but does not fit; the largest Double below it does.
         value.isNaN ? 0 : Int64(Swift.min(Swift.max(value, -0x1p63), 0x1.fffffffffffffp62).rounded())

@@ -18,6 +18,22 @@ import Testing
         }
     }
 
+    @Test func `knows of many short silences that φ is below 1, and never of another`() throws {
+        var (random, low, known) = (SplitMix64(seed: 1), 0, 0)
+        for _ in 0..<100 {
+            let model = node(random: &random, gaps: Int.random(in: 1...3000, using: &random)).model
+            let expected = Double(try #require(model.expectedGap))
+            for _ in 0..<300 {
+                let silence = Int64(saturating: expected * Double.random(in: 0..<3, using: &random))
+                let isLow = try #require(model.phi(after: silence)) < 1
+                let isKnown = model.isPhiSurelyBelowOne(after: silence)
+                #expect(isLow || !isKnown, "\(silence)")
+                (low, known) = (low + (isLow ? 1 : 0), known + (isKnown ? 1 : 0))
+            }
+        }
+        #expect(known > low / 4)
+    }
+
     @Test(arguments: 0..<100 as Range<UInt64>) func `reaches φ at the promised timeout`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let phis = [0.01, 0.1, 0.5, 1, 2, 3, 4, 8, 12]

@@ -55,4 +55,13 @@ import Testing
     func `are the nearest to a Double`(value: Double, nearest: Int64) {
         #expect(Int64(saturating: value) == nearest)
     }
+
+    @Test(
+        arguments: [0, 1e-300, 0.5, 1, 1.5, 2.5, 7.000001, 0x1p51 - 0.25, 0x1p51 + 0.5, 1e30, .infinity, .nan]
+            as [Double])
+    func `are rounded up as by the C library`(magnitude: Double) {
+        for value in [magnitude, -magnitude] {
+            #expect(Int64(saturatingRoundedUp: value) == Int64(saturating: value.rounded(.up)))
+        }
+    }
 }

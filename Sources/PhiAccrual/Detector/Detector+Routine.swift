@@ -1,0 +1,56 @@
+// The short way of the heartbeats that change nothing but the model and the deadlines. Nearly all heartbeats take it.
+
+extension Detector {
+    /// Does what `apply` would do, if the heartbeat is routine. Otherwise it changes nothing and returns false.
+    ///
+    /// - Parameter slot: Where the heartbeat's node was found. Another node may have taken the slot since.
+    @inline(__always) mutating func acceptRoutine(
+        _ heartbeat: Heartbeat, _ slot: Int?, at instant: Instant, into events: inout [Event]
+    ) -> Bool {
+        guard let slot, holds.isEmpty, confirmations.isEmpty, nodes[slot].isContinued(by: heartbeat) else {
+            return false
+        }
+        let (now, last) = (instant.nanoseconds, nodes[slot].lastArrival)
+        guard now > last, last >= suspendedUntil else { return false }
+        let expected = nodes.models[slot].expectedGap
+        if isTooUncertain(for: expected) { return false }
+
+        let senderLate = Self.senderLateness(heartbeat, after: nodes[slot], step: 1, expected: expected)
+        nodes[slot].recordRoutine(heartbeat, senderLate: senderLate, at: now)
+        nodes.noteArrival(in: nodes[slot].group, at: now)
+        let arrival = Arrival(gap: now.subtractingSaturated(last), step: 1)
+        nodes.observe(arrival, slot, expected: expected)
+        updateLevels(slot, after: arrival)
+        if renewRoutineDeadlines(slot, at: now) != nodes[slot].infeasibleLevels {
+            var node = nodes[slot]
+            emitBudgetChanges(slot, &node, at: instant, into: &events)
+            nodes[slot] = node
+        }
+        return true
+    }
+
+    /// - Returns: One bit per level whose budget is infeasible now.
+    @inline(__always) private mutating func renewRoutineDeadlines(_ slot: Int, at now: Int64) -> UInt8 {
+        var (first, last, infeasibleLevels) = (Int64.max, Int64.min, UInt8(0))
+        for level in 0..<levelCount {
+            let deadline = now.addingSaturated(timeout(slot, level) ?? Self.timeoutWithoutInterval << Int64(level))
+            schedule.set(slot, level, to: deadline)
+            (first, last) = (min(first, deadline), max(last, deadline))
+            if nodes.models[slot].isBudgetInfeasible(in: nodes[slot, level]) { infeasibleLevels |= 1 << UInt8(level) }
+        }
+        // Retention ends after all of these deadlines, so the first one is what happens next.
+        if last < now.addingSaturated(Self.longestWithoutVerdict) {
+            schedule.schedule(slot, at: max(first, now))
+        } else {
+            rearm(slot)
+        }
+        return infeasibleLevels
+    }
+}
+
+extension WatchedNode {
+    @inline(__always) fileprivate mutating func recordRoutine(_ heartbeat: Heartbeat, senderLate: Int64?, at now: Int64)
+    {
+        (lastArrival, lastSent, sequence, self.senderLate) = (now, heartbeat.sent, heartbeat.sequence, senderLate)
+    }
+}
