@@ -19,12 +19,14 @@ struct EventLog: Sendable {
     /// Number of events that one request may examine: some milliseconds, in which no event is published.
     private static let maxExamined = 10_000
     private let capacity: Int
-    private var recent: Deque<StoredEvent> = []
-    private(set) var state: [StoredEvent] = []  // includes superseded events
+    private var packer = EventPacker()
+    private var recent: Deque<PackedEvent> = []
+    /// Includes superseded events, which are dropped: there is a later event on their topic, so no query returns them.
+    private(set) var state: [PackedEvent] = []
     private var superseded = 0
-    /// Memory of all events in bytes, about. Those in both views count twice.
+    /// Memory of all events in bytes, if none shares its shape. Those in both views count twice.
     private(set) var storedBytes = 0
-    private var latest: [FeedTopic: UInt64] = [:]
+    private var latest: [PackedTopic: UInt64] = [:]
 
     init(epoch: UInt64, capacity: Int) { (self.epoch, self.capacity) = (epoch, max(1, capacity)) }
 
@@ -34,18 +36,21 @@ struct EventLog: Sendable {
     init(_ found: StoreContents, levels: [String], capacity: Int) {
         self.init(epoch: found.epoch, capacity: capacity)
         lastSequence = found.lastSequence
-        recent = Deque(found.events.suffix(self.capacity))
+        for event in found.events.suffix(self.capacity) {
+            recent.append(packer.pack(event))
+            if let level = event.topic.names.level { lastOfLevel[level] = event.sequence }
+        }
         storedBytes = recent.reduce(0) { $0 + $1.memory }
-        for event in recent { if let level = event.topic.names.level { lastOfLevel[level] = event.sequence } }
         for event in found.state {
             guard let level = event.topic.names.level, let verdict = event.verdict else {
-                latest[event.topic] = event.sequence
+                latest[PackedTopic(event.topic)] = event.sequence
                 continue
             }
             guard levels.contains(level) else { continue }
-            latest[event.topic] = event.sequence
-            state.append(event)
-            storedBytes += event.memory
+            let packed = packer.pack(event)
+            latest[packed.topic] = event.sequence
+            state.append(packed)
+            storedBytes += packed.memory
             counts[level, default: [:]][verdict, default: 0] += 1
             lastOfLevel[level] = max(lastOfLevel[level] ?? 0, event.sequence)
         }
@@ -53,37 +58,41 @@ struct EventLog: Sendable {
 
     /// Position of the next event on `topic`.
     func nextPlace(on topic: FeedTopic, at time: Timestamp) -> EventPosition {
-        EventPosition(epoch: epoch, sequence: lastSequence + 1, previous: latest[topic] ?? 0, at: time)
+        EventPosition(epoch: epoch, sequence: lastSequence + 1, previous: latest[PackedTopic(topic)] ?? 0, at: time)
     }
 
     /// Appends an event.
     ///
     /// - Parameter message: The same event, with the position from `nextPlace`.
     mutating func append(_ event: StoredEvent, of message: EventMessage) {
+        let event = packer.pack(event)
         let topic = event.topic
         lastSequence = event.sequence
         recent.append(event)
         storedBytes += event.memory
         if recent.count > capacity { storedBytes -= recent.removeFirst().memory }
-        let before = latest.updateValue(lastSequence, forKey: topic)
+        // The key is replaced too: it would keep the memory of the earlier event.
+        let before = latest.removeValue(forKey: topic)
+        latest[topic] = lastSequence
         guard case .transition(let transition) = message else { return }
         lastOfLevel[transition.level] = lastSequence
         count(transition)
         if let before, let place = state.place(before) {
             storedBytes -= state[place].memory
-            state[place].json = []
+            state[place].drop()
             superseded += 1
         }
         if transition.to == .forgotten {
             latest[topic] = nil
-            latest[FeedTopic(level: nil, group: transition.group, node: transition.node)] = nil  // its notices
+            let notices = FeedTopic(level: nil, group: transition.group, node: transition.node)
+            latest[PackedTopic(notices)] = nil
         } else {
             state.append(event)
             storedBytes += event.memory
         }
         // Superseded events are removed once they are the majority, so an event costs constant time on average.
         if state.count > 64, 2 * superseded > state.count {
-            state.removeAll(where: \.isSuperseded)
+            state.removeAll(where: \.isDropped)
             superseded = 0
         }
     }
@@ -101,84 +110,82 @@ struct EventLog: Sendable {
     /// All events later than `sequence`; nil if some of them are no longer kept.
     func events(since sequence: UInt64, prefixes: [[UInt8]], limit: Int) -> EventPage? {
         guard sequence <= lastSequence, sequence + 1 >= (recent.first?.sequence ?? lastSequence + 1) else { return nil }
-        return page(recent, since: sequence, prefixes: prefixes, limit: limit) { _ in true }
+        return page(recent, since: sequence, prefixes: prefixes, limit: limit)
     }
 
     /// Sequence of the first event in memory; that of the next event if memory has none.
     var firstInMemory: UInt64 { recent.first?.sequence ?? lastSequence + 1 }
 
     /// Events in memory later than `sequence`, at most `limit`.
-    func recentEvents(since sequence: UInt64, limit: Int) -> ArraySlice<StoredEvent> {
-        Array(recent[recent.firstLater(than: sequence)...].prefix(limit))[...]
+    func recentEvents(since sequence: UInt64, limit: Int) -> [PackedEvent] {
+        Array(recent[recent.firstLater(than: sequence)...].prefix(limit))
     }
 
     /// The last event per topic, of those later than `sequence`. Notices are not part of the state.
     func snapshot(since sequence: UInt64, prefixes: [[UInt8]], limit: Int) -> EventPage {
-        page(state, since: sequence, prefixes: prefixes, limit: limit) { !$0.isSuperseded }
+        page(state, since: sequence, prefixes: prefixes, limit: limit)
     }
 
     /// Adds to a node's status what only the events say: when its states began, and why it is suspected.
     func complete(_ node: inout NodesAnswer.Node, levels: [Level]) {
         for level in levels {
             let topic = FeedTopic(level: level.name, group: node.group, node: node.node)
-            let last = latest[topic].flatMap(state.place).map { state[$0] }
+            let last = latest[PackedTopic(topic)].flatMap(state.place).map { state[$0] }
             let since = node.levels[level.name]?.since ?? last.map { Timestamp(unixNanoseconds: $0.at) }
             node.levels[level.name]?.since = since
             guard node.since == nil, node.levels[level.name]?.state == node.state else { continue }
             node.since = since
-            if node.state == NodeStatus.State.suspected.rawValue { node.cause = last?.cause }
+            if node.state == NodeStatus.State.suspected.rawValue { node.cause = last?.unpacked.cause }
         }
     }
 
     /// The last events of a node, in order, as far as they are kept and this version can parse them.
     func lastEvents(of identity: NodeIdentity, limit: Int) -> [EventMessage] {
         var next = (counts.keys.map(Optional.some) + [nil]).compactMap { level in
-            latest[FeedTopic(level: level, group: identity.group, node: identity.name)]
+            latest[PackedTopic(FeedTopic(level: level, group: identity.group, node: identity.name))]
         }
         var found: [EventMessage] = []
         while found.count < limit, let sequence = next.max() {
             next.removeAll { $0 == sequence }
             guard let place = recent.place(sequence) else { break }
-            guard let message = try? EventMessage(recent[place]) else { continue }
+            guard let message = try? EventMessage(recent[place].unpacked) else { continue }
             found.append(message)
             if message.place.previous > 0 { next.append(message.place.previous) }
         }
         return found.reversed()
     }
 
-    private func page<Events: RandomAccessCollection<StoredEvent>>(
-        _ events: Events, since sequence: UInt64, prefixes: [[UInt8]], limit: Int,
-        where isCurrent: (StoredEvent) -> Bool
+    private func page<Events: RandomAccessCollection<PackedEvent>>(
+        _ events: Events, since sequence: UInt64, prefixes: [[UInt8]], limit: Int
     ) -> EventPage where Events.Index == Int {
         var page = EventPage(
             epoch: epoch, available: firstInMemory - 1...lastSequence, events: [], through: lastSequence, more: false)
-        for (examined, event) in events[events.firstLater(than: sequence)...].enumerated() where isCurrent(event) {
+        for (examined, event) in events[events.firstLater(than: sequence)...].enumerated() where !event.isDropped {
             // The next request continues here.
             if examined >= Self.maxExamined {
                 page.through = event.sequence - 1
                 page.more = true
                 break
             }
-            guard prefixes.contains(where: { event.topic.description.utf8.starts(with: $0) }) else { continue }
+            let topic = event.topic.bytes
+            guard prefixes.contains(where: { topic.starts(with: $0) }) else { continue }
             if page.events.count == limit {
                 page.through = page.events.last?.sequence ?? sequence
                 page.more = true
                 break
             }
-            page.events.append(event)
+            page.events.append(event.unpacked)
         }
         return page
     }
 }
 
-extension StoredEvent {
-    /// Bytes that it needs in memory: its JSON in a larger buffer, its topic, and its place by topic.
-    fileprivate var memory: Int { json.count + 650 }
-    /// In the state: there is a later event on its topic, so no query returns this one. Its JSON is dropped at once.
-    fileprivate var isSuperseded: Bool { json.isEmpty }
+extension PackedEvent {
+    /// Bytes that it needs in memory if it has a shape of its own, with its place by topic.
+    fileprivate var memory: Int { size + 500 }
 }
 
-extension RandomAccessCollection<StoredEvent> where Index == Int {
+extension RandomAccessCollection<PackedEvent> where Index == Int {
     /// Index of the event with this sequence; nil if no event has it.
     fileprivate func place(_ sequence: UInt64) -> Int? {
         let index = firstLater(than: sequence) - 1

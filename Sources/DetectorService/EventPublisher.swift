@@ -2,6 +2,7 @@ import EventLoop
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import Platform
 import ReceivingService
 import Roles
 import StateStore
@@ -48,6 +49,7 @@ struct EventPublisher: ~Copyable {
     private var lanes = EventLanes()
     private var counter: FeedCounter
     private var lateness = FeedLateness()
+    private var bursts = EventBursts()
     /// To be persisted and then published.
     private var pendingEvents: [StoredEvent] = []
     private var changes: [StoreChange] = []
@@ -96,6 +98,7 @@ struct EventPublisher: ~Copyable {
                     pending: lanes.count, verdicts: log.counts[levels[0].name] ?? [:], store: store?.statistics, at: now
                 )
                 try sendBeacon()
+                if bursts.hasEnded(at: log.lastSequence) { ProcessMemory.returnFreed() }
             }
             if !sockets.isBound { sockets.bindAgain(at: MonotonicClock.now) }
             if loop.isStopped { break }
@@ -372,12 +375,10 @@ struct EventPublisher: ~Copyable {
             let entries = store?.history(matching: query, limit: HistoryPage.limit) ?? []
             return { HistoryPage(entries, for: request) }
         }
-        var events = log.recentEvents(since: position.event, limit: HistoryPage.memoryLimit)
-        if position.event == 0, hasStore {
-            events = ((store?.events(before: log.firstInMemory) ?? []) + events)[...]
-        }
-        let isLast = events.last.map { $0.sequence == log.lastSequence } ?? true
-        return { [events] in HistoryPage(events, for: request, isLast: isLast, hasStore) }
+        let recent = log.recentEvents(since: position.event, limit: HistoryPage.memoryLimit)
+        let stored = position.event == 0 && hasStore ? store?.events(before: log.firstInMemory) ?? [] : []
+        let isLast = (recent.last?.sequence ?? stored.last?.sequence).map { $0 == log.lastSequence } ?? true
+        return { HistoryPage((stored + recent.map(\.unpacked))[...], for: request, isLast: isLast, hasStore) }
     }
 
     private func describe(_ status: DetectorStatus) -> StatusAnswer {

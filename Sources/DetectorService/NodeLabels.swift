@@ -11,10 +11,10 @@ final class NodeLabels: Sendable {
 
     /// Continues with the labels in the last events of an earlier run: a node that died before the detector restarted
     /// announces nothing.
-    init(in state: [StoredEvent]) {
+    init(in state: [PackedEvent]) {
         struct Labels: Decodable { var labels: [String: String] }
         var labels: [NodeIdentity: [String: String]] = [:]
-        for event in state where event.json(after: #""labels":{""#) != nil {
+        for event in state.lazy.map(\.unpacked) where event.json(after: #""labels":{""#) != nil {
             let names = event.topic.names
             guard let group = names.group, let name = names.node,
                 let identity = try? NodeIdentity(group: group, name: name), labels[identity] == nil,

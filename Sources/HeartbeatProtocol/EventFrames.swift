@@ -13,6 +13,9 @@ package struct FeedTopic: Hashable, Sendable, CustomStringConvertible {
         description = "\(Self.prefix)\(level ?? "-")/\(group ?? "-")/\(node ?? "-")/"
     }
 
+    /// - Parameter bytes: The description of a topic.
+    package init(bytes: ArraySlice<UInt8>) { description = String(decoding: bytes, as: UTF8.self) }
+
     /// The names that the topic consists of.
     package var names: (level: String?, group: String?, node: String?) {
         let parts = description.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
