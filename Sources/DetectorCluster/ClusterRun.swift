@@ -169,6 +169,7 @@ struct ClusterRun: ~Copyable {
         for report in link.reports.drain() {
             switch report {
             case .published(let events): for event in events { member.receive(event) }
+            case .heard(let node, let arrival): member.noteHeartbeat(of: node, at: arrival)
             case .restored(let events): for event in events() { member.receive(event) }
             }
         }

@@ -12,6 +12,8 @@ package final class ClusterLink: Sendable {
         case published([EventMessage])
         /// The verdicts of an earlier run. It takes long to parse them, so the receiver does.
         case restored(@Sendable () -> [EventMessage])
+        /// The last heartbeat of a node arrived at this instant.
+        case heard(NodeIdentity, at: Instant)
     }
     /// To the detector.
     package enum Request: Hashable, Sendable {
@@ -19,6 +21,7 @@ package final class ClusterLink: Sendable {
         case watch(Set<UInt8>)
         case expect(NodeIdentity, within: Duration)
         case expectNoLonger(NodeIdentity)
+        case reportHeartbeat(NodeIdentity)
     }
     package let reports: Mailbox<Report>
     private let current: Mutex<ClusterStatus>
@@ -50,7 +53,7 @@ package final class ClusterLink: Sendable {
 
     package func send(_ all: [Request]) {
         for start in stride(from: 0, to: all.count, by: Self.requestsPerInput) {
-            requests.put(.cluster(Array(all[start...].prefix(Self.requestsPerInput))))
+            requests.put(.cluster(Array(all[start...].prefix(Self.requestsPerInput)), replies: reports))
         }
     }
 }
@@ -80,7 +83,7 @@ struct ClusterOutbox {
 }
 
 extension DetectorLoop {
-    mutating func apply(_ request: ClusterLink.Request, at now: Instant) {
+    mutating func apply(_ request: ClusterLink.Request, replies: Mailbox<ClusterLink.Report>, at now: Instant) {
         switch request {
         case .watch(let shards):
             // It fails only if the context was shut down, and then so does the next turn.
@@ -90,6 +93,9 @@ extension DetectorLoop {
             longRequests.append(
                 .change(BulkChange(action: .release(keeping: shards), selection: NodeSelection(), sink: nil)))
         case .expect(let node, let time): expect(node, within: time, at: now)
+        case .reportHeartbeat(let node):
+            let arrival = detector.detector.status(of: NodeKey(of: node), at: now)?.lastArrival
+            if let arrival { replies.put(.heard(node, at: arrival)) }
         case .expectNoLonger(let node):
             if !expected.contains(node) { detector.apply(.noExpectation(NodeKey(of: node), at: now), into: &events) }
         }

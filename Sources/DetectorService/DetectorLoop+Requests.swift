@@ -15,7 +15,7 @@ enum DetectorLoopInput: Sendable {
     case census(PendingCensus)
     case overview(OverviewSurvey)
     case arrivals(ArrivalsRequest)
-    case cluster([ClusterLink.Request])
+    case cluster([ClusterLink.Request], replies: Mailbox<ClusterLink.Report>)
 }
 
 extension DetectorLoopInput {
@@ -37,7 +37,7 @@ extension DetectorLoop {
         case .stateStoreLost: learnedStateSchedule = nil
         case .overview(let survey): longRequests.append(.fleet(survey))
         case .arrivals(let request): do { try answer(request, at: now) } catch { request.deliver(.failure(error)) }
-        case .cluster(let requests): for request in requests { apply(request, at: now) }
+        case .cluster(let requests, let replies): for request in requests { apply(request, replies: replies, at: now) }
         case .reset, .census: break  // `receiveRequests` takes them out
         case .request(let request, let sink):
             do throws(ControlError) {

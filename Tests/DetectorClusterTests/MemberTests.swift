@@ -132,14 +132,29 @@ import Testing
         #expect(feed == ["suspected 1, life 1, 1 vote"])
     }
 
-    @Test mutating func `do not revive it with the trust of an earlier run`() throws {
+    @Test mutating func `revive it only after a heartbeat, and not with the trust of an earlier run`() throws {
         try cluster.publish(.suspected, by: "a", "b")
         cluster.settle()
         for name in ["a", "b"] { cluster.kill(name) }
-        cluster.start("a")
-        try cluster.publish(.trusted, by: "a")
-        cluster.pass(.seconds(7))
+        cluster.start("a", trusting: 1)
+        // A node whose statistics were not stored has a minute to connect.
+        cluster.pass(.seconds(59))
+        let node = try NodeIdentity(group: "g", name: "n")
+        cluster.members["a"]?.noteHeartbeat(of: node, at: cluster.now - .seconds(60))
         #expect(feed == ["suspected 1, life 1, 2 votes"] && cluster.present == [])
+        #expect(cluster.members["a"]?.dequeueRequests().last == .reportHeartbeat(node))
+        cluster.members["a"]?.noteHeartbeat(of: node, at: cluster.now)
+        #expect(feed.last == "trusted 1, life 1, 1 vote" && cluster.present == ["n"])
+    }
+
+    @Test mutating func `do not revive it because one is slower, and the other goes away`() throws {
+        cluster.members["b"]?.note(isListening: true, holds: [.all], at: cluster.now)
+        try cluster.publish(.suspected, by: "a")
+        cluster.settle()
+        cluster.members["b"]?.note(isListening: true, holds: [], at: cluster.now)
+        cluster.kill("a")
+        cluster.pass(.seconds(20))
+        #expect(feed.filter { $0.contains("life") } == ["suspected 1, life 1, 1 vote"])
     }
 
     @Test mutating func `agree on its goodbye while both hold, but let neither suspect it alone`() throws {
@@ -162,8 +177,7 @@ import Testing
         try cluster.publish(.trusted, start: 2, by: "a", "b")
         cluster.settle()
         for name in ["a", "b"] { cluster.kill(name) }
-        cluster.start("a")
-        try cluster.publish(.trusted, start: 1, by: "a")
+        cluster.start("a", trusting: 1)
         #expect(feed == ["restarted"])
         try cluster.publish(.suspected, start: 1, by: "a")
         cluster.pass(.seconds(8))
@@ -291,7 +305,13 @@ import Testing
         }
         try cluster.publish(.trusted, of: "x", start: starts["x"] ?? 0, by: "a", "b", "c")
         try cluster.publish(.suspected, of: "y", start: starts["y"] ?? 0, by: "a", "b", "c")
-        cluster.pass(.seconds(10))
+        for _ in 0..<3 {
+            cluster.pass(.seconds(10))
+            for name in ["a", "b", "c"] {
+                cluster.members[name]?.noteHeartbeat(of: try NodeIdentity(group: "g", name: "x"), at: cluster.now)
+            }
+        }
+        cluster.settle()
         var last: [FeedTopic: TransitionMessage] = [:]
         for case .transition(let change) in cluster.events.map(\.message) {
             let before = last.updateValue(change, forKey: change.topic)

@@ -81,10 +81,12 @@ struct SimulatedCluster {
 
     // MARK: Detectors
 
-    mutating func start(_ name: String) {
+    /// - Parameter start: Of the node `n`, if its state store says that this is trusted.
+    mutating func start(_ name: String, trusting start: UInt32? = nil) {
         members[name] = ClusterMember(
             name: name, cluster: "c", levels: Self.levels, retention: .seconds(3600), joinWithin: .seconds(60))
         members[name]?.note(isListening: true, holds: [], at: now)
+        if let start { try? publish(.trusted, start: start, by: name) }
         register(name)
     }
 

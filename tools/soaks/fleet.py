@@ -239,6 +239,8 @@ def faults(run):
     feed.until("the end of the swarm", lambda: time.sleep(1) or "trusted" not in verdicts().values())
     run.expect(verdicts() == {node: {"crash": "suspected", "leave": "left"}[row["event"]] for node, row in truth.items()}, "the feed agrees with the truth")
     times = [event["received"] - int(truth[event["node"]]["at_unix_ns"]) / 1e9 for event in feed.events(to="suspected")]
+    for node, count in collections.Counter(event["node"] for event in feed.events(to="suspected")).items():
+        run.expect(count == 1 and truth[node]["event"] == "crash", [truth[node], *(feed.events(node=node) if count > 1 or truth[node]["event"] != "crash" else [])])
     crashes = sum(row["event"] == "crash" for row in truth.values())
     run.expect(len(times) == crashes and min(times) > 0, "each crash of the swarm once, and no living node")
     print(f"  swarm: {len(times)} suspicions for {crashes} crashes, after {quantile(times, 0.5):.2f} s (p50), {quantile(times, 0.99):.2f} s (p99); {sum(t <= 0 for t in times)} false")

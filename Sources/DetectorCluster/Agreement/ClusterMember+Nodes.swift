@@ -19,7 +19,7 @@ extension ClusterMember {
         let nodeOwners = owners[NodeKey(of: node).firstByte]
         due[node] = nil
         follow(node, stored, isOwner: nodeOwners.contains(name), at: now)
-        let (own, ownKey) = (opinion(on: node, stored.record.value, at: now), keys.opinion(on: node, of: name))
+        let (own, ownKey) = (opinion(on: node, stored.record, at: now), keys.opinion(on: node, of: name))
         var operations: [Transaction.Operation] = []
         if let own, own != stored.opinions[name]?.value { operations.append(.put(ownKey, json: own, lease: lease)) }
         if own == nil, stored.opinions[name] != nil { operations.append(.delete(ownKey)) }
@@ -62,9 +62,9 @@ extension ClusterMember {
     }
 
     /// What the detector says about a node, as far as it has listened long enough to contradict the cluster.
-    private mutating func opinion(on node: NodeIdentity, _ record: NodeRecord?, at now: Instant) -> Opinion? {
+    private mutating func opinion(on node: NodeIdentity, _ stored: Stored<NodeRecord>, at now: Instant) -> Opinion? {
         guard let local = locals[node], var opinion = local.opinion else { return nil }
-        guard let record else { return opinion }
+        guard let record = stored.value else { return opinion }
         if let began = expected[node] {
             // The detector suspects an expected node at all levels at once.
             for (level, timeout) in zip(levels.indices, record.timeouts)
@@ -72,9 +72,18 @@ extension ClusterMember {
                 opinion.levels[level] = Opinion.AtLevel()
             }
         }
-        // Before its present lease, the detector was down, stopped, or cut off. What it knew then may be out of date.
+
         let isContrary = opinion.incarnation != record.incarnation || opinion.levels.map(\.verdict) != record.verdicts
         guard opinion.isHeard, isContrary else { return opinion }
+        if opinion[0].verdict == .trusted {
+            // Trust may only mean that this detector waits longer. Without a heartbeat since the verdict, it would revive the dead.
+            guard local.heardAtRevision < stored.revision else { return opinion }
+            locals[node]?.awaited = local.awaited ?? (now, view.revision)
+            requests.append(.reportHeartbeat(node))
+            due[node] = now
+            return nil
+        }
+        // Before its present lease, the detector was down, stopped, or cut off. Its suspicions of that time may be out of date.
         return isBefore(leaseBegan + timeToHear(local.transitions[0]?.threshold.seconds ?? 0), for: node, at: now)
             ? nil : opinion
     }

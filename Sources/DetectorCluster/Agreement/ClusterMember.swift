@@ -69,12 +69,21 @@ struct ClusterMember: Sendable {
             guard notice.code == Notice.Code.restarted.rawValue else { return }
             locals[node]?.apply(restart: notice)
         }
+        locals[node]?.heardAtRevision = view.revision
+        locals[node]?.awaited = nil
         // Without etcd, ever new names would fill the memory.
         if locals[node]?.isForgotten == true, view.nodes[node] == nil {
             locals[node] = nil
             return pending.remove(node)
         }
         examineSoon(node, isUrgent: event.kind == .notice)
+    }
+
+    mutating func noteHeartbeat(of node: NodeIdentity, at arrival: Instant) {
+        guard let (since, revision) = locals[node]?.awaited, arrival > since else { return }
+        locals[node]?.heardAtRevision = revision
+        locals[node]?.awaited = nil
+        examineSoon(node)
     }
 
     mutating func note(isListening: Bool, holds: [GroupName], at now: Instant) {

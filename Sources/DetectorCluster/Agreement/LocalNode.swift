@@ -9,6 +9,10 @@ struct LocalNode: Sendable {
     private var incarnation: UInt32 = 0
     private var life: UInt32?
     private(set) var isHeard = false
+    /// The last revision that the detector knew when it heard the node, as far as it has reported that.
+    var heardAtRevision: Int64 = 0
+    /// Since when a heartbeat is awaited that is newer than this revision.
+    var awaited: (since: Instant, revision: Int64)?
 
     init(levels: Int) { transitions = Array(repeating: nil, count: levels) }
 

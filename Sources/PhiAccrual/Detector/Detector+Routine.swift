@@ -7,7 +7,7 @@ extension Detector {
     @inline(__always) mutating func acceptRoutine(
         _ heartbeat: Heartbeat, _ slot: Int?, at instant: Instant, into events: inout [Event]
     ) -> Bool {
-        guard let slot, holds.isEmpty, confirmations.isEmpty, nodes[slot].isContinued(by: heartbeat) else {
+        guard let slot, holds.isEmpty, nodes[slot].isContinued(by: heartbeat) else {
             return false
         }
         let (now, last) = (instant.nanoseconds, nodes[slot].lastArrival)
@@ -39,7 +39,7 @@ extension Detector {
             if nodes.models[slot].isBudgetInfeasible(in: nodes[slot, level]) { infeasibleLevels |= 1 << UInt8(level) }
         }
         // Retention ends after all of these deadlines, so the first one is what happens next.
-        if last < now.addingSaturated(Self.longestWithoutVerdict) {
+        if confirmations.isEmpty, last < now.addingSaturated(Self.longestWithoutVerdict) {
             schedule.schedule(slot, at: max(first, now))
         } else {
             rearm(slot)
