@@ -40,7 +40,8 @@ extension TransitionMessage: JSONObject {
         try fields.field("prev", &place.previous)
         try fields.field("published_late_seconds", &publishedLateSeconds)
         try fields.field("samples", &samples)
-        if scope != nil || Fields.self == JSONFieldReader.self { try fields.field("scope", &scope) }  // only in a cluster
+        // Written only in a cluster.
+        if scope != nil || Fields.self == JSONFieldReader.self { try fields.field("scope", &scope) }
         try fields.field("sender_late_seconds", &senderLateSeconds)
         try fields.field("sequence", &place.sequence)
         try fields.field("silence_seconds", &silenceSeconds)
