@@ -101,6 +101,18 @@ extension SystemTests {
                           groups: 1000  # default
                           node_metrics: 1000  # default
                         http: 127.0.0.1:7780  # default
+                        cluster:
+                          name: none  # default
+                          detector: auto  # default
+                          replicas: 2  # default
+                          presence: auto  # default
+                          id: auto  # default
+                          etcd: []  # default
+                          user: none  # default
+                          password_file: none  # default
+                          ca_file: none  # default
+                          cert_file: none  # default
+                          key_file: none  # default
                         security:
                           key: none  # default
                           roles: none  # default
