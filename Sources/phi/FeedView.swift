@@ -121,7 +121,8 @@ final class FeedView: Sendable {
             return message.place.epoch == known.epoch ? nil : .otherEpoch(message.place.epoch, expected: known.epoch)
         case .live(let epoch, _): return epoch == known.epoch ? nil : .otherEpoch(epoch, expected: known.epoch)
         case .gap(let sequence, _): return .gone(after: sequence)
-        case .rolledBack(let sequence, _): return .lost(after: sequence)
+        case .rolledBack(let sequence, let epoch):
+            return epoch == known.epoch ? .lost(after: sequence) : .otherEpoch(epoch, expected: known.epoch)
         default: return nil
         }
     }

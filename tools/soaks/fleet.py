@@ -37,7 +37,8 @@ class Fleet(Nodes):
         self.feed.until("all nodes", lambda: len({event["node"] for event in self.feed.events(group="g", to="trusted")}) == size)
 
     def status(self, number):
-        return self.detectors[number].get("status")["cluster"]
+        status, text = get(self.detectors[number].address, "/api/v1/status")
+        return json.loads(text)["cluster"] if status == 200 else {"detectors": 0, "shards": 0}  # a starved detector does not answer
 
     def until_watched(self, numbers, nodes):
         """Waits until these detectors own all shards, and then until each node has two opinions. Returns both instants."""
