@@ -82,7 +82,11 @@ class Run(contextlib.ExitStack):
                 print(f"\n{part.__name__}: {part.__doc__}")
                 with self:
                     self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
-                    part(self)
+                    try:
+                        part(self)
+                    except (Exception, SystemExit) as failure:
+                        print(f"FAILED: {failure!r:.300}")  # before the last lines of all programs, where a summary has it
+                        raise
         sys.exit(self.failed)
 
     def expect(self, condition, what):

@@ -406,9 +406,11 @@ def refusals(run):
     nodes = Nodes(run, [first, second], 50, 0.2)
     feed = Reader(nodes, *member)
     until("both opinions", lambda: etcd.count(PREFIX + "opinions/") == 100 and all(value["listening"] for value in etcd.values(PREFIX + "detectors/").values()))
+    # Not by the event: a detector whose lease has just begun abstains from a suspicion, and then has no policy in it.
+    until("both policies", lambda: len({opinion["levels"][0].get("policy") for opinion in etcd.values(PREFIX + "opinions/").values()} - {None}) == 2)
     (victim,) = nodes.kill(1)
     event = feed.until("the death", lambda: feed.events(node=str(victim[0]), to="suspected"))[0]
-    run.expect(len({opinion["policy"] for part in ("for", "missing") for opinion in event["opinions"][part]}) == 2, event)
+    run.expect(all("policy" in opinion for opinion in event["opinions"]["for"]), event)
     twin.program.line("another detector is up under the name a")
     run.expect(twin.program.wait() == 2, "a second detector of one name ends")
     # Its state folder keeps a detector from joining another cluster of the same name.
