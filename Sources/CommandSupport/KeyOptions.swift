@@ -17,7 +17,8 @@ package struct KeyOptions: ParsableArguments {
     package init() {}
 
     package var keyFile: String? { (key ?? environmentValue("PHI_KEY")).flatMap { $0 == "none" ? nil : $0 } }
-    package var isInsecure: Bool { insecure || environmentValue("PHI_INSECURE") == "true" }
+    package var isInsecure: Bool { Self.isInsecure(flag: insecure) }
+    package static func isInsecure(flag: Bool) -> Bool { flag || environmentValue("PHI_INSECURE") == "true" }
 
     /// The endpoints with the security that the options ask for.
     package func secured(_ endpoints: [Endpoint]) throws -> [Endpoint] {

@@ -23,8 +23,7 @@ struct ClusterRun: ~Copyable {
     /// Then presence must end, because it would go out of date.
     private var isReadOnly = false
     private var isJoined = false
-    /// Those that were logged since the detector last joined.
-    private var problems: Set<String> = []
+    private var problems = ReportedProblems()
     private var hasEverJoined = false
     private let started = MonotonicClock.now
 
@@ -192,7 +191,7 @@ struct ClusterRun: ~Copyable {
         etcd.noteSuccess()
         isReadOnly = false
         guard !isJoined, member.isRegistered else { return }
-        (isJoined, hasEverJoined, problems) = (true, true, [])
+        (isJoined, hasEverJoined, problems) = (true, true, ReportedProblems())
         logger.info("joined the cluster", metadata: ["cluster": "\(cluster)", "name": "\(member.name)"])
         link.update { ($0.scope, $0.problem) = (.cluster, nil) }
         link.publish(.clusterJoined(cluster))
@@ -204,7 +203,7 @@ struct ClusterRun: ~Copyable {
         link.update { ($0.scope, $0.problem) = (.local, reason) }
         if problems.isEmpty { link.publish(.clusterLost(reason)) }
         isJoined = false
-        guard problems.count < 100, problems.insert(reason).inserted else { return }
+        guard problems.note(reason) else { return }
         logger.warning("verdicts are local until the cluster can be used: \(reason)")
     }
 }

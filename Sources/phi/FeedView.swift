@@ -25,7 +25,7 @@ final class FeedView: Sendable {
         /// The epoch in which the feed was last up to date; nil if it was interrupted since.
         var liveEpoch: UInt64?
         /// Why a cluster could not be read since it was last up to date.
-        var problems: [String] = []
+        var problems = ReportedProblems()
     }
 
     init(
@@ -43,7 +43,7 @@ final class FeedView: Sendable {
         switch item {
         case .event(let event): show(.event(event.message, json: event.json))
         case .live(let epoch, let sequence):
-            state.withLock { $0.problems = [] }
+            state.withLock { $0.problems = ReportedProblems() }
             show(FeedSubscriber.Item.live(epoch: epoch, sequence: sequence))
         case .rolledBack(let sequence, let epoch): show(FeedSubscriber.Item.rolledBack(to: sequence, epoch: epoch))
         case .compacted(let revision):
@@ -53,9 +53,7 @@ final class FeedView: Sendable {
         case .problem(let problem):
             let isNew = state.withLock { state in
                 state.liveEpoch = nil
-                guard state.problems.count < 100, !state.problems.contains(problem) else { return false }
-                state.problems.append(problem)
-                return true
+                return state.problems.note(problem)
             }
             if isNew { Console.note(problem) }
         }

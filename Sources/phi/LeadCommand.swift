@@ -46,8 +46,7 @@ struct LeadCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let isInsecure = insecure || environmentValue("PHI_INSECURE") == "true"
-        guard let (name, etcd) = try cluster.access(isInsecure: isInsecure) else {
+        guard let (name, etcd) = try cluster.access(isInsecure: KeyOptions.isInsecure(flag: insecure)) else {
             throw ValidationError("leaders need a cluster: add --cluster and --etcd")
         }
         let signals = await trapStopSignals()
@@ -76,15 +75,15 @@ struct LeadCommand: AsyncParsableCommand {
     }
 
     private func follow(_ items: AsyncStream<LeaderFeed.Item>, fail: @escaping @Sendable () -> Void) async {
-        var (job, problems) = (LeaderJob?.none, Set<String>())
+        var (job, problems) = (LeaderJob?.none, ReportedProblems())
         for await item in items {
             switch item {
-            case .problem(let problem): if problems.insert(problem).inserted { Console.note(problem) }
+            case .problem(let problem): if problems.note(problem) { Console.note(problem) }
             case .unknown:
                 Console.note("the leader is unknown until etcd answers")
                 await job.take()?.stop()
             case .leader(let leader):
-                problems = []
+                problems = ReportedProblems()
                 await job.take()?.stop()
                 Console.print(line(for: leader))
                 guard let leader, let command, node.map({ $0.utf8.elementsEqual(leader.node.utf8) }) ?? true else {

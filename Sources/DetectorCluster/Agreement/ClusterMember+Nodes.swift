@@ -73,8 +73,7 @@ extension ClusterMember {
             }
         }
 
-        let isContrary = opinion.incarnation != record.incarnation || opinion.levels.map(\.verdict) != record.verdicts
-        guard opinion.isHeard, isContrary else { return opinion }
+        guard opinion.isHeard, opinion.contradicts(record) else { return opinion }
         if opinion[0].verdict == .trusted {
             // Trust may only mean that this detector waits longer. Without a heartbeat since the verdict, it would revive the dead.
             guard local.heardAtRevision < stored.revision else { return opinion }

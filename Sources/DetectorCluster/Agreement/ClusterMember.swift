@@ -156,9 +156,7 @@ struct ClusterMember: Sendable {
 
     mutating func examineSoon(_ node: NodeIdentity, isUrgent: Bool = false) {
         let (own, record) = (locals[node]?.opinion, view.nodes[node]?.record.value)
-        let isDisputed = own.flatMap { own in
-            record.map { own.incarnation != $0.incarnation || own.levels.map(\.verdict) != $0.verdicts }
-        }
+        let isDisputed = own.flatMap { record.map($0.contradicts) }
         pending.insert(node, isUrgent: isUrgent || isDisputed == true)
     }
 }

@@ -71,6 +71,10 @@ struct Opinion: Codable, Hashable, Sendable {
 
     subscript(level: Int) -> AtLevel { levels.indices.contains(level) ? levels[level] : AtLevel() }
     var isForgotten: Bool { self[0].verdict == .forgotten }
+
+    func contradicts(_ record: NodeRecord) -> Bool {
+        incarnation != record.incarnation || levels.map(\.verdict) != record.verdicts
+    }
 }
 
 /// The verdicts of the cluster on one node.
