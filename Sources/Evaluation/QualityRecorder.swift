@@ -6,7 +6,8 @@ import PhiAccrual
 /// neither drift nor overflow. Equal input gives an equal report.
 package struct QualityRecorder: Sendable {
     private let warmUp: Int
-    private var nodes: [Int: NodeRecord] = [:]
+    private var nodes: [NodeRecord] = []
+    private var indices = KeyTable()  // in `nodes`, by the number that identifies a node
     private var mistakes = MistakeSums()
     private var timeouts = TimeoutSample()
     private var samples = 0
@@ -27,8 +28,8 @@ package struct QualityRecorder: Sendable {
     @discardableResult
     package mutating func record(_ arrival: JudgedArrival) -> JudgedGap? {
         let mistakesBefore = mistakes.count
-        let (isSample, last) = nodes[arrival.node, default: NodeRecord()].record(
-            arrival, warmUp: warmUp, into: &mistakes)
+        let node = index(of: arrival.node)
+        let (isSample, last) = nodes[node].record(arrival, warmUp: warmUp, into: &mistakes)
         isEveryDelayKnown = isEveryDelayKnown && arrival.delay != nil
         guard isSample else { return nil }
 
@@ -38,7 +39,7 @@ package struct QualityRecorder: Sendable {
         if let deadline = arrival.deadline {
             deadlines += 1
             margin += Int128(deadline) - Int128(arrival.at)
-            timeouts.insert(node: arrival.node, delay: arrival.delay ?? 0, from: arrival.at, until: deadline)
+            timeouts.insert(node: node, delay: arrival.delay ?? 0, from: arrival.at, until: deadline)
         }
         if let phi = arrival.phi, !phi.isNaN {
             phis += 1
@@ -54,9 +55,17 @@ package struct QualityRecorder: Sendable {
             isMistake: isMistake)
     }
 
+    private mutating func index(of node: Int) -> Int {
+        let key = UInt64(truncatingIfNeeded: node)
+        if let known = indices[key] { return known }
+        indices.insert(key, slot: nodes.count)
+        nodes.append(NodeRecord())
+        return nodes.count - 1
+    }
+
     /// The quality of everything recorded so far.
     package func report() -> QualityReport {
-        let intervals = nodes.compactMapValues(\.interval)  // s
+        let intervals = nodes.map(\.interval)  // s
         let isDelayIncluded = isEveryDelayKnown && samples > 0
         let detection = timeouts.detectionTimes(intervals: intervals, includingDelays: isDelayIncluded)
         return QualityReport(
@@ -65,7 +74,7 @@ package struct QualityRecorder: Sendable {
             losses: Int(clamping: lost),
             undefinedDeadlines: samples - deadlines,
             undefinedPhis: samples - phis,
-            interval: median(Array(intervals.values)),
+            interval: median(intervals.compactMap(\.self)),
             observedTime: seconds(mistakes.observedTime),
             mistakes: mistakes.count,
             mistakeRate: ratio(Double(mistakes.count), seconds(mistakes.observedTime)),

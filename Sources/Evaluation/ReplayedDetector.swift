@@ -62,11 +62,12 @@ package struct ReplayedDetector<Model: ArrivalModel> {
         _ onHeartbeat: (JudgedHeartbeat) throws -> Void
     ) rethrows {
         let key = heartbeat.key
-        let phi = detector.phi(of: key, at: now)
-        let deadlineBefore = detector.deadline(of: key, level: level)
-        guard detector.receive(heartbeat, at: now, into: &events).isNew, isJudged(key) else { return }
-        let deadline = detector.deadline(of: key, level: level)
-        let gap = accumulator.record(heartbeat, at: now, phi: phi, deadlineBefore: deadlineBefore, deadline: deadline)
+        guard let replayed = detector.replay(heartbeat, at: now, level: level, into: &events), isJudged(key) else {
+            return
+        }
+        let (phi, deadline) = (replayed.phi, replayed.deadline)
+        let gap = accumulator.record(
+            heartbeat, at: now, phi: phi, deadlineBefore: replayed.previousDeadline, deadline: deadline)
         try onHeartbeat(
             JudgedHeartbeat(key: key, sequence: heartbeat.sequence, at: now, phi: phi, deadline: deadline, gap: gap))
     }

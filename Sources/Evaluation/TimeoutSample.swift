@@ -41,7 +41,7 @@ struct TimeoutSample: Sendable {
     /// - Parameter intervals: Seconds, by node. Heartbeats of nodes without an interval are left out.
     /// - Returns: Mean over *u* and heartbeats, and nearest-rank percentiles, in seconds; nil if there are none.
     func detectionTimes(
-        intervals: [Int: Double], includingDelays: Bool
+        intervals: [Double?], includingDelays: Bool
     ) -> (mean: Double, median: Double, p90: Double, p99: Double)? {
         var sum = 0.0
         var times: [Double] = []
@@ -53,9 +53,33 @@ struct TimeoutSample: Sendable {
             times.append(max(0, longest - spread(timeout.number) * interval))
         }
         guard !times.isEmpty else { return nil }
-        times.sort()
-        func percentile(_ percent: Int) -> Double { times[(times.count * percent + 99) / 100 - 1] }
+        func percentile(_ percent: Int) -> Double { times.element(ofRank: (times.count * percent + 99) / 100 - 1) }
         return (sum / Double(times.count), percentile(50), percentile(90), percentile(99))
+    }
+}
+
+extension [Double] {
+    /// The element that sorting would put at this index, in linear time.
+    ///
+    /// The bits of numbers that are not negative have the order of the numbers. So it keeps those with the right first byte, of these
+    /// those with the right second one, and so on.
+    /// - Precondition: No element is negative, and the index is valid.
+    func element(ofRank rank: Int) -> Double {
+        var (candidates, rank) = (self, rank)
+        for shift in stride(from: 56 as UInt64, through: 0, by: -8) {
+            func byte(of number: Double) -> Int {
+                Int(UInt8(truncatingIfNeeded: number.magnitude.bitPattern &>> shift))
+            }
+            var counts = InlineArray<256, Int>(repeating: 0)
+            for candidate in candidates { counts[byte(of: candidate)] += 1 }
+            var wanted = 0
+            while rank >= counts[wanted] {
+                rank -= counts[wanted]
+                wanted += 1
+            }
+            if counts[wanted] < candidates.count { candidates = candidates.filter { byte(of: $0) == wanted } }
+        }
+        return candidates[0]
     }
 }
 

@@ -49,9 +49,10 @@ package struct TraceReplay<Model: ArrivalModel> {
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
     package mutating func run(
-        _ trace: consuming TraceReader, onEvent: (Event) throws -> Void = { _ in },
+        _ trace: consuming sending TraceReader, onEvent: (Event) throws -> Void = { _ in },
         onProgress: (Double?) -> Void = { _ in }, onStep: (Step) throws -> Void
     ) throws {
+        var trace = TraceReadAhead(trace)
         var events: [Event] = []
         var rows = 0
         var (first, last) = (Int64(0), Int64(0))  // arrivals
@@ -72,17 +73,19 @@ package struct TraceReplay<Model: ArrivalModel> {
                 detector.announce(identity, key: key, at: now, into: &events)
             }
             detector.advanceIdeally(before: now, into: &events)
-            let phi = needsEveryPhi ? detector.phi(of: key, at: now) : detector.coarsePhi(of: key, at: now)
-            let previousDeadline = detector.deadline(of: key)
-            let reception = detector.receive(
-                Heartbeat(
-                    key: key, sequence: UInt32(truncatingIfNeeded: row.sequence), sent: row.sent,
-                    announcedInterval: announcedInterval), at: now, into: &events)
-            for event in events { try onEvent(event) }
-            events.removeAll(keepingCapacity: true)
-            guard reception.isNew else { continue }
+            let heartbeat = Heartbeat(
+                key: key, sequence: UInt32(truncatingIfNeeded: row.sequence), sent: row.sent,
+                announcedInterval: announcedInterval)
+            let replayed = detector.replay(heartbeat, at: now, needsEveryPhi: needsEveryPhi, into: &events)
+            if !events.isEmpty {
+                for event in events { try onEvent(event) }
+                events.removeAll(keepingCapacity: true)
+            }
+            guard let replayed else { continue }
 
-            let deadline = detector.deadline(of: key)?.nanoseconds
+            let (phi, previousDeadline, deadline) = (
+                replayed.phi, replayed.previousDeadline, replayed.deadline?.nanoseconds
+            )
             let isAfterHole = lastArrivals[row.node] < lastHole
             let gap = quality.record(
                 JudgedArrival(

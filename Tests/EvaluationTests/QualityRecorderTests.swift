@@ -228,10 +228,10 @@ import Testing
         for index in 0..<100_000 as Range<Int64> {
             timeouts.insert(node: 3, delay: 0, from: 5, until: 1_000_000_005 + index * 7919 % 100_000 * 10_000)
         }
-        let times = try #require(timeouts.detectionTimes(intervals: [3: 0.1], includingDelays: true))
+        let times = try #require(timeouts.detectionTimes(intervals: [nil, nil, nil, 0.1], includingDelays: true))
         let isWhole = capacity > 100_000
         #expect(isClose(times.mean, 1.45, within: isWhole ? 1e-5 : 0.04))
         #expect(isClose(times.p99, 1.9449, within: isWhole ? 0.02 : 0.04))
-        #expect(timeouts.detectionTimes(intervals: [4: 0.1], includingDelays: true) == nil)
+        #expect(timeouts.detectionTimes(intervals: [nil, nil, nil, nil, 0.1], includingDelays: true) == nil)
     }
 }

@@ -67,15 +67,10 @@ extension AdaptiveModel {
             postponeChoice()
         }
         let isPunctual = arrival != nil && !hasLongGap && (isYoung || levelStates[0].controller.isYoung)
-        if thresholds.contains(where: \.isPhi) {
-            let curve = suspicion
-            setTimeouts(thresholds, &levelStates, timestampUncertainty, isPunctual: isPunctual) {
-                Self.timeout(until: $0, curve, &$1, upTo: $2)
-            }
-        } else {
-            setTimeouts(thresholds, &levelStates, timestampUncertainty, isPunctual: isPunctual) { _, _, maximum in
-                maximum
-            }
+        var before = LevelBefore(isFirstYoung: levelStates[0].controller.isYoung)
+        // From the least certain level to the most certain one.
+        for level in thresholds.indices {
+            setTimeout(thresholds[level], &levelStates[level], &before, timestampUncertainty, isPunctual: isPunctual)
         }
     }
 
@@ -91,55 +86,53 @@ extension AdaptiveModel {
 
     // Mutating or inlined: otherwise each call would copy the model, and some the group state.
 
-    /// Computes the timeout of each level, from the least certain level to the most certain one.
-    /// - Parameters:
-    ///   - isPunctual: Whether a heartbeat of a young node arrived, and no gap so far was two intervals or longer.
-    ///   - timeoutUntilPhi: Computes when φ reaches a threshold, as `timeout(until:_:_:upTo:)` does.
-    private mutating func setTimeouts(
-        _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<LevelState>, _ timestampUncertainty: Int64,
-        isPunctual: Bool, timeoutUntilPhi: (Double, _ lateness: inout Float, _ maximum: Int64) -> Int64
+    /// What the timeout of a level depends on in the levels before it.
+    private struct LevelBefore {
+        let isFirstYoung: Bool
+        var timeout: Int64 = 0  // ns
+        var maximum: Int64 = 0  // ns
+    }
+
+    /// Not inlined: before a loop over levels, the compiler would compute what any kind of level may need.
+    /// - Parameter isPunctual: Whether a heartbeat of a young node arrived, and no gap so far was two intervals or longer.
+    @inline(never) private mutating func setTimeout(
+        _ rule: borrowing Threshold, _ state: inout LevelState, _ before: inout LevelBefore,
+        _ timestampUncertainty: Int64, isPunctual: Bool
     ) {
-        let isYoung = levelStates[0].controller.isYoung
-        // Of the level before.
-        var (timeoutBefore, maximumBefore): (Int64, Int64) = (0, 0)
-        for level in thresholds.indices {
-            let isOrdered = thresholds[level].isOrdered
-            let isYoung = isOrdered ? isYoung : levelStates[level].controller.isYoung
-            let maximum = maximumTimeout(under: thresholds[level], previous: maximumBefore)
-            var minimum = thresholds[level].minimum(unit: interval, isYoung: isYoung, hasGap: hasGap)
-            if !thresholds[level].isPrice { minimum = max(minimum, batchTimeout) }
-            if isOrdered {
-                minimum = max(minimum, isYoung ? timeoutBefore.addingSaturated(timeoutBefore) : timeoutBefore)
-            }
-            var (chosen, family) = (Int64.max, Family.bursts)
-            if case .phi(let phi) = thresholds[level].rule {
-                chosen = timeoutUntilPhi(phi, &levelStates[level].lateness, maximum)
-            } else {
-                family = levelStates[level].choice.family
-                chosen = timeout(levelStates[level].choice)
-                // Before the first gap, and before the first choice, a later level relies on its maximum alone.
-                if isOrdered, !hasGap || needsChoice && levelStates[level].choice.isInitial, maximum < .max {
-                    chosen = maximum
-                }
-            }
-            minimum = max(minimum, earliestTimeout(of: family, timestampUncertainty: timestampUncertainty))
-            var (timeout, basis) = minimum > chosen ? (minimum, TimeoutBasis.minimum) : (chosen, .rule)
-            // Heartbeats in time never lengthen the timeout of a young node beyond two intervals, which no gap has reached,
-            // although its budget becomes stricter.
-            if isPunctual, let last = levelStates[level].timeout {
-                let longest = max(last, minimum, Int64(saturating: 2 * Double(interval)))
-                if longest < timeout { (timeout, basis) = (longest, .previous) }
-            }
-            if timeout >= maximum { (timeout, basis) = (maximum, .maximum) }
-            (levelStates[level].timeout, levelStates[level].basis) = (timeout, basis)
-            (timeoutBefore, maximumBefore) = (timeout, maximum)
+        let isYoung = rule.isOrdered ? before.isFirstYoung : state.controller.isYoung
+        let maximum = maximumTimeout(under: rule, previous: before.maximum)
+        var minimum = rule.minimum(unit: interval, isYoung: isYoung, hasGap: hasGap)
+        if !rule.isPrice { minimum = max(minimum, batchTimeout) }
+        if rule.isOrdered {
+            minimum = max(minimum, isYoung ? before.timeout.addingSaturated(before.timeout) : before.timeout)
         }
+        var (chosen, family) = (Int64.max, Family.bursts)
+        if case .phi(let phi) = rule.rule {
+            chosen = timeout(until: phi, &state.lateness, upTo: maximum)
+        } else {
+            family = state.choice.family
+            chosen = timeout(state.choice)
+            // Before the first gap, and before the first choice, a later level relies on its maximum alone.
+            if rule.isOrdered, !hasGap || needsChoice && state.choice.isInitial, maximum < .max { chosen = maximum }
+        }
+        minimum = max(minimum, earliestTimeout(of: family, timestampUncertainty: timestampUncertainty))
+        var (timeout, basis) = minimum > chosen ? (minimum, TimeoutBasis.minimum) : (chosen, .rule)
+        // Heartbeats in time never lengthen the timeout of a young node beyond two intervals, which no gap has reached,
+        // although its budget becomes stricter.
+        if isPunctual, let last = state.timeout {
+            let longest = max(last, minimum, Int64(saturating: 2 * Double(interval)))
+            if longest < timeout { (timeout, basis) = (longest, .previous) }
+        }
+        if timeout >= maximum { (timeout, basis) = (maximum, .maximum) }
+        (state.timeout, state.basis) = (timeout, basis)
+        (before.timeout, before.maximum) = (timeout, maximum)
     }
 
     /// When φ reaches a threshold, in nanoseconds after the last arrival; `maximum` if it does so later.
-    private static func timeout(
-        until phi: Double, _ curve: borrowing SuspicionCurve, _ lateness: inout Float, upTo maximum: Int64
-    ) -> Int64 {
+    @inline(never) private mutating func timeout(until phi: Double, _ lateness: inout Float, upTo maximum: Int64)
+        -> Int64
+    {
+        let curve = suspicion
         if maximum < .max, curve.phi(after: Double(maximum)) < phi { return maximum }
         let timeout = curve.timeout(until: phi, near: curve.silence(ofLateness: Double(lateness)))
         lateness = Float(curve.lateness(after: timeout))
@@ -164,7 +157,7 @@ extension AdaptiveModel {
         }
     }
 
-    @inline(__always) private mutating func choose(
+    @inline(never) private mutating func choose(
         _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<LevelState>, _ group: borrowing GroupState
     ) {
         guard thresholds.contains(where: { !$0.isPhi }), hasCandidates(group) else { return }

@@ -161,7 +161,8 @@ package struct AdaptiveModel: ArrivalModel {
             || ratio > 2 && intervalChange.fits >= Self.gapsAgainstShorter
     }
 
-    private mutating func tally(_ gap: Double, in group: inout GroupHistograms) {
+    // `always` is binding. With `__always`, the compiler kept the call here and in `timeout`, and copied the model for the latter.
+    @inline(always) private mutating func tally(_ gap: Double, in group: inout GroupHistograms) {
         let centre = drift.expectedGap
         let scale = scale
         let late = Float(gap - Double(unit))
@@ -176,7 +177,7 @@ package struct AdaptiveModel: ArrivalModel {
         group.tally(buckets, states: states, deviation: min(8, deviation / unit))
     }
 
-    private mutating func learnVolatility(_ gap: Float) {
+    @inline(__always) private mutating func learnVolatility(_ gap: Float) {
         let weight = 1 / (Float(observed) + 1)
         // An outage is not volatility: a single outage must not widen the next thousand deadlines.
         if observed >= 20, gap > Self.outage * unit { return }
@@ -224,9 +225,11 @@ package struct AdaptiveModel: ArrivalModel {
     /// The current mean gap in nanoseconds.
     var expectedInterval: Double { Double(meanGap) }
     /// Scale of lateness in nanoseconds for `schedule` and `bursts`: the geometric mean of interval and deviation.
-    private var scale: Float { (max(deviation, 3e-3 * unit) * unit).squareRoot() }
+    @inline(__always) private var scale: Float { (max(deviation, 3e-3 * unit) * unit).squareRoot() }
 
-    private func scale(of family: Family) -> Float { family == .last ? Family.lastScale * unit : scale }
+    @inline(__always) private func scale(of family: Family) -> Float {
+        family == .last ? Family.lastScale * unit : scale
+    }
 
     /// Whether the levels should choose again. With n gaps observed: after 4 + n/16 heartbeats, and after 128 from the
     /// 1,024th on. The choices of young nodes must not lag behind what they learn, and those of grown nodes cost time.
@@ -269,7 +272,9 @@ package struct AdaptiveModel: ArrivalModel {
     /// The interval in nanoseconds, in which bounds are counted.
     var interval: Float { unit }
 
-    private func centre(of family: Family) -> Double { family == .schedule ? drift.expectedGap : Double(unit) }
+    @inline(__always) private func centre(of family: Family) -> Double {
+        family == .schedule ? drift.expectedGap : Double(unit)
+    }
 
     /// The state of a family that applies to the next heartbeat.
     @inline(__always) private func state(of family: Family) -> Int {
@@ -277,7 +282,7 @@ package struct AdaptiveModel: ArrivalModel {
         case .last: return 0
         case .schedule:
             let lateness = drift.lateness / max(drift.surprise, .leastNormalMagnitude)
-            return family.firstState + (lateness < -1 ? 0 : lateness < 1.5 ? 1 : 2)
+            return family.firstState + 2 - (lateness < -1 ? 1 : 0) - (lateness < 1.5 ? 1 : 0)
         case .bursts:
             // The boundaries are powers of four, from 1/64 to 4.
             let share = excess / unit
@@ -287,7 +292,7 @@ package struct AdaptiveModel: ArrivalModel {
     }
 
     /// The timeout of a choice, in nanoseconds after the last arrival.
-    @inline(__always) func timeout(_ choice: TimeoutChoice) -> Int64 {
+    @inline(always) func timeout(_ choice: TimeoutChoice) -> Int64 {
         let lateness = choice.lateness(inState: state(of: choice.family))
         let timeout = centre(of: choice.family) + Double(lateness * scale(of: choice.family))
         return Int64(saturatingRoundedUp: max(0, timeout))
@@ -302,10 +307,10 @@ package struct AdaptiveModel: ArrivalModel {
     package func phi(after silence: Int64) -> Double? {
         isExpecting ? suspicion.phi(after: Double(max(0, silence))) : nil
     }
-    @inline(__always) package func isPhiSurelyBelowOne(after silence: Int64) -> Bool {
+    package mutating func isPhiSurelyBelowOne(after silence: Int64) -> Bool {
         guard isExpecting else { return false }
         return SuspicionCurve.isSurelyBelowOne(
-            after: Double(max(0, silence)), tables.counts.span, unit: Double(unit), scale: Double(scale))
+            after: Double(max(0, silence)), tables.counts, unit: Double(unit), scale: Double(scale))
     }
     var suspicion: SuspicionCurve { SuspicionCurve(tables, unit: Double(unit), scale: Double(scale)) }
 

@@ -18,14 +18,22 @@ struct ApproximateCounter: Hashable, Sendable {
         code < 16 ? Float(code) : Float(bitPattern: UInt32(code) << 19 + UInt32(130) << 23)
     }
 
+    /// The sum of their values. For a few counters, the processor could not predict the branch in `value`.
+    @inline(__always) static func sum(of counters: Span<ApproximateCounter>) -> Int {
+        var sum = 0
+        for index in counters.indices {
+            let (octave, position) = (Int(counters[index].code >> 4), Int(counters[index].code & 15))
+            let leadingOne = (octave + 15) >> 4  // 0 in the first octave
+            sum &+= (leadingOne << 4 | position) &<< (octave &- leadingOne)
+        }
+        return sum
+    }
+
     /// - Parameter random: Bits that do not depend on what is counted.
     mutating func increment(random: UInt32) {
-        guard code >= Self.exactBelow else {
-            code += 1
-            return
-        }
-        let step: UInt32 = 1 << UInt32(code >> 4 - 1)
-        if random & (step - 1) == 0, code < .max { code += 1 }
+        // Without branches, which the processor could not predict. The mask is the step less one, and 0 while the count is exact.
+        let mask = (UInt32(1) &<< UInt32(code >> 4) &- 1) >> 1
+        code &+= random & mask | (UInt32(code) + 1) >> 8 == 0 ? 1 : 0
     }
 
     /// Subtracts one from a count that is small enough to be exact. Returns whether it did.

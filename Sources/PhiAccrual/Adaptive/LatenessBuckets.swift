@@ -19,14 +19,20 @@ enum LatenessBuckets {
 
     /// The bucket of any lateness, even an infinity or NaN.
     @inline(__always) static func bucket(of lateness: Float, early: Int) -> Int {
-        let octave = Int(lateness.magnitude.bitPattern >> 23) - 127 - lowest
-        guard octave >= 0 else { return early }
-        guard lateness > 0 else { return max(0, early - 1 - octave) }  // also NaN
-        let quarter = Int(lateness.bitPattern >> 21) - (127 + lowest) * 4
+        max(0, early + Int(distances[Int(lateness.bitPattern >> 21)]))
+    }
+
+    /// How many buckets a lateness lies after that for heartbeats on time, by the first eleven bits of the float. Computing it for
+    /// each heartbeat takes branches that the processor cannot predict.
+    private static let distances = InlineArray<2048, Int8> { bits in
+        let (isEarly, quarter) = (bits >= 1024, bits % 1024 - (127 + lowest) * 4)
+        guard quarter >= 0 else { return 0 }
+        if bits % 1024 > Float.infinity.bitPattern >> 21 { return .min }  // NaN, whose sign depends on the processor
+        if isEarly { return Int8(clamping: -1 - quarter / 4) }
         let place =
             quarter < 2 * fine
             ? quarter / 2 : quarter < coarseQuarters ? quarter - fine : coarse + (quarter - coarseQuarters) / 2
-        return early + 1 + min(place, afterLast - 1)
+        return Int8(min(1 + place, afterLast))
     }
 
     /// Upper edge of bucket `number`, where the next bucket begins.
@@ -37,10 +43,10 @@ enum LatenessBuckets {
     }
 
     /// Whether the next edge is a quarter octave away, and not half of one. Either kind begins at a whole octave.
-    static func isQuarterOctave(after place: Int) -> Bool { (fine..<coarse).contains(place) }
+    @inline(__always) static func isQuarterOctave(after place: Int) -> Bool { (fine..<coarse).contains(place) }
 
     /// Number of quarter octaves from the smallest lateness to the edge at this place.
-    static func quarters(toPlace place: Int) -> Int {
-        place < fine ? 2 * place : place < coarse ? place + fine : coarseQuarters + 2 * (place - coarse)
+    @inline(__always) static func quarters(toPlace place: Int) -> Int {
+        max(min(2 * place, place + fine), coarseQuarters + 2 * (place - coarse))
     }
 }

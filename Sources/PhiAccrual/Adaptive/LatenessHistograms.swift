@@ -11,27 +11,19 @@ struct LatenessHistograms: Sendable {
     // share. As `Float` they would lose a thousandth of each summand.
     private var centres: Double = 0
     private var scales: Double = 0
+    private(set) var counts = BucketCounters()
     /// Number of heartbeats counted.
     private(set) var total: UInt32 = 0
-    // Last, so that the model's next field needs no padding.
-    private(set) var counts = InlineArray<415, ApproximateCounter>(repeating: ApproximateCounter())
 
     private static let halvedAt: UInt32 = 65_536
 
-    func values() -> LatenessCounts {
-        let counts = counts.span
-        var values = LatenessCounts(repeating: 0)
-        for bucket in counts.indices { values[bucket] = counts[bucket].value }
-        return values
-    }
-
     /// The histogram of a family, all states added up.
     func pooled(_ family: Family) -> InlineArray<46, Float> {
-        let counts = counts.span
         var pooled = InlineArray<46, Float>(repeating: 0)
         for state in family.states {
-            let first = family.firstBucket(ofState: state)
-            for bucket in 0..<family.bucketCount { pooled[bucket] += counts[first + bucket].value }
+            counts.read(from: family.firstBucket(ofState: state)) { counts in
+                for bucket in 0..<min(counts.count, family.bucketCount) { pooled[bucket] += counts[bucket].value }
+            }
         }
         return pooled
     }
@@ -54,12 +46,11 @@ struct LatenessHistograms: Sendable {
     ///   - buckets: For each family, the index among all buckets.
     ///   - centre: When the schedule expected the heartbeat, in intervals.
     ///   - scale: In intervals.
-    mutating func tally(_ buckets: InlineArray<3, Int>, centre: Float, scale: Float) {
+    @inline(__always) mutating func tally(_ buckets: InlineArray<3, Int>, centre: Float, scale: Float) {
         total += 1
-        for family in buckets.indices {
-            // Knuth's multiplicative hash of the count: the bits of one heartbeat do not predict those of the next.
-            counts[buckets[family]].increment(random: (total &* 2_654_435_769) >> 8)
-        }
+        // Knuth's multiplicative hash of the count: the bits of one heartbeat do not predict those of the next.
+        let random = (total &* 2_654_435_769) >> 8
+        for family in buckets.indices { counts.change(buckets[family]) { $0.increment(random: random) } }
         centres += Double(centre)
         scales += Double(scale)
         if total >= Self.halvedAt { halve() }
@@ -67,7 +58,7 @@ struct LatenessHistograms: Sendable {
 
     private mutating func halve() {
         var roundsUp = false
-        for bucket in counts.indices { counts[bucket].halve(roundsUp: &roundsUp) }
+        for bucket in counts.kept { counts.change(bucket) { $0.halve(roundsUp: &roundsUp) } }
         total /= 2
         centres /= 2
         scales /= 2
@@ -79,7 +70,9 @@ struct LatenessHistograms: Sendable {
             var left = number
             for bucket in (family.firstEdge..<family.bucketCount).reversed() {
                 for state in family.states {
-                    while left > 0, counts[family.firstBucket(ofState: state) + bucket].decrement() { left -= 1 }
+                    counts.change(family.firstBucket(ofState: state) + bucket) {
+                        while left > 0, $0.decrement() { left -= 1 }
+                    }
                 }
             }
         }
@@ -93,8 +86,10 @@ struct LatenessHistograms: Sendable {
     func count(near lateness: Float) -> Float {
         let bucket = LatenessBuckets.bucket(of: lateness, early: Family.last.early)
         var near: Float = 0
-        for neighbour in max(0, bucket - 1)...min(Family.last.bucketCount - 1, bucket + 1) {
-            near += counts[neighbour].value
+        counts.read(from: 0) { counts in
+            for neighbour in max(0, bucket - 1)...min(Family.last.bucketCount - 1, bucket + 1) {
+                near += counts[neighbour].value
+            }
         }
         return near
     }
@@ -151,7 +146,7 @@ struct GroupHistograms: Sendable {
 
     /// Removes a node's heartbeats, which were counted in a unit that proved wrong.
     mutating func remove(_ own: borrowing LatenessHistograms) {
-        let values = own.values()
+        let values = own.counts.values()
         for family in Family.allCases {
             for state in family.states {
                 let first = family.firstBucket(ofState: state)
@@ -211,17 +206,13 @@ struct GroupHistograms: Sendable {
 
 extension LatenessHistograms: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
-        writer.write(bytes: counts.span.bytes)
+        writer.write(counts)
         writer.write(total)
         writer.write(centres)
         writer.write(scales)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
-        let codes = try reader.bytes()
-        guard codes.count == counts.count else {
-            throw CorruptData("a histogram has the wrong number of buckets, \(codes.count)")
-        }
-        for (bucket, code) in codes.enumerated() { counts[bucket] = ApproximateCounter(stored: code) }
+        counts = try reader.state()
         total = try reader.integer(in: 0...Self.halvedAt - 1)
         centres = try reader.double(in: 0 ... .greatestFiniteMagnitude)
         scales = try reader.double(in: 0 ... .greatestFiniteMagnitude)

@@ -17,10 +17,15 @@ struct LatenessSurvival: ~Copyable {
     /// Mean natural logarithm of the width of a quarter octave.
     private static let quarterOctave: Float = 0.693_147_18 / 4
 
+    /// The middle of the bucket before the edge at each place, in quarter octaves.
+    private static let middles = BucketRow { place in
+        Float(LatenessBuckets.quarters(toPlace: place - 1) + LatenessBuckets.quarters(toPlace: place)) / 2
+    }
+
     /// Number of heartbeats later than each edge.
-    private(set) var above = InlineArray<45, Float>(repeating: 0)
+    private(set) var above = BucketRow(repeating: 0)
     /// Edge where the tail begins.
-    private(set) var tailEdge: Int
+    let tailEdge: Int
     /// Reciprocal of the tail's exponent.
     private(set) var index: Float
     let total: Float
@@ -32,34 +37,31 @@ struct LatenessSurvival: ~Copyable {
     ///     `counts`.
     init(_ counts: Span<Float>, of family: Family, total: Float? = nil) {
         self.family = family
-        func quarters(ofEdge edge: Int) -> Float { Float(LatenessBuckets.quarters(toPlace: edge - family.early)) }
+        let early = family.early
+        @inline(__always) func quarters(ofEdge edge: Int) -> Float {
+            Float(LatenessBuckets.quarters(toPlace: edge - early))
+        }
         let last = family.edgeCount  // number of the last bucket
+        let counts = counts.extracting(0..<last + 1)
         let beyond = counts[last]
-        var sum = beyond
-        above[last - 1] = sum
-        // Sums the tail from its end: the number of heartbeats, and their positions in quarter octaves.
-        var (weight, places): (Float, Float) = (0, 0)
-        tailEdge = last - 1
-        // Most of the last buckets are empty.
-        while tailEdge > family.early, counts[tailEdge] == 0 {
-            tailEdge -= 1
-            above[tailEdge] = sum
-        }
-        while tailEdge > family.early, weight + counts[tailEdge] <= Self.tailCount {
-            let count = counts[tailEdge]
-            weight += count
-            sum += count
-            tailEdge -= 1
-            above[tailEdge] = sum
-            if count > 0 { places += count * (quarters(ofEdge: tailEdge) + quarters(ofEdge: tailEdge + 1)) / 2 }
-        }
-        var edge = tailEdge
-        while edge > 0 {
-            sum += counts[edge]
-            edge -= 1
+        var sum: Float = 0
+        for edge in (0..<min(last, BucketRow.count)).reversed() {
+            sum += counts[edge + 1]
             above[edge] = sum
         }
         self.total = total ?? sum + counts[0]
+        // Sums the tail from its end: the number of heartbeats, and their positions in quarter octaves.
+        var (weight, places): (Float, Float) = (0, 0)
+        var tailEdge = last - 1
+        let middles = Self.middles.span
+        // Most of the last buckets are empty.
+        while tailEdge > early, counts[tailEdge] == 0 { tailEdge -= 1 }
+        while tailEdge > early, weight + counts[tailEdge] <= Self.tailCount {
+            weight += counts[tailEdge]
+            places += counts[tailEdge] * middles[tailEdge - early]
+            tailEdge -= 1
+        }
+        self.tailEdge = tailEdge
         // It is not known how far beyond the last edge the remaining heartbeats lie. They count up to that edge and
         // make the tail heavier.
         let begin = quarters(ofEdge: tailEdge)
@@ -69,9 +71,17 @@ struct LatenessSurvival: ~Copyable {
 
     /// Share of heartbeats above the edge where the tail begins. It includes a fraction of a heartbeat that was not
     /// seen, because what was never seen is possible.
-    func shareAtTail(unseen: Float = 0.5) -> Float { (above[tailEdge] + unseen) / total }
+    @inline(__always) func shareAtTail(unseen: Float = 0.5) -> Float { (above[tailEdge] + unseen) / total }
 
-    var tail: ParetoTail { ParetoTail(index: index) }
+    /// Share of the counted heartbeats that are later than each edge.
+    @inline(__always) var countedShares: BucketRow {
+        var shares = above
+        let perHeartbeat = 1 / total
+        for edge in shares.indices { shares[edge] *= perHeartbeat }
+        return shares
+    }
+
+    @inline(__always) var tail: ParetoTail { ParetoTail(index: index) }
 
     // MARK: Exact values between edges, for φ
 
@@ -115,20 +125,21 @@ struct LatenessSurvival: ~Copyable {
 /// How a share falls from one edge to the next if it falls as a power of lateness. Edges have only six different
 /// ratios, so a whole tail costs four powers.
 struct ParetoTail {
-    private let quarters: SIMD4<Float>
-    private let halfOctaves: SIMD2<Float>
+    /// For the four quarters of an octave, and then twice for its halves.
+    private let factors: SIMD8<Float>
 
     init(index: Float) {
         // log₂ of 5/4, 6/5, 7/6, and 8/7.
-        quarters = [
+        let quarters: SIMD4<Float> = [
             exp2f(-0.321_928_1 / index), exp2f(-0.263_034_4 / index), exp2f(-0.222_392_4 / index),
             exp2f(-0.192_645_1 / index),
         ]
-        halfOctaves = quarters.evenHalf * quarters.oddHalf
+        let pairs = quarters.evenHalf * quarters.oddHalf
+        factors = SIMD8(lowHalf: quarters, highHalf: SIMD4(lowHalf: pairs, highHalf: pairs))
     }
 
     /// Factor by which the share falls from the edge at `place` to the next edge.
     @inline(__always) func fall(after place: Int) -> Float {
-        LatenessBuckets.isQuarterOctave(after: place) ? quarters[place & 3] : halfOctaves[place & 1]
+        factors[LatenessBuckets.isQuarterOctave(after: place) ? place & 3 : 4 + place & 3]
     }
 }

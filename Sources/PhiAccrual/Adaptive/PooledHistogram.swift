@@ -3,7 +3,7 @@ struct PooledHistogram: ~Copyable {
     let family: Family
     /// Number of heartbeats in each bucket, including borrowed ones. Heartbeats beyond the last edge are excluded: a
     /// single outage would shape the tail.
-    private(set) var counts = InlineArray<46, Float>(repeating: 0)
+    private(set) var counts = BucketRow(repeating: 0)
     /// Number of heartbeats beyond the last edge, and in total; both include borrowed ones.
     private(set) var beyond: Float = 0
     private(set) var known: Float = 0
@@ -15,7 +15,7 @@ struct PooledHistogram: ~Copyable {
     private(set) var lent: Float = 0
     /// Share of heartbeats later than each edge, over all that the node and its group saw. All data together shows best
     /// how the tail falls.
-    private(set) var shares = InlineArray<46, Float>(repeating: 0)
+    private(set) var shares = BucketRow(repeating: 0)
 
     /// Number of all heartbeats that the node and its group saw, and the last bucket with one; 0 without one.
     private(set) var seen: Float = 0
@@ -36,18 +36,17 @@ struct PooledHistogram: ~Copyable {
     init(_ family: Family, _ own: Span<Float>, _ others: Span<Float>, upTo lendable: Float) {
         self.family = family
         let last = family.edgeCount
-        var pooled = InlineArray<46, Float>(repeating: 0)
-        var pooledOthers = InlineArray<46, Float>(repeating: 0)
+        var (pooled, pooledOthers) = (BucketRow(repeating: 0), BucketRow(repeating: 0))
         var sum: (own: Float, others: Float) = (0, 0)
         for state in family.states {
-            let first = family.firstBucket(ofState: state)
-            var total: (own: Float, others: Float) = (0, 0)
-            for bucket in 0...last {
-                pooled[bucket] += own[first + bucket]
-                pooledOthers[bucket] += others[first + bucket]
-                total.own += own[first + bucket]
-                total.others += others[first + bucket]
+            let ownRow = BucketRow(own, of: family, inState: state)
+            let othersRow = BucketRow(others, of: family, inState: state)
+            let (own, others) = (ownRow.span, othersRow.span)
+            for bucket in own.indices {
+                pooled[bucket] += own[bucket]
+                pooledOthers[bucket] += others[bucket]
             }
+            let total = (own: own.sum, others: others.sum)
             totals[state - family.firstState] = total
             sum.own += total.own
             sum.others += total.others
@@ -57,18 +56,20 @@ struct PooledHistogram: ~Copyable {
         ownBeyond = pooled[last]
         beyond = ownBeyond + lent * pooledOthers[last]
         seen = sum.own + sum.others
-        var all = InlineArray<46, Float>(repeating: 0)
-        for bucket in 0..<last {
+        (pooled[last], pooledOthers[last]) = (0, 0)
+        var all = BucketRow(repeating: 0)
+        for bucket in all.indices {
             counts[bucket] = pooled[bucket] + lent * pooledOthers[bucket]
             all[bucket] = pooled[bucket] + pooledOthers[bucket]
-            if all[bucket] >= 0.5 { longest = bucket }
         }
+        longest = last - 1
+        while longest > 0, all[longest] < 0.5 { longest -= 1 }
         fit(LatenessSurvival(all.span, of: family, total: seen))
     }
 
     private mutating func fit(_ survival: borrowing LatenessSurvival) {
-        let (above, perHeartbeat, tail) = (survival.above.span, 1 / survival.total, survival.tail)
-        for edge in family.firstEdge..<survival.tailEdge { shares[edge] = above[edge] * perHeartbeat }
+        let tail = survival.tail
+        shares = survival.countedShares
         var share = survival.shareAtTail()
         for edge in survival.tailEdge..<family.edgeCount {
             shares[edge] = share

@@ -34,7 +34,7 @@ struct SequenceDrift: Sendable {
     private static let strayLimit: UInt8 = 4
 
     /// Share of the last lateness that the next heartbeat is expected to have: 0 ... 1.
-    private var carry: Float { variance > 0 ? min(1, max(0, covariance / variance)) : 0 }
+    private var carry: Float { variance > 0 ? (covariance / variance).limited(to: 0, 1) : 0 }
 
     /// Expected time from the last arrival to the next heartbeat.
     var expectedGap: Double {
@@ -95,7 +95,13 @@ struct SequenceDrift: Sendable {
 }
 
 extension Float {
-    fileprivate func clamped(to limit: Float) -> Float { Swift.min(limit, Swift.max(-limit, self)) }
+    fileprivate func clamped(to limit: Float) -> Float { limited(to: -limit, limit) }
+
+    /// In this form it takes two instructions. `min` and `max` take branches.
+    fileprivate func limited(to low: Float, _ high: Float) -> Float {
+        let above = self > low ? self : low
+        return above < high ? above : high
+    }
 }
 
 extension SequenceDrift: BinaryCodable {

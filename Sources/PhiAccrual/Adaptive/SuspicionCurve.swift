@@ -28,19 +28,24 @@ struct SuspicionCurve: ~Copyable {
     ///
     /// If a ninth of all heartbeats lie in later buckets than the silence, more than a tenth do with the prior. If they are more
     /// than the tail has, the tail begins later than the silence.
-    static func isSurelyBelowOne(after silence: Double, _ counts: Span<ApproximateCounter>, unit: Double, scale: Double)
+    @inline(__always) static func isSurelyBelowOne(
+        after silence: Double, _ counts: borrowing BucketCounters, unit: Double, scale: Double
+    )
         -> Bool
     {
         let family = Family.bursts
         let own = max(family.early, LatenessBuckets.bucket(of: Float((silence - unit) / scale), early: family.early))
-        var (earlier, later): (Float, Float) = (0, 0)
-        for bucket in 0..<family.edgeCount {
-            var count: Float = 0
-            for state in family.states { count += counts[family.firstBucket(ofState: state) + bucket].value }
-            if bucket <= own { earlier += count } else { later += count }
-            if later > LatenessSurvival.tailCount, 8 * later > earlier { return true }
+        var (earlier, later) = (0, 0)
+        // Two octaves of later buckets mostly suffice.
+        let end = min(own + 9, family.edgeCount)
+        for state in family.states where counts.kept.contains(family.firstBucket(ofState: state)) {
+            counts.read(from: family.firstBucket(ofState: state)) { counts in
+                let counts = counts.extracting(first: end)
+                earlier += ApproximateCounter.sum(of: counts.extracting(first: own + 1))
+                later += ApproximateCounter.sum(of: counts.extracting(droppingFirst: own + 1))
+            }
         }
-        return false
+        return Float(later) > LatenessSurvival.tailCount && 8 * later > earlier
     }
 
     /// The silence at which φ reaches a threshold, in nanoseconds.

@@ -53,7 +53,7 @@ struct TimeoutCandidates: ~Copyable {
         _ own: borrowing LatenessHistograms, _ group: borrowing GroupHistograms, nextCentre centre: Float, scale: Float,
         lendable: Float
     ) {
-        let counts = own.values()
+        let counts = own.counts.values()
         let others = Self.hasOthers(own, group) ? group.others(than: counts.span) : .init(repeating: 0)
         for family in Family.allCases {
             let pool = PooledHistogram(family, counts.span, others.span, upTo: lendable)
@@ -70,8 +70,8 @@ struct TimeoutCandidates: ~Copyable {
                 }
             }
             let meanTimeout = own.meanTimeout(family, nextCentre: centre, scale: scale)
-            var means = InlineArray<48, Float>(repeating: .infinity)
-            var prior = InlineArray<48, Float>(repeating: 0)
+            var means = BucketRow(repeating: .infinity)
+            var prior = BucketRow(repeating: 0)
             for edge in family.firstEdge..<family.edgeCount {
                 let timeout =
                     meanTimeout.intercept + meanTimeout.slope * LatenessBuckets.edge(edge, early: family.early)
@@ -79,33 +79,34 @@ struct TimeoutCandidates: ~Copyable {
                 prior[edge] = PseudoCountPrior.share(longerThan: timeout)
             }
             Self.copy(means.span, to: &timeouts, row: family.rawValue)
-            for state in family.states { fit(state, pool, counts.span, others.span, prior.span, lendable) }
+            for state in family.states { fit(state, pool, counts.span, others.span, prior, lendable) }
         }
     }
 
     /// Computes the shares of one state.
     private mutating func fit(
         _ state: Int, _ pool: borrowing PooledHistogram, _ own: Span<Float>, _ others: Span<Float>,
-        _ prior: Span<Float>, _ lendable: Float
+        _ prior: borrowing BucketRow, _ lendable: Float
     ) {
         let family = pool.family
-        let (first, edgeCount) = (family.firstBucket(ofState: state), family.edgeCount)
+        let (edgeCount, early) = (family.edgeCount, family.early)
         let sum = pool.totals[state - family.firstState]
         let lent = PooledHistogram.lent(of: sum.others, upTo: lendable)
         let fromStates = family.states.count > 1 ? Self.borrowedFromStates / known : 0
-        var counts = InlineArray<46, Float>(repeating: 0)
-        let pooled = pool.counts.span
-        for bucket in 0..<edgeCount {
-            counts[bucket] = own[first + bucket] + fromStates * pooled[bucket] + lent * others[first + bucket]
+        var counts = BucketRow(own, of: family, inState: state)
+        let othersRow = BucketRow(others, of: family, inState: state)
+        let (others, pooled, prior) = (othersRow.span, pool.counts.span, prior.span)
+        let beyond = counts[edgeCount] + fromStates * pool.beyond + lent * others[edgeCount]
+        for bucket in counts.indices {
+            counts[bucket] = counts[bucket] + fromStates * pooled[bucket] + lent * others[bucket]
         }
-        let beyond = own[first + edgeCount] + fromStates * pool.beyond + lent * others[first + edgeCount]
+        counts[edgeCount] = 0
         let total = max(1e-3, sum.own + fromStates * known + lent * sum.others)
         weights[state] = (sum.own + pool.lent * sum.others) / known
 
         let survival = LatenessSurvival(counts.span, of: family, total: total)
-        let (above, perHeartbeat, tail) = (survival.above.span, 1 / total, survival.tail)
-        var shares = InlineArray<48, Float>(repeating: 1)
-        for edge in family.firstEdge..<survival.tailEdge { shares[edge] = above[edge] * perHeartbeat }
+        let (perHeartbeat, tail) = (1 / total, survival.tail)
+        var shares = survival.countedShares
         let familyPart = 1 - (1 - Self.familyTail) * (1 - fromStates * known / total)
         let atTail = survival.shareAtTail(unseen: 0.5 * min(1, total / known))
         let familyShares = pool.shares.span
@@ -113,17 +114,18 @@ struct TimeoutCandidates: ~Copyable {
         var ownTail = atTail * (1 - familyPart)
         for edge in survival.tailEdge..<edgeCount {
             shares[edge] = familyAtTail * familyShares[edge] + ownTail
-            ownTail *= tail.fall(after: edge - family.early)
+            ownTail *= tail.fall(after: edge - early)
         }
         let priorPart = PseudoCountPrior.part(of: known)
-        for edge in family.firstEdge..<edgeCount {
+        // Also where there is no edge. The timeout there is infinite, so no choice takes it.
+        for edge in shares.indices {
             let share = min(1, shares[edge] + beyond * perHeartbeat)
             shares[edge] = share + priorPart * (prior[edge] - share)
         }
         Self.copy(shares.span, to: &self.shares, row: state)
     }
 
-    private static func copy<let count: Int>(
+    @inline(__always) private static func copy<let count: Int>(
         _ values: Span<Float>, to rows: inout InlineArray<count, SIMD4<Float>>, row: Int
     ) {
         for vector in 0..<vectorCount {
@@ -186,32 +188,30 @@ struct TimeoutCandidates: ~Copyable {
     private static func minimumCost(
         at price: Float, _ timeouts: Span<SIMD4<Float>>, _ shares: Span<SIMD4<Float>>, _ weights: Span<Float>
     ) -> TimeoutChoice {
-        // Costs first. Noting at which edges they are least takes longer, and only the best family needs it.
+        // Costs first. Finding the edges where they are least takes longer, and only the best family needs it.
+        var costs = InlineArray<10, Float>(repeating: 0)
         var (best, least): (Family?, Float) = (nil, .infinity)
         for family in Family.allCases {
             let timeouts = timeouts.extracting(row(family.rawValue))
             var cost: Float = 0
             for state in family.states {
-                cost += weights[state] * minimum(of: leastCosts(at: price, timeouts, shares.extracting(row(state))))
+                costs[state] = minimum(of: leastCosts(at: price, timeouts, shares.extracting(row(state))))
+                cost += weights[state] * costs[state]
             }
             if cost < least { (best, least) = (family, cost) }
         }
         guard let family = best else { return TimeoutChoice() }
         var choice = TimeoutChoice(family)
+        let timeouts = timeouts.extracting(row(family.rawValue))
         for state in family.states {
-            let (costs, edges) = leastCostsWithEdges(
-                at: price, timeouts.extracting(row(family.rawValue)), shares.extracting(row(state)),
-                firstEdge: Float(family.firstEdge))
-            let least = minimum(of: costs)
-            var edge = Float(family.edgeCount)
-            for lane in 0..<4 where costs[lane] == least { edge = min(edge, edges[lane]) }
-            choice.edges[state - family.firstState] = UInt8(edge)
+            let edges = firstEdges(costing: costs[state], at: price, timeouts, shares.extracting(row(state)))
+            choice.edges[state - family.firstState] = UInt8(min(Float(family.edgeCount), minimum(of: edges)))
         }
         return choice
     }
 
-    // These two compare four edges at a time, and give the result of each lane. Where they are inlined, the compiler splits the
-    // vectors, and they take several times as long.
+    // These two compare four edges at a time. Where they are inlined, the compiler splits the vectors, and they take several times
+    // as long.
 
     @inline(never) private static func leastCosts(
         at price: Float, _ timeouts: Span<SIMD4<Float>>, _ shares: Span<SIMD4<Float>>
@@ -224,20 +224,16 @@ struct TimeoutCandidates: ~Copyable {
         return least
     }
 
-    @inline(never) private static func leastCostsWithEdges(
-        at price: Float, _ timeouts: Span<SIMD4<Float>>, _ shares: Span<SIMD4<Float>>, firstEdge: Float
-    ) -> (costs: SIMD4<Float>, edges: SIMD4<Float>) {
-        var least = SIMD4<Float>(repeating: .infinity)
-        var edges = SIMD4<Float>(repeating: firstEdge)
-        var current = SIMD4<Float>(0, 1, 2, 3)
-        for vector in 0..<vectorCount {
-            let costs = timeouts[vector] + price * shares[vector]
-            let isLess = costs .< least
-            least.replace(with: costs, where: isLess)
-            edges.replace(with: current, where: isLess)
-            current += 4
+    /// For each lane, the first edge with this cost; infinite without one.
+    @inline(never) private static func firstEdges(
+        costing cost: Float, at price: Float, _ timeouts: Span<SIMD4<Float>>, _ shares: Span<SIMD4<Float>>
+    ) -> SIMD4<Float> {
+        var (first, edges) = (SIMD4<Float>(repeating: .infinity), SIMD4<Float>(44, 45, 46, 47))
+        for vector in (0..<vectorCount).reversed() {
+            first.replace(with: edges, where: timeouts[vector] + price * shares[vector] .== cost)
+            edges -= 4
         }
-        return (least, edges)
+        return first
     }
 
     /// The vectors of a family's timeouts, or of a state's shares.
@@ -266,11 +262,12 @@ struct TimeoutCandidates: ~Copyable {
     func share(of choice: TimeoutChoice, limit: Float = .infinity) -> (all: Float, seen: Float) {
         let limited = limit < .infinity ? shortened(choice, to: limit) : choice
         let all = Self.share(of: limited, shares.span, weights.span)
+        let (timeouts, weights) = (timeouts.span, weights.span)
         var possible: Float = 0
         for state in limited.family.states {
             possible +=
                 weights[state] * PseudoCountPrior.part(of: known)
-                * PseudoCountPrior.share(longerThan: timeout(of: limited, inState: state))
+                * PseudoCountPrior.share(longerThan: Self.timeout(of: limited, inState: state, timeouts))
         }
         let unavoidable = unavoidable[choice.family.rawValue]
         return (max(0, all - unavoidable), max(0, all - possible - unavoidable))
@@ -283,9 +280,10 @@ struct TimeoutCandidates: ~Copyable {
 
     /// - Parameter longest: Maximum timeout, in intervals.
     private func shortened(_ choice: TimeoutChoice, to longest: Float) -> TimeoutChoice {
+        let timeouts = timeouts.span
         var shortened = choice
         for state in choice.family.states {
-            while timeout(of: shortened, inState: state) > longest,
+            while Self.timeout(of: shortened, inState: state, timeouts) > longest,
                 shortened.edges[state - choice.family.firstState] > choice.family.firstEdge
             {
                 shortened.edges[state - choice.family.firstState] -= 1
@@ -295,16 +293,17 @@ struct TimeoutCandidates: ~Copyable {
     }
 
     /// Mean timeout in a state, in intervals.
-    private func timeout(of choice: TimeoutChoice, inState state: Int) -> Float {
+    private static func timeout(of choice: TimeoutChoice, inState state: Int, _ timeouts: Span<SIMD4<Float>>) -> Float {
         let edge = Int(choice.edges[state - choice.family.firstState])
         return timeouts[choice.family.rawValue * Self.vectorCount + edge / 4][edge & 3]
     }
 
     /// Maximum of a choice's mean timeouts, over the states that occur; in intervals.
     func maxTimeout(of choice: TimeoutChoice) -> Float {
+        let (timeouts, weights) = (timeouts.span, weights.span)
         var longest: Float = 0
         for state in choice.family.states where weights[state] > 0.001 {
-            longest = max(longest, timeout(of: choice, inState: state))
+            longest = max(longest, Self.timeout(of: choice, inState: state, timeouts))
         }
         return longest
     }
@@ -325,7 +324,7 @@ struct TimeoutChoice: Sendable {
     init(_ family: Family, edge: UInt8 = 0) { (self.family, edges) = (family, .init(repeating: edge)) }
 
     /// Lateness at which to suspect, in scales after the centre.
-    func lateness(inState state: Int) -> Float {
+    @inline(__always) func lateness(inState state: Int) -> Float {
         let edge = edges[min(edges.count - 1, max(0, state - family.firstState))]
         return LatenessBuckets.edge(Int(edge), early: family.early)
     }

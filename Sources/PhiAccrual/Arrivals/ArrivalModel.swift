@@ -88,7 +88,8 @@ package protocol ArrivalModel: Sendable {
     /// interval is not known, and for models without φ.
     func phi(after silence: Int64) -> Double?
     /// True only if φ is known and below 1. A model implements it if that is much cheaper to find than φ.
-    func isPhiSurelyBelowOne(after silence: Int64) -> Bool
+    /// It changes nothing: `mutating` saves a copy of the model.
+    mutating func isPhiSurelyBelowOne(after silence: Int64) -> Bool
     /// Expected time of the next heartbeat, in nanoseconds after the last arrival.
     var expectedGap: Int64? { get }
     /// Number of gaps that were observed and still count.

@@ -212,15 +212,16 @@ extension Detector {
     ) {
         let step = node.sequence.distance(toNewer: heartbeat.sequence)
         node.missing += step - 1
-        node.senderLate = Self.senderLateness(
-            heartbeat, after: node, step: step, expected: nodes.models[slot].expectedGap)
+        let expected = nodes.models[slot].expectedGap
+        node.senderLate = Self.senderLateness(heartbeat, after: node, step: step, expected: expected)
         if isExempt(slot, node, silence: silence) {
             nodes.models[slot].skip(silence)
             noteAnnouncement(heartbeat.announcedInterval, slot, &node)
             updateLevels(slot, after: nil)
         } else {
             let arrival = Arrival(gap: silence, step: step)
-            nodes.observe(arrival, slot, expected: nodes.models[slot].expectedGap)
+            node.recentGaps.append(silence, expected: expected)
+            nodes.observe(arrival, slot, expected: expected)
             noteAnnouncement(heartbeat.announcedInterval, slot, &node)
             updateLevels(slot, after: arrival)
         }

@@ -16,9 +16,9 @@ extension Detector {
         if isTooUncertain(for: expected) { return false }
 
         let senderLate = Self.senderLateness(heartbeat, after: nodes[slot], step: 1, expected: expected)
-        nodes[slot].recordRoutine(heartbeat, senderLate: senderLate, at: now)
-        nodes.noteArrival(in: nodes[slot].group, at: now)
         let arrival = Arrival(gap: now.subtractingSaturated(last), step: 1)
+        nodes[slot].recordRoutine(heartbeat, senderLate: senderLate, at: now, after: arrival.gap, expected: expected)
+        nodes.noteArrival(in: nodes[slot].group, at: now)
         nodes.observe(arrival, slot, expected: expected)
         updateLevels(slot, after: arrival)
         if renewRoutineDeadlines(slot, at: now) != nodes[slot].infeasibleLevels {
@@ -49,8 +49,10 @@ extension Detector {
 }
 
 extension WatchedNode {
-    @inline(__always) fileprivate mutating func recordRoutine(_ heartbeat: Heartbeat, senderLate: Int64?, at now: Int64)
-    {
+    @inline(__always) fileprivate mutating func recordRoutine(
+        _ heartbeat: Heartbeat, senderLate: Int64?, at now: Int64, after gap: Int64, expected: Int64?
+    ) {
+        recentGaps.append(gap, expected: expected)
         (lastArrival, lastSent, sequence, self.senderLate) = (now, heartbeat.sent, heartbeat.sequence, senderLate)
     }
 }

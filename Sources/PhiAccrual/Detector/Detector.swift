@@ -111,40 +111,28 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     @specialized(where Model == EmpiricalModel)
     @specialized(where Model == SelfTuningModel)
     package mutating func receive(_ batch: Span<Heartbeat>, at now: Instant, into events: inout [Event]) {
-        var first = 0
-        var storage = InlineArray<16, Int?>(repeating: nil)
-        var slots = storage.mutableSpan
-        while first < batch.count {
-            let part = batch.extracting(first..<min(batch.count, first + Self.prefetchedAtOnce))
-            findAndPrefetch(part, into: &slots)
-            for index in part.indices {
-                if acceptRoutine(part[index], slots[index], at: now, into: &events) {
-                    heartbeatCounts.count(.fresh)
-                } else {
-                    heartbeatCounts.count(apply(part[index], at: now, into: &events))
+        // Nodes lie far apart in memory. While one heartbeat is applied, the processor fetches the node of a later one, and the
+        // place of the key of one that is later still. It would drop most prefetches if they came all at once.
+        let lead = nodes.count >= Self.minPrefetchedNodes ? Self.prefetchLead : 0
+        var slots = InlineArray<4, Int?>(repeating: nil)  // a ring, longer than the lead
+        for index in -2 * lead..<batch.count {
+            let (nextKey, nextNode) = (index + 2 * lead, index + lead)
+            if lead > 0, nextKey < batch.count { nodes.prefetch(batch[nextKey].key) }
+            if batch.indices.contains(nextNode) {
+                slots[nextNode & 3] = nodes.slot(of: batch[nextNode].key)
+                if lead > 0, let slot = slots[nextNode & 3] {
+                    nodes.prefetch(slot)
+                    schedule.prefetch(slot)
                 }
             }
-            first += Self.prefetchedAtOnce
+            if index >= 0 { _ = receive(batch[index], slots[index & 3], at: now, into: &events) }
         }
     }
 
-    private static var prefetchedAtOnce: Int { 16 }
+    /// In heartbeats.
+    private static var prefetchLead: Int { 2 }
     /// Fewer nodes stay in the cache.
     private static var minPrefetchedNodes: Int { 512 }
-
-    /// Finds the slots of the heartbeats' nodes, and prefetches what the heartbeats will need. Nodes lie far apart in
-    /// memory, so this overlaps their cache misses.
-    @inline(__always) private func findAndPrefetch(_ batch: Span<Heartbeat>, into slots: inout MutableSpan<Int?>) {
-        let prefetches = nodes.count >= Self.minPrefetchedNodes
-        if prefetches { for index in batch.indices { nodes.prefetch(batch[index].key) } }
-        for index in batch.indices {
-            slots[index] = nodes.slot(of: batch[index].key)
-            guard prefetches, let slot = slots[index] else { continue }
-            nodes.prefetch(slot)
-            nodes.prefetchLevels(slot)
-            schedule.prefetch(slot)
-        }
-    }
 
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
@@ -160,7 +148,16 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     package mutating func receive(_ heartbeat: Heartbeat, at now: Instant, into events: inout [Event])
         -> HeartbeatOutcome
     {
-        let isRoutine = acceptRoutine(heartbeat, nodes.slot(of: heartbeat.key), at: now, into: &events)
+        receive(heartbeat, nodes.slot(of: heartbeat.key), at: now, into: &events)
+    }
+
+    /// - Parameter slot: Where the heartbeat's node was found.
+    @inline(__always) mutating func receive(
+        _ heartbeat: Heartbeat, _ slot: Int?, at now: Instant, into events: inout [Event]
+    )
+        -> HeartbeatOutcome
+    {
+        let isRoutine = acceptRoutine(heartbeat, slot, at: now, into: &events)
         let outcome = isRoutine ? .fresh : apply(heartbeat, at: now, into: &events)
         heartbeatCounts.count(outcome)
         return outcome

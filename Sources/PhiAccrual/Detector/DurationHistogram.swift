@@ -13,10 +13,12 @@ package struct DurationHistogram: Sendable {
 
     /// - Parameter duration: In nanoseconds. A negative one counts as 0.
     @inline(__always) package mutating func add(_ duration: Int64) {
+        let duration = max(0, duration)
+        // The sign bits count the bounds below it. The processor could not predict where a search ends.
         var bucket = 0
-        while bucket < Self.bounds.count, duration > Self.bounds[bucket] { bucket &+= 1 }
+        for bound in Self.bounds.indices { bucket &-= Int((Self.bounds[bound] &- duration) >> 63) }
         counts[bucket] &+= 1
-        sum += Double(max(0, duration))
+        sum += Double(duration)
     }
 
     package mutating func merge(_ other: DurationHistogram) {

@@ -196,16 +196,6 @@ extension Detector {
         nodes.slot(of: key).flatMap { nodes[$0].state.isWatched ? phi(ofSlot: $0, at: now) : nil }
     }
 
-    /// The same, except that a φ below 1 may be given as 0. Most are, and this takes a fraction of the time.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
-    package mutating func coarsePhi(of key: NodeKey, at now: Instant) -> Double? {
-        guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched else { return nil }
-        let silence = max(0, now.nanoseconds.subtractingSaturated(nodes[slot].lastArrival))
-        if nodes.models[slot].isPhiSurelyBelowOne(after: silence) { return 0 }
-        return nodes.models[slot].phi(after: silence)
-    }
-
     /// When a level suspects the node if no heartbeat arrives; nil if the node or the deadline is unknown.
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
@@ -233,7 +223,7 @@ extension Detector {
     }
 
     // Inlined, and without `||`, whose closure would copy the detector: a replay asks twice for each heartbeat.
-    @inline(__always) private func deadline(ofSlot slot: Int, level: Int) -> Instant? {
+    @inline(__always) func deadline(ofSlot slot: Int, level: Int) -> Instant? {
         let deadline = effectiveDeadline(slot, level)
         guard deadline != DeadlineSchedule.none else { return nil }
         // What a node without a known interval is given is no estimate.

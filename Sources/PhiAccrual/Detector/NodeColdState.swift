@@ -3,20 +3,15 @@ struct NodeColdState: Sendable {
     var identity: NodeIdentity?
     /// In an array, which takes eight bytes while it is empty: most nodes have none of it.
     private var exceptions: [Exceptions] = []
-    var emitted: Set<Notice.Code> = []
-    /// Start of the present silence for retention, if it is not the last arrival: the end of a pause, or the last
-    /// arrival in an earlier run.
-    var silentSince: Int64?  // ns
-    /// When the node's connection was last closed.
-    var disconnectedAt: Int64?  // ns
+    /// The same. All nodes have some of it after a restart of the detector, so it is apart from the larger `exceptions`, and is
+    /// removed once it is empty.
+    private var absences: [Absence] = []
     /// Whether its first heartbeat announced an interval.
     var announcesInterval = false
     /// Which of the node's lives this is; 0 until it is heard.
     private(set) var life: UInt32 = 0
     /// Number of accepted restarts since the node was heard first.
     private(set) var restarts: UInt32 = 0
-    /// Per level; empty until the node is first suspected, and if recovery is immediate.
-    var recoveries: [Recovery] = []
 
     /// Begins the first life, above that of a former node.
     mutating func beginLife(above former: UInt32) { life = max(life, former == .max ? .max : former + 1) }
@@ -28,6 +23,44 @@ struct NodeColdState: Sendable {
     /// Continues a life of an earlier run.
     mutating func restoreLife(_ life: UInt32, restarts: UInt32) {
         if life > self.life { (self.life, self.restarts) = (life, restarts) }
+    }
+
+    private struct Absence {
+        var emitted: Set<Notice.Code> = []
+        var recoveries: [Recovery] = []
+        var silentSince: Int64?
+        var disconnectedAt: Int64?
+
+        var isEmpty: Bool { emitted.isEmpty && recoveries.isEmpty && silentSince == nil && disconnectedAt == nil }
+    }
+    private var absence: Absence {
+        _read { yield absences.first ?? Absence() }
+        _modify {
+            var absence = absences.popLast() ?? Absence()
+            defer { if absence.isEmpty { absences = [] } else { absences.append(absence) } }
+            yield &absence
+        }
+    }
+    /// The notices that are not to be repeated.
+    var emitted: Set<Notice.Code> {
+        _read { yield absence.emitted }
+        _modify { yield &absence.emitted }
+    }
+    /// Per level; empty until the node is first suspected, and if recovery is immediate.
+    var recoveries: [Recovery] {
+        _read { yield absence.recoveries }
+        _modify { yield &absence.recoveries }
+    }
+    /// Start of the present silence for retention, in nanoseconds, if it is not the last arrival: the end of a pause, or the last
+    /// arrival in an earlier run.
+    var silentSince: Int64? {
+        get { absence.silentSince }
+        set { absence.silentSince = newValue }
+    }
+    /// When the node's connection was last closed, in nanoseconds.
+    var disconnectedAt: Int64? {
+        get { absence.disconnectedAt }
+        set { absence.disconnectedAt = newValue }
     }
 
     private struct Exceptions {

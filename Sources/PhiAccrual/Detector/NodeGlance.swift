@@ -59,7 +59,7 @@ extension Detector {
                         ? nil : max(0, now.nanoseconds.subtractingSaturated(lastHeard(slot))),
                     timeout: isWatched ? timeout(slot, 0) : nil, expected: nodes.models[slot].expectedGap,
                     missing: isWatched ? missing(slot, at: now) : 0,
-                    loss: min(1, Double(node.missing) / (Double(node.sequence) + 1)), gaps: nodes.recentGaps[slot],
+                    loss: min(1, Double(node.missing) / (Double(node.sequence) + 1)), gaps: node.recentGaps,
                     budget: isWatched ? allowedMistakes(slot, 0, under: nil) : 0,
                     provisionalBudget: isWatched ? provisionalBudget(slot, 0) : nil))
         }

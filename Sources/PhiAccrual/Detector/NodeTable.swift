@@ -14,7 +14,6 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     private var levelStates: LevelTable<Model.LevelState>
     var models = SlotArray<Model>()
     var coldStates = SlotArray<NodeColdState>()
-    private(set) var recentGaps = SlotArray<RecentGaps>()
     private(set) var groups: GroupTable<Model.GroupState>
     // Last, because its size depends on the model: code that is not specialised finds what comes before without looking up
     // the layout at each call.
@@ -93,7 +92,6 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         records[slot] = Self.noNode
         models[slot] = Model(parameters)
         coldStates[slot] = NodeColdState()
-        recentGaps[slot] = RecentGaps()
         vacant.append(slot)
         while end > 0, !isInUse(end - 1) { end -= 1 }
     }
@@ -111,7 +109,6 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         records.release(from: end)
         models.elements.release(from: end)
         coldStates.elements.release(from: end)
-        recentGaps.elements.release(from: end)
         levelStates.release(from: end)
         groups.release(from: end)
         vacant = vacant.filter { $0 < end }
@@ -126,7 +123,6 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         records.append(record)
         models.elements.append(model)
         coldStates.elements.append(coldState)
-        recentGaps.elements.append(RecentGaps())
         levelStates.appendRow(levelState)
         groups.appendSlot()
     }
@@ -163,12 +159,12 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     /// The node's model and its group learn a gap.
     /// - Parameter expected: The model's expected gap.
     @inline(__always) mutating func observe(_ arrival: Arrival, _ slot: Int, expected: Int64?) {
+        let group = records[slot].group
         if let expected {
             let (due, overflow) = expected.multipliedReportingOverflow(by: arrival.step)
-            groups.noteLateness(overflow ? 0 : arrival.gap.subtractingSaturated(due), in: records[slot].group)
-            recentGaps[slot].append(deviation: arrival.gap.subtractingSaturated(expected))
+            groups.noteLateness(overflow ? 0 : arrival.gap.subtractingSaturated(due), in: group)
         }
-        models[slot].observe(arrival, in: &groups[records[slot].group])
+        models[slot].observe(arrival, in: &groups[group])
     }
 
     /// Updates the state of all levels of a node.
@@ -205,15 +201,12 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     /// Prefetches where the slot of a key is found.
     @inline(__always) func prefetch(_ key: NodeKey) { keys.prefetch(key.rawValue) }
 
-    /// Prefetches what a heartbeat of a node changes, except its levels.
+    /// Prefetches what a heartbeat of a node changes.
     @inline(__always) func prefetch(_ slot: Int) {
         records.prefetch(slot)
         models.elements.prefetch(slot)
-        recentGaps.elements.prefetch(slot)
+        levelStates.prefetch(slot)
     }
-
-    /// Prefetches the state of a node at all levels.
-    @inline(__always) func prefetchLevels(_ slot: Int) { levelStates.prefetch(slot) }
 
     // MARK: Checkpoints
 

@@ -23,9 +23,11 @@ package struct TimingWheel: Sendable {
         /// The instant that its place is for: its own, or an earlier one.
         var filed: Int64 = .max
         var next: Int32 = nowhere
+        /// The entry before it in its slot. The first one has `link(to:)` its place instead. `nowhere`: in the heap, or not scheduled.
         var previous: Int32 = nowhere
-        var place: Int16 = -1  // wheel · 256 + slot; −1: in the heap, or not scheduled
     }
+    /// Converts a place, which is wheel · 256 + slot, to a number below `nowhere`, and back.
+    private static func link(to place: Int) -> Int { -2 - place }
     private var entries: [Entry] = []
     private var heads = [Int32](repeating: nowhere, count: wheels * slots)
     private var occupied = [UInt64](repeating: 0, count: wheels * slots / 64)  // a bit per place
@@ -48,13 +50,13 @@ package struct TimingWheel: Sendable {
         while entries.count <= entry { entries.append(Entry()) }
         entries[entry].instant = instant
         guard instant < entries[entry].filed else { return }
-        if entries[entry].place >= 0 { unlink(entry) }
+        unlink(entry)
         file(entry)
     }
 
     package mutating func cancel(_ entry: Int) {
         guard entry < entries.count else { return }
-        if entries[entry].place >= 0 { unlink(entry) }
+        unlink(entry)
         (entries[entry].instant, entries[entry].filed) = (.max, .max)
     }
 
@@ -118,9 +120,8 @@ package struct TimingWheel: Sendable {
         let wheel = Self.wheel(for: due, at: tick)
         let place = Int(wheel) * Self.slots + Self.digit(of: due, wheel)
         let head = heads[place]
-        entries[entry].place = Int16(place)
         entries[entry].next = head
-        entries[entry].previous = Self.nowhere
+        entries[entry].previous = Int32(Self.link(to: place))
         if head >= 0 { entries[Int(head)].previous = Int32(entry) }
         heads[place] = Int32(entry)
         if head < 0 { mark(place, asOccupied: true) }
@@ -144,15 +145,17 @@ package struct TimingWheel: Sendable {
     }
 
     private mutating func unlink(_ entry: Int) {
-        let (next, previous, place) = (entries[entry].next, entries[entry].previous, Int(entries[entry].place))
+        let (next, previous) = (entries[entry].next, entries[entry].previous)
+        guard previous != Self.nowhere else { return }
         if next >= 0 { entries[Int(next)].previous = previous }
         if previous >= 0 {
             entries[Int(previous)].next = next
         } else {
+            let place = Self.link(to: Int(previous))
             heads[place] = next
             if next < 0 { mark(place, asOccupied: false) }
         }
-        entries[entry].place = -1
+        entries[entry].previous = Self.nowhere
     }
 
     private struct Slot {
@@ -204,7 +207,7 @@ package struct TimingWheel: Sendable {
         mark(slot.place, asOccupied: false)
         while entry >= 0 {
             let next = entries[Int(entry)].next
-            entries[Int(entry)].place = -1
+            entries[Int(entry)].previous = Self.nowhere
             file(Int(entry))
             entry = next
         }

@@ -22,6 +22,7 @@ struct WatchedNode: Sendable {
     var missing: Int64 = 0
     var incarnation: UInt32 = 0
     var sequence: UInt32 = 0
+    var recentGaps = RecentGaps()
 
     /// Rare conditions. A flag points to more state elsewhere, or to an extra step.
     struct Flags: OptionSet, Sendable {

@@ -21,7 +21,7 @@ import Testing
     @Test func `knows of many short silences that φ is below 1, and never of another`() throws {
         var (random, low, known) = (SplitMix64(seed: 1), 0, 0)
         for _ in 0..<100 {
-            let model = node(random: &random, gaps: Int.random(in: 1...3000, using: &random)).model
+            var model = node(random: &random, gaps: Int.random(in: 1...3000, using: &random)).model
             let expected = Double(try #require(model.expectedGap))
             for _ in 0..<300 {
                 let silence = Int64(saturating: expected * Double.random(in: 0..<3, using: &random))
@@ -316,8 +316,8 @@ import Testing
         }
     }
 
-    @Test func `fits into 520 bytes`() {
-        #expect(MemoryLayout<AdaptiveModel>.stride <= 520)
+    @Test func `fits into 400 bytes`() {
+        #expect(MemoryLayout<AdaptiveModel>.stride <= 400)
     }
 
     private func node(_ policies: [Policy] = [], random: inout SplitMix64, gaps: Int) -> IsolatedNode {

@@ -1,0 +1,45 @@
+/// What a detector said about a node at one level, before and after a fresh heartbeat. Each value is nil while it is undefined.
+package struct ReplayedHeartbeat: Sendable {
+    /// Suspicion at the arrival, before the heartbeat was applied.
+    package var phi: Double?
+    package var previousDeadline: Instant?
+    package var deadline: Instant?
+}
+
+extension Detector {
+    /// Does what `phi(of:at:)`, `deadline(of:level:)`, `receive`, and `deadline(of:level:)` do in turn, with one look-up.
+    ///
+    /// - Parameter needsEveryPhi: If false, a φ below 1 may be given as 0. Most are below 1, and that takes a fraction of the time.
+    /// - Returns: Nil if the heartbeat is not new.
+    @specialized(where Model == AdaptiveModel)
+    @specialized(where Model == NormalModel)
+    @specialized(where Model == FixedModel)
+    @specialized(where Model == LogisticModel)
+    @specialized(where Model == ExponentialModel)
+    @specialized(where Model == ChenModel)
+    @specialized(where Model == BertierModel)
+    @specialized(where Model == TwoWindowModel)
+    @specialized(where Model == EmpiricalModel)
+    @specialized(where Model == SelfTuningModel)
+    package mutating func replay(
+        _ heartbeat: Heartbeat, at now: Instant, level: Int = 0, needsEveryPhi: Bool = true, into events: inout [Event]
+    ) -> ReplayedHeartbeat? {
+        var replayed = ReplayedHeartbeat()
+        let known = nodes.slot(of: heartbeat.key)
+        if let slot = known {
+            replayed.previousDeadline = deadline(ofSlot: slot, level: level)
+            if nodes[slot].state.isWatched { replayed.phi = phi(ofSlot: slot, at: now, isExact: needsEveryPhi) }
+        }
+        guard receive(heartbeat, known, at: now, into: &events).isNew else { return nil }
+        // Not `??`, whose closure would copy the detector.
+        guard let slot = known == nil ? nodes.slot(of: heartbeat.key) : known else { return replayed }
+        replayed.deadline = deadline(ofSlot: slot, level: level)
+        return replayed
+    }
+
+    @inline(__always) private mutating func phi(ofSlot slot: Int, at now: Instant, isExact: Bool) -> Double? {
+        let silence = max(0, now.nanoseconds.subtractingSaturated(nodes[slot].lastArrival))
+        if !isExact, nodes.models[slot].isPhiSurelyBelowOne(after: silence) { return 0 }
+        return nodes.models[slot].phi(after: silence)
+    }
+}

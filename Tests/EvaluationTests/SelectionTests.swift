@@ -1,0 +1,15 @@
+import PhiAccrual
+import Testing
+
+@testable import Evaluation
+
+@Suite struct `The element of a rank` {
+    @Test(arguments: 0..<20 as Range<UInt64>) func `is the one that sorting finds`(seed: UInt64) {
+        var random = SplitMix64(seed: seed)
+        let special = [0, 1, 1.0.nextUp, .leastNonzeroMagnitude, .infinity]
+        let numbers = (0...seed * 10).map { _ in
+            Bool.random(using: &random) ? special[Int(random.next() % 5)] : Double.random(in: 0..<3, using: &random)
+        }
+        #expect(numbers.indices.map(numbers.element(ofRank:)) == numbers.sorted())
+    }
+}
