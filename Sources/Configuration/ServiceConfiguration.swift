@@ -84,7 +84,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
         package init() {}
 
         /// What a watched node and its events take with two levels, in bytes (`docs/explanation/performance.md`).
-        package static let bytesPerNode = 4500
+        package static let bytesPerNode = 2000
 
         var warnings: [String] {
             guard let memory, memory / Self.bytesPerNode < nodes else { return [] }

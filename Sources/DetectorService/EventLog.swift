@@ -91,10 +91,17 @@ struct EventLog: Sendable {
             storedBytes += event.memory
         }
         // Superseded events are removed once they are the majority, so an event costs constant time on average.
-        if state.count > 64, 2 * superseded > state.count {
-            state.removeAll(where: \.isDropped)
-            superseded = 0
-        }
+        if state.count > 64, 2 * superseded > state.count { removeSuperseded() }
+    }
+
+    /// Gives the memory of superseded events back, if they are many. After many nodes began, they are half of the state.
+    mutating func releaseExcess() { if 4 * superseded > state.count { removeSuperseded() } }
+
+    private mutating func removeSuperseded() {
+        var kept: [PackedEvent] = []
+        kept.reserveCapacity(2 * (state.count - superseded))  // what is not written to takes no memory
+        kept += state.lazy.filter { !$0.isDropped }
+        (state, superseded) = (kept, 0)
     }
 
     private mutating func count(_ transition: TransitionMessage) {

@@ -98,7 +98,7 @@ struct EventPublisher: ~Copyable {
                     pending: lanes.count, verdicts: log.counts[levels[0].name] ?? [:], store: store?.statistics, at: now
                 )
                 try sendBeacon()
-                if bursts.hasEnded(at: log.lastSequence) { ProcessMemory.returnFreed() }
+                returnMemoryAfterBurst()
             }
             if !sockets.isBound { sockets.bindAgain(at: MonotonicClock.now) }
             if loop.isStopped { break }
@@ -113,6 +113,13 @@ struct EventPublisher: ~Copyable {
         try sendBeacon()
         store?.close(by: MonotonicClock.now + Self.timeToClose)
         try publishStoreLoss()
+    }
+
+    private mutating func returnMemoryAfterBurst() {
+        // The state store holds events until it has caught up.
+        guard store?.hasWork != true, bursts.hasEnded(at: log.lastSequence) else { return }
+        log.releaseExcess()
+        ProcessMemory.returnFreed()
     }
 
     private var nextWakeUp: Instant {

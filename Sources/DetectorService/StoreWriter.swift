@@ -21,6 +21,8 @@ struct StoreWriter {
     private static let checkpointInterval: Duration = .seconds(1)
     /// Number of pending rows that causes a checkpoint at once.
     private static let maxPendingRows = 32
+    /// Up to this number of waiting pages, nodes are stored one by one.
+    private static let maxSplitPages = 2
 
     let folder: String
     /// Why the state store was lost; nil while it works.
@@ -83,12 +85,21 @@ struct StoreWriter {
         }
         let checkpoints = mustCheckpointAtOnce || now >= nextCheckpoint
         if checkpoints { checkpoint(at: now) }
-        if !checkpoints || isBehind { storePage() }
+        guard !checkpoints || isBehind else { return }
+        if pages.count <= Self.maxSplitPages { splitFirstPage() }
+        storePage()
     }
 
     private mutating func checkpoint(at now: Instant) {
         nextCheckpoint = now + Self.checkpointInterval
         attempt { (store) throws(StoreError) in try store.checkpoint() }
+    }
+
+    /// Gives one node of the first page a page of its own. All nodes together then take longer, but an event waits for only one.
+    private mutating func splitFirstPage() {
+        guard case .nodes(var nodes) = pages.first, nodes.count > 1, let node = nodes.popLast() else { return }
+        pages[0] = .nodes(nodes)
+        pages.prepend(.nodes([node]))
     }
 
     private mutating func storePage() {

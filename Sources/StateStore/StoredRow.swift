@@ -95,9 +95,11 @@ extension Database {
     /// otherwise.
     func put(_ value: some StoredRow, into table: String, _ end: String = "") throws {
         let columns = value.columns
-        let marks = repeatElement("?", count: columns.count + 1).joined(separator: ",")
+        // `joined` and the generic initialiser of the arguments took a third of the time of a row.
+        let marks = String(repeating: "?,", count: columns.count) + "?"
+        let values: [(any DatabaseValueConvertible)?] = columns + [DatabaseValue.number(checksum(of: columns))]
         try cachedStatement(sql: "\(end.isEmpty ? "REPLACE" : "INSERT") INTO \(table) VALUES (\(marks)) \(end)")
-            .execute(arguments: StatementArguments(columns + [.number(checksum(of: columns))]))
+            .execute(arguments: StatementArguments(values))
     }
 
     /// Reads the rows of a table one by one; damaged ones are nil.

@@ -67,7 +67,8 @@ struct DetectorProcess {
 
     /// On another thread: on a machine with one core, tasks have only one, and health checks need it meanwhile.
     private func startDetector(with source: LocalSource?, http: HTTPBinding) async throws -> DetectorService {
-        try await withCheckedThrowingContinuation { continuation in
+        ProcessMemory.returnLargeBlocksAtOnce()
+        return try await withCheckedThrowingContinuation { continuation in
             do {
                 _ = try SocketThread(name: "phi-start") {
                     continuation.resume(

@@ -59,6 +59,17 @@ import Testing
         #expect(!store.hasWork && tables.pendingRows == 0)
     }
 
+    @Test(arguments: [(1, 1), (3, 2)] as [(UInt64, Int)]) func `stores one node in a step, unless it falls behind`(
+        pages: UInt64, stored: Int
+    ) throws {
+        let folder = try Folder()
+        var store = StoreWriter(try StateStore.open(in: folder.path, at: 1).store, in: folder.path)
+        store.work(at: Instant(nanoseconds: 0))  // the first checkpoint
+        for page in 1...pages { store.learned(.nodes([node(2 * page), node(2 * page + 1)])) }
+        store.work(at: Instant(nanoseconds: 0))
+        #expect(try learned(in: folder.killed()).count == stored)
+    }
+
     @Test func `persists learned state even if events never pause`() throws {
         let folder = try Folder()
         let tables = try StateStore.open(in: folder.path, at: 1).store
