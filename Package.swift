@@ -438,9 +438,12 @@ if Context.environment["PHI_BENCHMARKS"] != nil {
     // Without traits: the allocation counters are not used.
     package.dependencies.append(.package(url: "https://github.com/ordo-one/benchmark", from: "1.38.1", traits: []))
     package.targets += [
+        .target(name: "Floors", path: "tools/benchmarks/Floors"),
         .executableTarget(
             name: "Heartbeats",
-            dependencies: ["HeartbeatProtocol", "PhiAccrual", .product(name: "Benchmark", package: "benchmark")],
+            dependencies: [
+                "Floors", "HeartbeatProtocol", "PhiAccrual", .product(name: "Benchmark", package: "benchmark"),
+            ],
             path: "tools/benchmarks/Benchmarks/Heartbeats",
             plugins: [.plugin(name: "BenchmarkPlugin", package: "benchmark")]),
         .executableTarget(

@@ -6,6 +6,8 @@ struct BenchmarkedDetector: CustomStringConvertible {
     /// Nil for a detector that is configured by its parameters alone.
     let policy: String?
 
+    /// The detector as the service has it by default.
+    static let standard = BenchmarkedDetector(detector: "adaptive", policy: "default levels")
     static let all =
         ["price=1000", "phi=8", "mistakes=1/1d"].map { BenchmarkedDetector(detector: "adaptive", policy: $0) }
         + DetectorRegistry.baselines.filter(\.spec.usesPolicy)
@@ -16,7 +18,9 @@ struct BenchmarkedDetector: CustomStringConvertible {
     var description: String { policy.map { "\(detector) \($0)" } ?? detector }
 
     func start(_ task: Task) throws -> any Workload {
-        var start = Start(task: task, level: .suspect(try Policy(parsing: policy ?? "phi=8")))
+        let isStandard = policy == Self.standard.policy
+        var start = Start(
+            task: task, levels: isStandard ? Level.standard : [.suspect(try Policy(parsing: policy ?? "phi=8"))])
         return try DetectorSpec(parsing: detector).open(&start)
     }
 
@@ -31,14 +35,14 @@ struct BenchmarkedDetector: CustomStringConvertible {
     private struct Start: ModelVisitor {
         typealias Outcome = any Workload
         let task: Task
-        let level: Level
+        let levels: [Level]
 
         func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> any Workload {
             switch task {
             case .watching(let nodes, let warmUp):
-                try WatchedStream<Model>(nodes: nodes, level: level, parameters: parameters, warmUp: warmUp)
+                try WatchedStream<Model>(nodes: nodes, levels: levels, parameters: parameters, warmUp: warmUp)
             case .alone(let heartbeats):
-                IsolatedModel<Model>(heartbeats: heartbeats, level: level, parameters: parameters)
+                IsolatedModel<Model>(heartbeats: heartbeats, level: levels[0], parameters: parameters)
             }
         }
     }

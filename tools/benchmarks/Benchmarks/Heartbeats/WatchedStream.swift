@@ -12,8 +12,8 @@ struct WatchedStream<Model: ArrivalModel>: Workload {
     private var events: [Event] = []
 
     /// - Parameter warmUp: Mean number of heartbeats per node before the measurement.
-    init(nodes: Int, level: Level, parameters: Model.Parameters, warmUp: Int) throws {
-        detector = Detector(.init(levels: [level], model: parameters, seed: 1))
+    init(nodes: Int, levels: [Level], parameters: Model.Parameters, warmUp: Int) throws {
+        detector = Detector(.init(levels: levels, model: parameters, seed: 1))
         stream = HeartbeatStream(nodes: nodes, seed: 1)
         for (number, key) in stream.keys.enumerated() {
             let identity = try NodeIdentity(group: "bench", name: "node-\(number)")
@@ -42,7 +42,7 @@ struct WatchedStream<Model: ArrivalModel>: Workload {
 
 /// The size of the elements of all arrays in a value, in bytes.
 ///
-/// Elements that contain arrays, such as windows of gaps, all count with the size of the first one.
+/// Arrays within elements, such as windows of gaps, count with their mean size in up to 200 elements.
 private func bytesInArrays(of value: Any) -> Int {
     Mirror(reflecting: value).children.reduce(0) { sum, child in
         sum + ((child.value as? any Measurable)?.bytes ?? bytesInArrays(of: child.value))
@@ -53,6 +53,8 @@ private protocol Measurable { var bytes: Int { get } }
 
 extension Array: Measurable {
     fileprivate var bytes: Int {
-        first.map { count * (MemoryLayout<Element>.stride + bytesInArrays(of: $0)) } ?? 0
+        let sample = prefix(Element.self is any Numeric.Type ? 0 : 200)
+        let within = sample.reduce(0) { $0 + bytesInArrays(of: $1) }
+        return count * MemoryLayout<Element>.stride + count * within / Swift.max(1, sample.count)
     }
 }
