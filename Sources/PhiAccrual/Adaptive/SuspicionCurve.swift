@@ -36,16 +36,21 @@ struct SuspicionCurve: ~Copyable {
         let family = Family.bursts
         let own = max(family.early, LatenessBuckets.bucket(of: Float((silence - unit) / scale), early: family.early))
         var (earlier, later) = (0, 0)
-        // Two octaves of later buckets mostly suffice.
-        let end = min(own + 9, family.edgeCount)
-        for state in family.states where counts.kept.contains(family.firstBucket(ofState: state)) {
-            counts.read(from: family.firstBucket(ofState: state)) { counts in
-                let counts = counts.extracting(first: end)
-                earlier += ApproximateCounter.sum(of: counts.extracting(first: own + 1))
-                later += ApproximateCounter.sum(of: counts.extracting(droppingFirst: own + 1))
+        // First two octaves of later buckets, which mostly suffice, and then all others.
+        var buckets = 0..<min(own + 9, family.edgeCount)
+        while !buckets.isEmpty {
+            let earlierCount = max(0, own + 1 - buckets.lowerBound)
+            for state in family.states where counts.kept.contains(family.firstBucket(ofState: state)) {
+                counts.read(from: family.firstBucket(ofState: state)) { counts in
+                    let counts = counts.extracting(buckets)
+                    earlier += ApproximateCounter.sum(of: counts.extracting(first: earlierCount))
+                    later += ApproximateCounter.sum(of: counts.extracting(droppingFirst: earlierCount))
+                }
             }
+            if Float(later) > LatenessSurvival.tailCount, 8 * later > earlier { return true }
+            buckets = buckets.upperBound..<family.edgeCount
         }
-        return Float(later) > LatenessSurvival.tailCount && 8 * later > earlier
+        return false
     }
 
     /// The silence at which φ reaches a threshold, in nanoseconds.
