@@ -152,6 +152,7 @@ let package = Package(
             name: "StateStore",
             dependencies: [
                 "BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "CZlib",
+                .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "GRDB", package: "GRDB.swift"),
             ],
             swiftSettings: strict),

@@ -4,8 +4,7 @@ import StateStore
 
 /// When learned state is persisted: of new nodes soon, of all other nodes gradually, in passes.
 struct LearnedStateSchedule {
-    /// Nodes per page. Encoding a page takes a tenth of a millisecond, and storing it as long again. Whatever is due in
-    /// that time waits.
+    /// Nodes per page. Encoding a page takes a tenth of a millisecond. Whatever is due in that time waits.
     static let pageSize = 5
     static let pageInterval: Duration = .milliseconds(10)
     /// Interval between pages of a pass, which is not urgent. It is shorter with many nodes, to bound the pass.

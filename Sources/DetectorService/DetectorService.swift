@@ -12,7 +12,7 @@ import ZeroMQ
 ///
 /// Two threads do the work. `DetectorLoop` owns the heartbeat sockets and the detector. `EventPublisher` owns the
 /// sockets for events and requests. Each has a mailbox, and they share nothing else. This type binds the sockets, and
-/// starts and stops the threads.
+/// starts and stops the threads. A state store has a thread of its own, which ends with the publisher.
 package final class DetectorService: Service {
     package let endpoints: ServiceEndpoints
     package let monitor: ServiceMonitor

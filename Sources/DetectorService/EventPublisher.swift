@@ -44,7 +44,7 @@ struct EventPublisher: ~Copyable {
     /// Logged once they are published, because a line takes longer than an event.
     private var unlogged: [EventMessage] = []
     private var nextBeacon = MonotonicClock.now
-    private var store: StoreWriter?
+    private let store: StoreWriter?
     private let historyThread = BackgroundThread()
     private var lanes = EventLanes()
     private var counter: FeedCounter
@@ -61,7 +61,7 @@ struct EventPublisher: ~Copyable {
     private var formerLife: UInt32 = 0
 
     init(
-        sockets: consuming EventSockets, log: EventLog, labels: NodeLabels, store: sending StoreWriter?,
+        sockets: consuming EventSockets, log: EventLog, labels: NodeLabels, store: StoreWriter?,
         levels: [Level],
         endpoints: ServiceEndpoints, inputs: Mailbox<EventPublisherInput>, detectorLoop: Mailbox<DetectorLoopInput>,
         report: LoopReport, feed: FeedReport, limits: LimitLedger, cluster: ClusterLink?, clocks: ServiceClocks,
@@ -84,7 +84,7 @@ struct EventPublisher: ~Copyable {
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
     mutating func run() throws(ZeroMQError) {
         while true {
-            if store?.hasWork ?? false || !lanes.isEmpty { try loop.poll() } else { try loop.wait(until: nextWakeUp) }
+            if lanes.isEmpty { try loop.wait(until: nextWakeUp) } else { try loop.poll() }
             sockets.dropRemovedWatchers(at: MonotonicClock.now, in: &loop)
             if loop.isReadable(inputSlot) || !lanes.isEmpty { try applyInputs(limit: Self.eventsPerTurn) }
             try sockets.readSubscriptions()
@@ -102,7 +102,6 @@ struct EventPublisher: ~Copyable {
             }
             if !sockets.isBound { sockets.bindAgain(at: MonotonicClock.now) }
             if loop.isStopped { break }
-            if inputs.isEmpty && lanes.isEmpty || store?.isBehind ?? false { store?.work(at: MonotonicClock.now) }
             try publishStoreLoss()
         }
         // The detector loop has ended by now: its last messages are published before the sockets close.
@@ -116,8 +115,7 @@ struct EventPublisher: ~Copyable {
     }
 
     private mutating func returnMemoryAfterBurst() {
-        // The state store holds events until it has caught up.
-        guard store?.hasWork != true, bursts.hasEnded(at: log.lastSequence) else { return }
+        guard store?.holdsEvents != true, bursts.hasEnded(at: log.lastSequence) else { return }
         log.releaseExcess()
         ProcessMemory.returnFreed()
     }
@@ -364,7 +362,7 @@ struct EventPublisher: ~Copyable {
     }
 
     /// A page takes milliseconds to make. Only a second one at the same time is made on this thread, which slows its client down.
-    private mutating func answer(_ request: HistoryRequest, to sink: ReplySink) {
+    private func answer(_ request: HistoryRequest, to sink: ReplySink) {
         let page = history(request)
         do {
             try historyThread.run(
@@ -374,7 +372,7 @@ struct EventPublisher: ~Copyable {
     }
 
     /// First what left the event log, and then the log itself, which is in memory.
-    private mutating func history(_ request: HistoryRequest) -> @Sendable () -> HistoryPage {
+    private func history(_ request: HistoryRequest) -> @Sendable () -> HistoryPage {
         let position = HistoryPage.Position(cursor: request.cursor)
         let hasStore = store.map { $0.loss == nil } ?? false
         if case .stored(let id) = position, hasStore {

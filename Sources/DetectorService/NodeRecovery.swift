@@ -131,8 +131,7 @@ struct NodeRecovery {
         }
         // A node whose events and learned state are lost comes back as a new one.
         for life in lives.values where !detector.knows(life.key) { detector.restoreFormerLife(life.life) }
-        // If this fails, so does the next write to the state store, which is reported.
-        for group in groups.keys { try? store.forget(group: group) }
+        for group in groups.keys { store.enqueue(.formerGroup(group)) }
         if result.unread > 0 {
             let unread = counted(result.unread, "node or group", plural: "nodes and groups")
             logger.warning(

@@ -13,24 +13,25 @@ struct RecoveredState {
     /// Opens the state store, if one is configured.
     ///
     /// - Throws: `StoreError`, unless the disk is at fault: then the service runs without a state store, and reports
-    ///   that.
-    init(of configuration: ServiceConfiguration, logger: Logger) throws(StoreError) {
+    ///   that. `ZeroMQError` if its thread cannot be started.
+    init(of configuration: ServiceConfiguration, logger: Logger) throws {
         guard let folder = configuration.state else {
             (store, kept) = (nil, nil)
             return
         }
-        do {
-            let kept = try StateStore.open(
+        do throws(StoreError) {
+            kept = try StateStore.open(
                 in: folder, keeping: configuration.limits.events,
                 history: HistoryBounds(
                     age: configuration.limits.history, size: configuration.limits.historySize),
                 at: Self.unixMilliseconds)
-            for warning in kept.found.warnings { logger.warning("\(warning)") }
-            (store, self.kept) = (StoreWriter(kept.store, in: folder), kept)
         } catch {
             guard case .lost = error else { throw error }
-            (store, kept) = (StoreWriter(lost: error, in: folder), nil)
+            (store, kept) = (try StoreWriter(.failure(error), in: folder), nil)
+            return
         }
+        for warning in kept?.found.warnings ?? [] { logger.warning("\(warning)") }
+        store = try kept.map { try StoreWriter(.success($0.store), in: folder) }
     }
 
     private static var unixMilliseconds: UInt64 { UInt64(max(0, WallClock.now / 1_000_000)) }

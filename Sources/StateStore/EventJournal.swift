@@ -2,6 +2,7 @@ import BinaryCoding
 import Foundation
 import PhiAccrual
 import Platform
+import Synchronization
 
 /// The journal: a file of records that are not yet in SQLite's tables. Each record is appended by one write. Once
 /// SQLite has all records, the file is emptied.
@@ -16,19 +17,18 @@ import Platform
 /// | 4 bytes | CRC-32 of the preceding eight bytes: a wrong length must not pass for a truncated record |
 /// | the body | a `JournalRecord` |
 ///
-/// Integers are little-endian.
-final class EventJournal {
+/// Integers are little-endian. Any thread may use it, but only one at a time may write.
+final class EventJournal: Sendable {
     /// Upper bound on the size of any journal that this type writes, in bytes.
     static let maxFileSize = 64 << 20
     private static let maxBodySize = 16 << 20
     private static let headSize = 12
 
     /// Size of the file in bytes.
-    private(set) var size: Int
+    var size: Int { end.load(ordering: .relaxed) }
+    private let end: Atomic<Int>
     private let path: String
     private let file: Int32
-    /// Reused for every record.
-    private var body = BinaryWriter()
 
     /// Opens the file, or creates it.
     ///
@@ -37,7 +37,7 @@ final class EventJournal {
         file = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw .cannotOpen(path, in: folder, errno) }
         self.path = path
-        size = Int(lseek(file, 0, SEEK_END))
+        end = Atomic(Int(lseek(file, 0, SEEK_END)))
         guard size >= 0 else {
             throw .unusable(folder: folder, reason: "\(path) is not a regular file: \(Self.reason(errno))")
         }
@@ -50,7 +50,7 @@ final class EventJournal {
     ///
     /// - Throws: `.lost`. The file may then contain part of the record, so nothing more may be appended.
     func append(_ record: JournalRecord) throws(StoreError) {
-        body.removeAll(keepingCapacity: true)
+        var body = BinaryWriter()
         body.write(record)
         let count = body.bytes.count
         guard count <= Self.maxBodySize, size + count + Self.headSize <= Self.maxFileSize else {
@@ -61,7 +61,7 @@ final class EventJournal {
             // Only a full or failing disk shortens a write.
             throw Self.loss(of: path, written < 0 ? code : ENOSPC)
         }
-        size += written
+        end.wrappingAdd(written, ordering: .relaxed)
     }
 
     /// Writes a head and its body in one call.
@@ -92,7 +92,7 @@ final class EventJournal {
     func removeAll() throws(StoreError) {
         guard size > 0 else { return }
         guard ftruncate(file, 0) == 0 else { throw Self.loss(of: path, errno) }
-        size = 0
+        end.store(0, ordering: .relaxed)
     }
 
     // MARK: Reading

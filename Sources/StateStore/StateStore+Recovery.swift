@@ -24,9 +24,9 @@ extension StateStore {
         var recovery = try StoreRecovery.openRepairing(
             folder, history: history, boot: boot, at: unixMilliseconds)
         let store = StateStore(
-            folder: folder, file: recovery.file, journal: recovery.journal, lastRecord: recovery.lastRecord,
-            header: recovery.header, found: recovery.found, capacity: capacity,
-            history: history)
+            folder: folder, file: recovery.file,
+            backlog: StoreBacklog(journal: recovery.journal, lastRecord: recovery.lastRecord, found: recovery.found),
+            header: recovery.header, capacity: capacity, history: history)
         recovery.found.events.removeFirst(max(0, recovery.found.events.count - max(1, capacity)))
         return (store, recovery.found)
     }

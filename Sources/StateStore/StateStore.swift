@@ -1,63 +1,57 @@
 import GRDB
 import HeartbeatProtocol
 import PhiAccrual
+import Synchronization
 
 /// Persists events, learned state, and operator changes across restarts.
 ///
-/// Use it from one thread. After one operation fails, every later one in this run fails too, and the service continues
+/// One thread may append and enqueue while another writes to the tables. These two calls do not wait for such a write, unless the
+/// journal is full. Queries do.
+///
+/// After one operation fails, every later one in this run fails too, and the service continues
 /// without persistence. The next start detects this, and never reuses a sequence number that subscribers may have seen
 /// on another event.
-package final class StateStore {
-    private enum Condition {
-        case open(StoreDatabase)
-        case lost(StoreError)
-        case closed
-    }
+package final class StateStore: Sendable {
     /// Minimum number of events per deletion: events that share a database page are best deleted together. A deletion
     /// removes not many more.
     private static let deletedAtOnce: UInt64 = 64
 
-    /// Limits of the journal. Above them, `append` makes a checkpoint first. A start reads the journal too, which takes
-    /// about a second per 100,000 rows.
-    private static let maxPending = (rows: 10_000, bytes: 16 << 20)
-    /// A checkpoint stops adding records at this many rows. New events wait until it ends.
-    private static let appliedAtOnce = 32
-
     private let folder: StateFolder
     private let identity: FileIdentity?
-    private let journal: EventJournal
     private let header: LogHeader
     private let capacity: UInt64
     private let historyBounds: HistoryBounds
-    private var condition: Condition
-    /// Records in the journal that are not yet in the tables, oldest first.
-    private var pendingRecords: ArraySlice<JournalRecord> = []
-    /// Number of events and changes that await a checkpoint.
-    package private(set) var pendingRows = 0
-    private var lastRecord: UInt64
-    private var firstSequence: UInt64
-    /// Sequence of the last event; 0 if there was none.
-    package private(set) var lastSequence: UInt64
+    /// Nil once it is closed. A method that needs both locks takes this one first.
+    private let database: Mutex<StoreDatabase?>
+    private let backlog: Mutex<StoreBacklog>
 
     init(
-        folder: consuming StateFolder, file: StoreDatabase, journal: EventJournal, lastRecord: UInt64,
-        header: LogHeader,
-        found: StoreContents, capacity: Int, history: HistoryBounds
+        folder: consuming StateFolder, file: StoreDatabase, backlog: StoreBacklog, header: LogHeader,
+        capacity: Int, history: HistoryBounds
     ) {
-        historyBounds = history
         identity = FileIdentity(folder.database)
         self.folder = folder
-        (self.journal, self.lastRecord) = (journal, lastRecord)
-        (self.header, self.capacity, condition) = (header, UInt64(max(1, capacity)), .open(file))
-        (firstSequence, lastSequence) = (found.events.first?.sequence ?? 1, found.lastSequence)
+        (self.header, self.capacity, historyBounds) = (header, UInt64(max(1, capacity)), history)
+        database = Mutex(file)
+        self.backlog = Mutex(backlog)
     }
+
+    /// Why the state store was lost; nil while it works.
+    package var loss: StoreError? { backlog.withLock { $0.loss } }
+    /// Size of its files, in bytes.
+    package var size: Int { folder.size }
 
     // MARK: Events
 
     /// Number of events kept in the log.
-    package var eventCount: UInt64 { lastSequence + 1 - firstSequence }
-    /// Size of its files, in bytes.
-    package var size: Int { folder.size }
+    package var eventCount: UInt64 { backlog.withLock { $0.lastSequence + 1 - $0.firstSequence } }
+    /// Sequence of the last event; 0 if there was none.
+    package var lastSequence: UInt64 { backlog.withLock { $0.lastSequence } }
+    /// Number of events and changes that await a checkpoint.
+    package var pendingRows: Int { backlog.withLock { $0.rows } }
+    /// Whether the tables lack operator changes. Operators may not repeat them, so a machine stop should not undo them
+    /// either.
+    package var hasPendingOperatorChanges: Bool { backlog.withLock { $0.hasOperatorChanges } }
 
     /// Persists events that are about to be published and the changes that follow from them, all or nothing. Once this
     /// returns, the end of the process cannot undo it. The data stays in the journal until `checkpoint` is called, or
@@ -66,21 +60,15 @@ package final class StateStore {
     /// - Precondition: The events are numbered from `lastSequence + 1`, without gaps.
     package func append(_ events: [StoredEvent], _ changes: [StoreChange] = []) throws(StoreError) {
         guard !events.isEmpty || !changes.isEmpty else { return }
-        let last = events.last?.sequence ?? lastSequence
-        precondition(
-            zip(events, (lastSequence + 1)...).allSatisfy { $0.sequence == $1 }, "events are numbered without gaps")
-        while pendingRows >= Self.maxPending.rows || journal.size >= Self.maxPending.bytes { try checkpoint() }
-        let record = JournalRecord(number: lastRecord + 1, events: events, changes: changes)
-        try perform { _ in try journal.append(record) }
-        folder.note(lastRecord: record.number)
-        pendingRecords.append(record)
-        (pendingRows, lastRecord, lastSequence) = (pendingRows + record.rows, record.number, last)
-    }
-
-    /// Whether the tables lack operator changes. Operators may not repeat them, so a machine stop should not undo them
-    /// either.
-    package var hasPendingOperatorChanges: Bool {
-        pendingRecords.contains { $0.changes.contains(where: \.isOperatorChange) }
+        if let loss { throw loss }
+        while backlog.withLock({ $0.isJournalFull }) { try checkpoint() }
+        try losingOnFailure {
+            let number = try backlog.withLock { backlog in
+                try backlog.append(events, changes)
+                return backlog.lastRecord
+            }
+            folder.note(lastRecord: number)
+        }
     }
 
     /// Moves some records from the journal to the tables, oldest first. Empties the journal once the tables have all
@@ -91,66 +79,50 @@ package final class StateStore {
     ///
     /// - Throws: Also if the files were deleted or replaced, even if there is nothing to move.
     package func checkpoint() throws(StoreError) {
-        try perform { [folder = folder.database] _ in
-            guard self.folder.isInPlace(identity) else {
-                throw StoreError.lost(file: folder, reason: "it was deleted or replaced while the detector ran")
+        try perform { file in
+            guard folder.isInPlace(identity) else {
+                throw StoreError.lost(
+                    file: folder.database, reason: "it was deleted or replaced while the detector ran")
             }
+            _ = try moveRecords(through: .max, to: file)
         }
-        var (count, rows) = (0, 0)
-        for record in pendingRecords where rows < Self.appliedAtOnce {
-            (count, rows) = (count + 1, rows + record.rows)
-        }
-        let records = pendingRecords.prefix(count)
-        guard let last = records.last else { return }
+    }
+
+    /// - Returns: Whether there were any.
+    private func moveRecords(through last: UInt64, to file: StoreDatabase) throws -> Bool {
+        let (records, firstSequence) = backlog.withLock { ($0.oldestRecords(through: last), $0.firstSequence) }
+        guard !records.isEmpty else { return false }
+        let rows = records.reduce(0) { $0 + $1.rows }
         let newest = records.last { !$0.events.isEmpty }?.events.last?.sequence ?? 0
         let surplus = newest - min(newest, firstSequence - 1 + capacity)
         let deleted = surplus < Self.deletedAtOnce ? 0 : min(surplus, max(Self.deletedAtOnce, 2 * UInt64(rows)))
-        try perform { file in
-            try file.checkpoint(
-                records, deletingEventsBefore: deleted > 0 ? firstSequence + deleted : nil, keeping: historyBounds)
-            if last.number == lastRecord { try journal.removeAll() }
-            // Start to write it to disk now, not with the next scheduled SQLite checkpoint.
-            if records.contains(where: { $0.changes.contains(where: \.isOperatorChange) }) { file.checkpoint() }
-        }
-        pendingRecords = count == pendingRecords.count ? [] : pendingRecords.dropFirst(count)
-        pendingRows -= rows
-        firstSequence += deleted
-    }
-
-    private func checkpointChanges() throws(StoreError) {
-        guard pendingRecords.contains(where: { !$0.changes.isEmpty }) else { return }
-        while pendingRows > 0 { try checkpoint() }
+        try file.checkpoint(
+            records[...], deletingEventsBefore: deleted > 0 ? firstSequence + deleted : nil, keeping: historyBounds)
+        try backlog.withLock { try $0.removeRecords(records.count, deletedEvents: deleted) }
+        // Start to write it to disk now, not with the next scheduled SQLite checkpoint.
+        if records.contains(where: \.hasOperatorChanges) { file.checkpoint() }
+        return true
     }
 
     /// Notes again that events are missing, in case the disk refused it when the state store was lost.
     package func noteLoss() {
-        if case .lost = condition { folder.markIncomplete() }
+        if loss != nil { folder.markIncomplete() }
     }
 
     // MARK: Learned state
 
-    /// Persists the learned state of nodes, all or nothing. Ascending order of keys is cheapest.
-    package func store(_ nodes: [StoredNode]) throws(StoreError) {
-        try checkpointChanges()  // else a pending forgetting would delete the state of a node that came back
-        try perform { file in
-            try file.write(rows: nodes.count) { database in
-                for node in nodes { try database.put(node, into: "learned") }
-            }
-        }
-    }
-    package func store(_ groups: [StoredGroup]) throws(StoreError) {
-        try perform { file in
-            try file.write(rows: groups.count) { database in
-                for group in groups { try database.put(group, into: "group_learned") }
-            }
-        }
-    }
+    /// Number of pages that await `storeNextPage`.
+    package var pendingPages: Int { backlog.withLock { $0.pageCount } }
 
-    package func forget(group: String) throws(StoreError) {
+    /// Keeps a page in memory until `storeNextPage` comes to it. Nodes that are forgotten meanwhile leave it.
+    package func enqueue(_ page: StoredPage) { backlog.withLock { $0.append(page) } }
+
+    /// Persists the oldest page, all or nothing, if there is one.
+    package func storeNextPage() throws(StoreError) {
         try perform { file in
-            try file.write(rows: 1) { database in
-                try database.execute(sql: #"DELETE FROM group_learned WHERE "group" = ?"#, arguments: [group])
-            }
+            guard let (page, last) = backlog.withLock({ $0.dequeuePage() }) else { return }
+            while try moveRecords(through: last, to: file) {}
+            try file.store(page)
         }
     }
 
@@ -159,8 +131,9 @@ package final class StateStore {
     /// - Returns: Number of nodes skipped because their state was damaged.
     package func forEachStoredNode(_ body: (StoredNode) -> Void) throws(StoreError) -> Int {
         var damaged = 0
-        try checkpointChanges()
         try perform { file in
+            let last = backlog.withLock { $0.lastChanges }
+            while try moveRecords(through: last, to: file) {}
             try file.read { database in
                 try database.forEach(StoredNode.self, of: "learned", orderedBy: "key") { node in
                     if let node { body(node) } else { damaged += 1 }
@@ -172,10 +145,10 @@ package final class StateStore {
 
     // MARK: Closing
 
-    /// Ends the run cleanly: waits until everything is on disk. Without it, a machine stop before the next start makes
-    /// that start begin a new log.
+    /// Ends the run cleanly: waits until everything but pending pages is on disk. Without it, a machine stop before the next start
+    /// makes that start begin a new log.
     ///
-    /// Do not use the state store afterwards.
+    /// Do not use the state store afterwards, nor on another thread meanwhile.
     package func close() throws(StoreError) {
         while pendingRows > 0 { try checkpoint() }
         var last = header
@@ -184,20 +157,41 @@ package final class StateStore {
             try file.writeDurably { try $0.put(last, into: "meta") }
             try file.close()
         }
-        condition = .closed
+        database.withLock { $0 = nil }
     }
 
     func perform(_ body: (StoreDatabase) throws -> Void) throws(StoreError) {
-        switch condition {
-        case .closed: preconditionFailure("the state store was closed")
-        case .lost(let error): throw error
-        case .open(let file):
-            do { try body(file) } catch {
-                // Events published from now on will not be in the file.
-                folder.markIncomplete()
-                let loss = StoreError(error, with: folder.database, in: folder.path)
-                condition = .lost(loss)
-                throw loss
+        try database.withLock { (file) throws(StoreError) in
+            if let loss { throw loss }
+            guard let file else { preconditionFailure("the state store was closed") }
+            try losingOnFailure { try body(file) }
+        }
+    }
+
+    private func losingOnFailure(_ body: () throws -> Void) throws(StoreError) {
+        do { try body() } catch {
+            // Events published from now on will not be in the file.
+            folder.markIncomplete()
+            let loss = StoreError(error, with: folder.database, in: folder.path)
+            throw backlog.withLock { $0.noteLoss(loss) }
+        }
+    }
+}
+
+extension StoreDatabase {
+    fileprivate func store(_ page: StoredPage) throws {
+        switch page {
+        case .nodes(let nodes):
+            try write(rows: nodes.count) { database in
+                // Ascending order of keys is cheapest.
+                for node in nodes.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
+                    try database.put(node, into: "learned")
+                }
+            }
+        case .group(let group): try write(rows: 1) { try $0.put(group, into: "group_learned") }
+        case .formerGroup(let name):
+            try write(rows: 1) {
+                try $0.execute(sql: #"DELETE FROM group_learned WHERE "group" = ?"#, arguments: [name])
             }
         }
     }

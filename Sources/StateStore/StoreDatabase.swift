@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// Commits go to SQLite's write-ahead log and do not wait for the disk (`synchronous=NORMAL`). The kernel has them when
 /// a commit returns, so the end of this process loses none; a machine stop may lose the last ones.
-final class StoreDatabase {
+final class StoreDatabase: Sendable {
     /// Databases up to this size, in bytes, are checked at each start, which takes some tenths of a second. Larger ones
     /// are checked only if something went wrong.
     private static let maxCheckedSize = 256 << 20
@@ -18,7 +18,8 @@ final class StoreDatabase {
 
     private let database: DatabaseQueue
     private let checkpoints: CheckpointThread
-    private var pages = 0
+    /// Written since the last checkpoint.
+    private let pages = Atomic(0)
 
     /// - Parameter needsCheck: Whether to check the database whatever its size.
     /// - Throws: `StoreDamage`, `StoreError.tooNew`, `StoreError.foreign`, or an SQLite error.
@@ -86,8 +87,8 @@ final class StoreDatabase {
         // SQLite reuses the log from its start only after a checkpoint has moved all of it. A concurrent checkpoint
         // never does while commits do not pause. It has moved most by then, so this costs two waits for the disk.
         if checkpoints.consumeLongLogFlag() { try database.writeWithoutTransaction { _ = try $0.checkpointIfFree() } }
-        pages += (rows + 1) * Self.pagesPerRow
-        if pages >= Self.pagesPerCheckpoint { checkpoint() }
+        let written = pages.wrappingAdd((rows + 1) * Self.pagesPerRow, ordering: .relaxed).newValue
+        if written >= Self.pagesPerCheckpoint { checkpoint() }
     }
 
     /// Runs `body` in one transaction that survives a machine stop, and waits for the disk.
@@ -104,7 +105,7 @@ final class StoreDatabase {
 
     /// Starts a checkpoint in the background: what was committed reaches the disk soon.
     func checkpoint() {
-        pages = 0
+        pages.store(0, ordering: .relaxed)
         checkpoints.begin()
     }
 

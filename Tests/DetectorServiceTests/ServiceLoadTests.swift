@@ -68,10 +68,12 @@ import Testing
         func persist() throws {
             let store = try open().store
             let (kept, nameless) = (try NodeIdentity(group: "kept", name: "n"), "")
-            try store.store([
-                StoredNode(key: NodeKey(of: kept), identity: kept, model: "another", state: [], lastArrival: 0)
-            ])
-            try store.store(["kept", "gone", nameless].map { StoredGroup(group: $0, model: "another", state: []) })
+            let node = StoredNode(key: NodeKey(of: kept), identity: kept, model: "another", state: [], lastArrival: 0)
+            store.enqueue(.nodes([node]))
+            for name in ["kept", "gone", nameless] {
+                store.enqueue(.group(StoredGroup(group: name, model: "another", state: [])))
+            }
+            while store.pendingPages > 0 { try store.storeNextPage() }
             try store.close()
         }
         func restore() throws -> (nodes: Int, unread: Int) {
@@ -80,6 +82,7 @@ import Testing
             let deadlines = NodeRecovery.RejoinDeadlines(now: at(0), soonest: at(1), latest: at(2))
             let result = NodeRecovery(found, levels: detector.levels).restore(
                 into: &detector, of: .whole, from: store, deadlines, civilOffset: 0, logger: Logger(label: "test"))
+            while store.pendingPages > 0 { try store.storeNextPage() }
             try store.close()
             return (detector.nodeCount, result.unread)
         }

@@ -5,102 +5,109 @@ import Testing
 
 @testable import DetectorService
 
-@Suite struct `The store writer` {
-    private func node(_ number: UInt64) -> StoredNode {
-        StoredNode(key: NodeKey(rawValue: number), identity: nil, model: "m", state: [1], lastArrival: 0)
+private func node(_ number: UInt64) -> StoredNode {
+    StoredNode(key: NodeKey(rawValue: number), identity: nil, model: "m", state: [1], lastArrival: 0)
+}
+private func events(_ count: Int, after last: UInt64) -> [StoredEvent] {
+    (last + 1...last + UInt64(count)).map {
+        StoredEvent(sequence: $0, topic: FeedTopic(level: nil, group: nil, node: nil), at: 0, json: [1])
     }
-    private func learned(in folder: Folder) throws -> [UInt64] {
-        var keys: [UInt64] = []
-        _ = try StateStore.open(in: folder.path, at: 1).store.forEachStoredNode { keys.append($0.key.rawValue) }
-        return keys
+}
+private func learned(in folder: Folder) throws -> [UInt64] {
+    var keys: [UInt64] = []
+    _ = try StateStore.open(in: folder.path, at: 1).store.forEachStoredNode { keys.append($0.key.rawValue) }
+    return keys
+}
+
+@Suite struct `The schedule of a state store` {
+    private let folder: Folder
+    private let store: StateStore
+    private var schedule = StoreSchedule()
+
+    init() throws {
+        folder = try Folder()
+        store = try StateStore.open(in: folder.path, at: 1).store
+    }
+    /// Both instants are in milliseconds.
+    private mutating func step(at now: Int64) -> Int64 {
+        schedule.step(store, at: Instant(nanoseconds: now * 1_000_000)).nanoseconds / 1_000_000
     }
 
-    @Test func `does not persist learned state of nodes that were forgotten since`() throws {
-        let folder = try Folder()
-        var store = StoreWriter(try StateStore.open(in: folder.path, at: 1).store, in: folder.path)
-        store.learned(.nodes([node(3), node(1)]))
-        store.learned(.nodes([node(2)]))
-        store.append([], [.forgetting(NodeKey(rawValue: 3))])
-        while store.hasWork { store.work(at: Instant(nanoseconds: 0)) }
-        #expect(store.loss == nil)
-        #expect(try learned(in: folder.killed()) == [1, 2])
-    }
-
-    @Test func `checkpoints operator changes and many events at once, and few events within a second`()
-        throws
+    @Test mutating func `checkpoints operator changes and many events at once, and few events within a second`() throws
     {
-        let folder = try Folder()
-        let tables = try StateStore.open(in: folder.path, at: 1).store
-        var store = StoreWriter(tables, in: folder.path)
-        func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
-        func append(_ count: Int) {
-            let first = tables.lastSequence + 1
-            let events = (first..<first + UInt64(count)).map {
-                StoredEvent(
-                    sequence: $0, topic: FeedTopic(level: nil, group: nil, node: nil), at: 0, json: [1])
+        #expect(step(at: 5000) == 6000)
+        try store.append(events(1, after: 0))
+        store.enqueue(.nodes([node(1)]))
+        #expect(step(at: 5999) == 6000)
+        #expect(store.pendingPages == 0 && store.pendingRows == 1)
+        #expect(step(at: 6000) == 7000)
+        #expect(store.pendingRows == 0)
+        for last in [1, 33] as [UInt64] { try store.append(events(32, after: last)) }
+        #expect([step(at: 6001), step(at: 6001)] == [6001, 7001])
+        #expect(store.pendingRows == 0)
+        try store.append([], [.resumption(NodeKey(rawValue: 1))])
+        #expect(step(at: 6002) == 7002)
+        #expect(store.pendingRows == 0)
+    }
+
+    @Test mutating func `persists learned state even if events never pause`() throws {
+        for number in [1, 2] as [UInt64] { store.enqueue(.nodes([node(number)])) }
+        for _ in 0..<5 { try store.append(events(32, after: store.lastSequence)) }
+        #expect([step(at: 0), step(at: 0)] == [0, 0])
+        #expect(store.pendingPages == 0 && store.pendingRows == 96)
+    }
+}
+
+@Suite struct `The store writer` {
+    private func open(_ folder: Folder) throws -> StoreWriter {
+        try StoreWriter(.success(StateStore.open(in: folder.path, keeping: 100_000, at: 1).store), in: folder.path)
+    }
+
+    @Test func `keeps the order of pages and forgettings, whenever its thread comes to them`() throws {
+        let (folder, count) = (try Folder(), UInt64(1500))
+        do {
+            let writer = try open(folder)
+            for number in 1...count {
+                writer.learned(.nodes([node(number)]))
+                writer.append(events(1, after: number - 1), [.forgetting(NodeKey(rawValue: number))])
+                if number % 3 == 0 { writer.learned(.nodes([node(number)])) }  // it came back
             }
-            store.append(events, [])
+            writer.close(by: Instant(nanoseconds: .max))
+            #expect(writer.loss == nil && writer.eventCount == count)
         }
-        store.work(at: at(5000))
-        append(1)
-        #expect(!store.hasWork)
-        store.learned(.nodes([node(1)]))
-        store.work(at: at(5999))
-        #expect(!store.hasWork && tables.pendingRows == 1)
-        store.work(at: at(6000))
-        #expect(tables.pendingRows == 0)
-        append(32)
-        #expect(store.hasWork)
-        store.work(at: at(6001))
-        #expect(!store.hasWork && tables.pendingRows == 0)
-        store.append([], [.resumption(NodeKey(rawValue: 1))])
-        #expect(store.hasWork)
-        store.work(at: at(6002))
-        #expect(!store.hasWork && tables.pendingRows == 0)
+        #expect(try learned(in: folder) == (1...count).filter { $0 % 3 == 0 })
     }
 
-    @Test(arguments: [(1, 1), (3, 2)] as [(UInt64, Int)]) func `stores one node in a step, unless it falls behind`(
-        pages: UInt64, stored: Int
-    ) throws {
-        let folder = try Folder()
-        var store = StoreWriter(try StateStore.open(in: folder.path, at: 1).store, in: folder.path)
-        store.work(at: Instant(nanoseconds: 0))  // the first checkpoint
-        for page in 1...pages { store.learned(.nodes([node(2 * page), node(2 * page + 1)])) }
-        store.work(at: Instant(nanoseconds: 0))
-        #expect(try learned(in: folder.killed()).count == stored)
-    }
-
-    @Test func `persists learned state even if events never pause`() throws {
-        let folder = try Folder()
-        let tables = try StateStore.open(in: folder.path, at: 1).store
-        var store = StoreWriter(tables, in: folder.path)
-        for number in 1...1001 as ClosedRange<UInt64> { store.learned(.nodes([node(number)])) }
-        #expect(store.isBehind)
-        store.append([], [.resumption(NodeKey(rawValue: 0))])
-        store.work(at: Instant(nanoseconds: 0))
-        #expect(!store.isBehind && tables.pendingRows == 0)
-    }
-
-    @Test func `persists at its end as much as its deadline allows`() throws {
-        for (end, kept) in [(Int64.max, [1, 2]), (.min, [])] as [(Int64, [UInt64])] {
-            let folder = try Folder()
-            do {
-                var store = StoreWriter(try StateStore.open(in: folder.path, at: 1).store, in: folder.path)
-                for number in [1, 2] as [UInt64] { store.learned(.nodes([node(number)])) }
-                store.close(by: Instant(nanoseconds: end))
-                #expect(store.loss == nil)
-            }
-            #expect(try learned(in: folder) == kept)
+    @Test func `keeps a bounded number of pages, and stores all of them at its end`() throws {
+        let (folder, count) = (try Folder(), UInt64(3 * StoreWriter.maxPendingPages))
+        do {
+            let writer = try open(folder)
+            for number in 1...count { writer.learned(.nodes([node(number)])) }
+            #expect(writer.statistics.pendingPages <= StoreWriter.maxPendingPages)
+            writer.close(by: Instant(nanoseconds: .max))
         }
+        #expect(try learned(in: folder) == Array(1...count))
     }
 
-    @Test func `accepts nothing more after a loss, and reports the reason`() {
+    @Test func `closes cleanly when it has no time for pages`() throws {
+        let folder = try Folder()
+        do {
+            let writer = try open(folder)
+            writer.append(events(2, after: 0), [])
+            for number in 1...100 as ClosedRange<UInt64> { writer.learned(.nodes([node(number)])) }
+            writer.close(by: Instant(nanoseconds: .min))
+        }
+        let found = try StateStore.open(in: folder.path, at: 1).found
+        #expect(found.endedCleanly && found.lastSequence == 2)
+    }
+
+    @Test func `accepts nothing more after a loss, and reports the reason`() throws {
         let loss = StoreError.lost(file: "f", reason: "the disk is full")
-        var store = StoreWriter(lost: loss, in: "/nowhere")
-        store.learned(.nodes([node(1)]))
-        #expect(!store.hasWork && store.loss == loss && store.eventCount == 0)
-        store.append([], [.resumption(NodeKey(rawValue: 1))])
-        store.close(by: Instant(nanoseconds: 0))
-        #expect(store.loss == loss)
+        let writer = try StoreWriter(.failure(loss), in: "/nowhere")
+        writer.learned(.nodes([node(1)]))
+        writer.append(events(1, after: 0), [])
+        #expect(writer.statistics.pendingPages == 0 && writer.eventCount == 0)
+        writer.close(by: Instant(nanoseconds: 0))
+        #expect(writer.loss == loss)
     }
 }

@@ -199,6 +199,16 @@ import Testing
         #expect(try copy.open().store.learnedNodes == [.numbered(1)])
     }
 
+    @Test func `takes a forgotten node out of the pages that wait`() throws {
+        let scratch = Scratch()
+        defer { withExtendedLifetime(scratch) {} }
+        let store = try scratch.open().store
+        store.enqueue(.nodes([.numbered(2), .numbered(1)]))
+        try store.forget(key)
+        try store.storeNextPage()
+        #expect(try store.learnedNodes == [.numbered(2)])
+    }
+
     @Test func `is dropped if it was written incompletely`() throws {
         let (scratch, whole) = try prepared()
         // The beginning of a fifth record, whose events were not published.

@@ -115,3 +115,16 @@ extension StateStore {
         }
     }
 }
+
+extension StateStore {
+    func store(_ nodes: [StoredNode]) throws(StoreError) { try store(pages: [.nodes(nodes)]) }
+    func store(_ groups: [StoredGroup]) throws(StoreError) { try store(pages: groups.map(StoredPage.group)) }
+    func forget(group: String) throws(StoreError) { try store(pages: [.formerGroup(group)]) }
+
+    private func store(pages: [StoredPage]) throws(StoreError) {
+        for page in pages {
+            enqueue(page)
+            try storeNextPage()
+        }
+    }
+}

@@ -1,0 +1,102 @@
+import DequeModule
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Learned state of some nodes, or of a group: what one write stores or removes.
+package enum StoredPage: Sendable {
+    case nodes([StoredNode])
+    case group(StoredGroup)
+    /// A group that no longer exists.
+    case formerGroup(String)
+}
+
+/// What the tables lack: records, which are in the journal, and pages of learned state, which are only in memory.
+///
+/// It decides their order. Learned state of a node must not be stored after the node was forgotten, and that of a node that came
+/// back must not be stored before.
+struct StoreBacklog {
+    /// Limits of the journal. A start reads it too, which takes about a second per 100,000 rows.
+    private static let maxJournal = (rows: 10_000, bytes: 16 << 20)
+    /// A checkpoint stops adding records at this many rows.
+    private static let appliedAtOnce = 32
+
+    private let journal: EventJournal
+    /// Oldest first.
+    private var records: Deque<JournalRecord> = []
+    private var pages: Deque<StoredPage> = []
+    /// Number of events and changes in the records.
+    private(set) var rows = 0
+    private(set) var lastRecord: UInt64
+    /// Sequences of the first and the last event of the log.
+    private(set) var firstSequence, lastSequence: UInt64
+    private(set) var loss: StoreError?
+
+    init(journal: EventJournal, lastRecord: UInt64, found: StoreContents) {
+        (self.journal, self.lastRecord) = (journal, lastRecord)
+        (firstSequence, lastSequence) = (found.events.first?.sequence ?? 1, found.lastSequence)
+    }
+
+    var pageCount: Int { pages.count }
+    var isJournalFull: Bool { rows >= Self.maxJournal.rows || journal.size >= Self.maxJournal.bytes }
+    var hasOperatorChanges: Bool { records.contains(where: \.hasOperatorChanges) }
+    /// The number of the last record that has changes; 0 if none has.
+    var lastChanges: UInt64 { records.last { !$0.changes.isEmpty }?.number ?? 0 }
+
+    // MARK: Adding
+
+    mutating func append(_ events: [StoredEvent], _ changes: [StoreChange]) throws(StoreError) {
+        precondition(
+            zip(events, (lastSequence + 1)...).allSatisfy { $0.sequence == $1 }, "events are numbered without gaps")
+        let record = JournalRecord(number: lastRecord + 1, events: events, changes: changes)
+        try journal.append(record)
+        records.append(record)
+        (rows, lastRecord, lastSequence) = (rows + record.rows, record.number, events.last?.sequence ?? lastSequence)
+        let forgotten = Set(changes.compactMap { if case .forgetting(let key) = $0 { key } else { nil } })
+        if !forgotten.isEmpty { removeFromPages(forgotten) }
+    }
+
+    mutating func append(_ page: StoredPage) { if loss == nil { pages.append(page) } }
+
+    private mutating func removeFromPages(_ forgotten: Set<NodeKey>) {
+        for index in pages.indices {
+            guard case .nodes(let nodes) = pages[index], nodes.contains(where: { forgotten.contains($0.key) })
+            else { continue }
+            pages[index] = .nodes(nodes.filter { !forgotten.contains($0.key) })
+        }
+    }
+
+    /// - Returns: The first error, which is the reason for all later ones.
+    mutating func noteLoss(_ error: StoreError) -> StoreError {
+        (loss, pages) = (loss ?? error, [])
+        return loss ?? error
+    }
+
+    // MARK: Removing
+
+    /// The oldest page, and the record up to which the tables must be before it is stored. Later records must come after it.
+    mutating func dequeuePage() -> (page: StoredPage, after: UInt64)? {
+        pages.popFirst().map { ($0, lastChanges) }
+    }
+
+    /// The records for one checkpoint, none of them after the one with this number.
+    func oldestRecords(through last: UInt64) -> [JournalRecord] {
+        var rows = 0
+        return Array(
+            records.prefix { record in
+                defer { rows += record.rows }
+                return rows < Self.appliedAtOnce && record.number <= last
+            })
+    }
+
+    /// The tables have the oldest records now, and no longer some of the oldest events.
+    mutating func removeRecords(_ count: Int, deletedEvents: UInt64) throws(StoreError) {
+        rows -= records.prefix(count).reduce(0) { $0 + $1.rows }
+        records.removeFirst(count)
+        firstSequence += deletedEvents
+        if records.isEmpty { try journal.removeAll() }
+    }
+}
+
+extension JournalRecord {
+    var hasOperatorChanges: Bool { changes.contains(where: \.isOperatorChange) }
+}
