@@ -8,6 +8,8 @@ package struct QualityRecorder: Sendable {
     private let warmUp: Int
     private var nodes: [NodeRecord] = []
     private var indices = KeyTable()  // in `nodes`, by the number that identifies a node
+    /// The nodes before this index have their index as their number, as those of a trace do. They need no look-up.
+    private var numberedInOrder = 0
     private var mistakes = MistakeSums()
     private var timeouts = TimeoutSample()
     private var samples = 0
@@ -56,8 +58,10 @@ package struct QualityRecorder: Sendable {
     }
 
     private mutating func index(of node: Int) -> Int {
+        if (0..<numberedInOrder).contains(node) { return node }
         let key = UInt64(truncatingIfNeeded: node)
         if let known = indices[key] { return known }
+        if node == nodes.count, node == numberedInOrder { numberedInOrder += 1 }
         indices.insert(key, slot: nodes.count)
         nodes.append(NodeRecord())
         return nodes.count - 1

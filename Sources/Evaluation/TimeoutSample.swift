@@ -61,23 +61,24 @@ struct TimeoutSample: Sendable {
 extension [Double] {
     /// The element that sorting would put at this index, in linear time.
     ///
-    /// The bits of numbers that are not negative have the order of the numbers. So it keeps those with the right first byte, of these
-    /// those with the right second one, and so on.
+    /// The bits of numbers that are not negative have the order of the numbers. So it keeps those with the right first 16 bits, of
+    /// these those with the right next ones, and so on.
     /// - Precondition: No element is negative, and the index is valid.
     func element(ofRank rank: Int) -> Double {
         var (candidates, rank) = (self, rank)
-        for shift in stride(from: 56 as UInt64, through: 0, by: -8) {
-            func byte(of number: Double) -> Int {
-                Int(UInt8(truncatingIfNeeded: number.magnitude.bitPattern &>> shift))
+        for shift in stride(from: 48 as UInt64, through: 0, by: -16) {
+            guard candidates.count > 1000 else { return candidates.sorted()[rank] }
+            func digit(of number: Double) -> Int {
+                Int(UInt16(truncatingIfNeeded: number.magnitude.bitPattern &>> shift))
             }
-            var counts = InlineArray<256, Int>(repeating: 0)
-            for candidate in candidates { counts[byte(of: candidate)] += 1 }
+            var counts = [Int](repeating: 0, count: 1 << 16)
+            for candidate in candidates { counts[digit(of: candidate)] += 1 }
             var wanted = 0
             while rank >= counts[wanted] {
                 rank -= counts[wanted]
                 wanted += 1
             }
-            if counts[wanted] < candidates.count { candidates = candidates.filter { byte(of: $0) == wanted } }
+            candidates = candidates.filter { digit(of: $0) == wanted }
         }
         return candidates[0]
     }

@@ -12,4 +12,12 @@ import Testing
         }
         #expect(numbers.indices.map(numbers.element(ofRank:)) == numbers.sorted())
     }
+
+    @Test(arguments: [0, 1e-12, 1e-6, 1]) func `is found among many that differ only in their last bits`(width: Double)
+    {
+        var random = SplitMix64(seed: 1)
+        let numbers = (0..<5000).map { _ in 1 + width * Double.random(in: 0..<1, using: &random) }
+        let (sorted, ranks) = (numbers.sorted(), [0, 1, 2500, 4999])
+        #expect(ranks.map(numbers.element(ofRank:)) == ranks.map { sorted[$0] })
+    }
 }

@@ -309,8 +309,8 @@ package struct AdaptiveModel: ArrivalModel {
     }
     package mutating func isPhiSurelyBelowOne(after silence: Int64) -> Bool {
         guard isExpecting else { return false }
-        return SuspicionCurve.isSurelyBelowOne(
-            after: Double(max(0, silence)), tables.counts, unit: Double(unit), scale: Double(scale))
+        let (unit, scale) = (Double(unit), Double(scale))
+        return SuspicionCurve.isSurelyBelowOne(after: Double(max(0, silence)), &tables, unit: unit, scale: scale)
     }
     var suspicion: SuspicionCurve { SuspicionCurve(tables, unit: Double(unit), scale: Double(scale)) }
 

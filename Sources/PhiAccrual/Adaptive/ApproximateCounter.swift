@@ -13,20 +13,13 @@ struct ApproximateCounter: Hashable, Sendable {
     /// Restores a counter from its stored byte. Every byte is valid.
     init(stored code: UInt8) { self.code = code }
 
+    /// Without a branch, which the processor could not predict, and which would keep a loop from being vectorised.
     var value: Float {
-        // From 16 on, the code is the top bits of a float except for the bias: four bits of exponent, four of mantissa.
-        code < 16 ? Float(code) : Float(bitPattern: UInt32(code) << 19 + UInt32(130) << 23)
-    }
-
-    /// The sum of their values. For a few counters, the processor could not predict the branch in `value`.
-    @inline(__always) static func sum(of counters: Span<ApproximateCounter>) -> Int {
-        var sum = 0
-        for index in counters.indices {
-            let (octave, position) = (Int(counters[index].code >> 4), Int(counters[index].code & 15))
-            let leadingOne = (octave + 15) >> 4  // 0 in the first octave
-            sum &+= (leadingOne << 4 | position) &<< (octave &- leadingOne)
-        }
-        return sum
+        // From 16 on, the code is the top bits of a float except for the bias: four bits of exponent, four of mantissa. Below, that
+        // float is 8 + code/2.
+        let normal = Float(bitPattern: UInt32(code) << 19 + UInt32(130) << 23)
+        let small = 2 * normal - 16
+        return small < normal ? small : normal
     }
 
     /// - Parameter random: Bits that do not depend on what is counted.

@@ -20,6 +20,15 @@ struct BucketCounters: Sendable {
         }
     }
 
+    /// The count of a bucket of `bursts`, all states added up. Mutating, because the counters would otherwise be copied.
+    @inline(__always) mutating func pooledCount(ofBursts bucket: Int) -> Float {
+        let (first, stride) = (Family.bursts.firstBucket(ofState: Family.bursts.firstState), Family.bursts.bucketCount)
+        var count: Float = 0
+        for state in 0..<(common.count - first) / stride { count += common[first + state * stride + bucket].value }
+        for state in 0..<rare.count / stride { count += rare[state * stride + bucket].value }
+        return count
+    }
+
     /// Changes a counter in place. A setter would copy all of them.
     @inline(__always) mutating func change(_ bucket: Int, _ change: (inout ApproximateCounter) -> Void) {
         guard bucket >= common.count else { return change(&common[bucket]) }

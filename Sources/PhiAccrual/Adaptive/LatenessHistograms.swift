@@ -18,15 +18,19 @@ struct LatenessHistograms: Sendable {
     private static let halvedAt: UInt32 = 65_536
 
     /// The histogram of a family, all states added up.
-    func pooled(_ family: Family) -> InlineArray<46, Float> {
+    @inline(always) func pooled(_ family: Family) -> InlineArray<46, Float> {
         var pooled = InlineArray<46, Float>(repeating: 0)
         for state in family.states {
             counts.read(from: family.firstBucket(ofState: state)) { counts in
-                for bucket in 0..<min(counts.count, family.bucketCount) { pooled[bucket] += counts[bucket].value }
+                let counts = counts.extracting(first: min(pooled.count, family.bucketCount))
+                for bucket in counts.indices { pooled[bucket] += counts[bucket].value }
             }
         }
         return pooled
     }
+
+    /// One bucket of `pooled(.bursts)`.
+    @inline(__always) mutating func pooledCount(ofBursts bucket: Int) -> Float { counts.pooledCount(ofBursts: bucket) }
 
     /// Mean timeout of the rule “`lateness` scales after the centre”, in intervals: its intercept and slope.
     /// - Parameters:

@@ -28,27 +28,19 @@ struct SuspicionCurve: ~Copyable {
     ///
     /// If a ninth of all heartbeats lie in later buckets than the silence, more than a tenth do with the prior. If they are more
     /// than the tail has, the tail begins later than the silence.
+    /// - Parameter tables: Not changed: `inout` saves a copy.
     @inline(__always) static func isSurelyBelowOne(
-        after silence: Double, _ counts: borrowing BucketCounters, unit: Double, scale: Double
-    )
-        -> Bool
-    {
+        after silence: Double, _ tables: inout LatenessHistograms, unit: Double, scale: Double
+    ) -> Bool {
         let family = Family.bursts
         let own = max(family.early, LatenessBuckets.bucket(of: Float((silence - unit) / scale), early: family.early))
-        var (earlier, later) = (0, 0)
-        // First two octaves of later buckets, which mostly suffice, and then all others.
-        var buckets = 0..<min(own + 9, family.edgeCount)
-        while !buckets.isEmpty {
-            let earlierCount = max(0, own + 1 - buckets.lowerBound)
-            for state in family.states where counts.kept.contains(family.firstBucket(ofState: state)) {
-                counts.read(from: family.firstBucket(ofState: state)) { counts in
-                    let counts = counts.extracting(buckets)
-                    earlier += ApproximateCounter.sum(of: counts.extracting(first: earlierCount))
-                    later += ApproximateCounter.sum(of: counts.extracting(droppingFirst: earlierCount))
-                }
-            }
-            if Float(later) > LatenessSurvival.tailCount, 8 * later > earlier { return true }
-            buckets = buckets.upperBound..<family.edgeCount
+        var (earlier, later): (Float, Float) = (0, 0)
+        let total = Float(tables.total)
+        for bucket in 0..<family.edgeCount {
+            let count = tables.pooledCount(ofBursts: bucket)
+            if bucket <= own { earlier += count } else { later += count }
+            if later > LatenessSurvival.tailCount, 8 * later > earlier { return true }
+            if 9 * earlier > 8 * total { break }  // too few are left
         }
         return false
     }

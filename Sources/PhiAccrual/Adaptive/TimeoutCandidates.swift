@@ -190,15 +190,15 @@ struct TimeoutCandidates: ~Copyable {
     ) -> TimeoutChoice {
         // Costs first. Finding the edges where they are least takes longer, and only the best family needs it.
         var costs = InlineArray<10, Float>(repeating: 0)
+        // Not a loop over the families: their rows are then constants.
+        let ofFamilies: InlineArray<3, Float> = [
+            leastCost(of: .last, at: price, timeouts, shares, weights, &costs),
+            leastCost(of: .schedule, at: price, timeouts, shares, weights, &costs),
+            leastCost(of: .bursts, at: price, timeouts, shares, weights, &costs),
+        ]
         var (best, least): (Family?, Float) = (nil, .infinity)
-        for family in Family.allCases {
-            let timeouts = timeouts.extracting(row(family.rawValue))
-            var cost: Float = 0
-            for state in family.states {
-                costs[state] = minimum(of: leastCosts(at: price, timeouts, shares.extracting(row(state))))
-                cost += weights[state] * costs[state]
-            }
-            if cost < least { (best, least) = (family, cost) }
+        for number in ofFamilies.indices where ofFamilies[number] < least {
+            (best, least) = (Family(rawValue: number), ofFamilies[number])
         }
         guard let family = best else { return TimeoutChoice() }
         var choice = TimeoutChoice(family)
@@ -210,6 +210,20 @@ struct TimeoutCandidates: ~Copyable {
         return choice
     }
 
+    /// - Parameter costs: Gets the least cost in each of the family's states.
+    @inline(always) private static func leastCost(
+        of family: Family, at price: Float, _ timeouts: Span<SIMD4<Float>>, _ shares: Span<SIMD4<Float>>,
+        _ weights: Span<Float>, _ costs: inout InlineArray<10, Float>
+    ) -> Float {
+        let timeouts = timeouts.extracting(row(family.rawValue))
+        var cost: Float = 0
+        for state in family.states {
+            costs[state] = minimum(of: leastCosts(at: price, timeouts, shares.extracting(row(state))))
+            cost += weights[state] * costs[state]
+        }
+        return cost
+    }
+
     // These two compare four edges at a time. Where they are inlined, the compiler splits the vectors, and they take several times
     // as long.
 
@@ -217,6 +231,7 @@ struct TimeoutCandidates: ~Copyable {
         at price: Float, _ timeouts: Span<SIMD4<Float>>, _ shares: Span<SIMD4<Float>>
     ) -> SIMD4<Float> {
         var least = SIMD4<Float>(repeating: .infinity)
+        let (timeouts, shares) = (timeouts.extracting(row(0)), shares.extracting(row(0)))
         for vector in 0..<vectorCount {
             let costs = timeouts[vector] + price * shares[vector]
             least.replace(with: costs, where: costs .< least)
@@ -228,10 +243,11 @@ struct TimeoutCandidates: ~Copyable {
     @inline(never) private static func firstEdges(
         costing cost: Float, at price: Float, _ timeouts: Span<SIMD4<Float>>, _ shares: Span<SIMD4<Float>>
     ) -> SIMD4<Float> {
-        var (first, edges) = (SIMD4<Float>(repeating: .infinity), SIMD4<Float>(44, 45, 46, 47))
+        var (first, edges) = (SIMD4<Float>(repeating: .infinity), SIMD4<Float>(0, 1, 2, 3) + Float(4 * vectorCount))
+        let (timeouts, shares) = (timeouts.extracting(row(0)), shares.extracting(row(0)))
         for vector in (0..<vectorCount).reversed() {
-            first.replace(with: edges, where: timeouts[vector] + price * shares[vector] .== cost)
             edges -= 4
+            first.replace(with: edges, where: timeouts[vector] + price * shares[vector] .<= cost)
         }
         return first
     }
@@ -242,7 +258,9 @@ struct TimeoutCandidates: ~Copyable {
     }
 
     @inline(__always) private static func minimum(of lanes: SIMD4<Float>) -> Float {
-        min(min(lanes[0], lanes[1]), min(lanes[2], lanes[3]))
+        // `min` takes a branch.
+        func less(_ a: Float, _ b: Float) -> Float { a < b ? a : b }
+        return less(less(lanes[0], lanes[1]), less(lanes[2], lanes[3]))
     }
 
     private static func share(

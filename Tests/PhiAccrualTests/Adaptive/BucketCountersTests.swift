@@ -14,11 +14,21 @@ import Testing
         #expect(counters.kept == 0..<GroupHistograms.bucketCount)
     }
 
-    @Test func `add up to the sum of their values`() {
-        for code in UInt8.min ... .max {
-            let counters = [ApproximateCounter(stored: code), ApproximateCounter(stored: 3)]
-            let sum = ApproximateCounter.sum(of: counters.span)
-            #expect(Float(sum) == counters[0].value + 3)
+    @Test func `have the values of their codes`() {
+        for code in 0..<256 {
+            let expected = code < 16 ? code : (16 + code % 16) << (code / 16 - 1)
+            #expect(ApproximateCounter(stored: UInt8(code)).value == Float(expected))
+        }
+    }
+
+    @Test(arguments: [292, 415]) func `add up a bucket of all states of bursts`(buckets: Int) {
+        var counters = BucketCounters()
+        for bucket in 0..<buckets { counters.change(bucket) { $0 = ApproximateCounter(stored: UInt8(bucket % 251)) } }
+        let values = counters.values()
+        for bucket in 0..<Family.bursts.bucketCount {
+            let expected = Family.bursts.states.map { values[Family.bursts.firstBucket(ofState: $0) + bucket] }
+            let count = counters.pooledCount(ofBursts: bucket)
+            #expect(count == expected.reduce(0, +))
         }
     }
 
