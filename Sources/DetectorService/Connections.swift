@@ -10,6 +10,9 @@ struct Connections {
     struct ConnectionID: Hashable {
         var socket: Int
         var descriptor: Int32
+
+        /// Both in one number, which is not negative.
+        fileprivate var number: Int { socket << 32 | Int(UInt32(bitPattern: descriptor)) }
     }
     enum Change {
         case opened(ConnectionID)
@@ -29,7 +32,8 @@ struct Connections {
         var peer: UInt64?
     }
     private var connections: [ConnectionID: Connection] = [:]
-    private var places: [NodeKey: ConnectionID] = [:]
+    /// The number of each node's connection. Each announcement looks it up, and a dictionary would miss the cache three times.
+    private var places = KeyTable(seed: .random(in: .min ... .max))
     /// Nodes that announced themselves since the last update where they were not known.
     private var announcements: [Announcement] = []
     /// Connections that closed, until everything that was sent through them has been received.
@@ -42,7 +46,7 @@ struct Connections {
     var hasClosed: Bool { !closed.isEmpty }
 
     /// Whether the node is known to use this connection. Most announcements say nothing new.
-    func isKnown(_ key: NodeKey, at id: ConnectionID) -> Bool { places[key] == id }
+    func isKnown(_ key: NodeKey, at id: ConnectionID) -> Bool { places[key.rawValue] == id.number }
 
     /// The nodes that are known to use a connection.
     func nodes(at id: ConnectionID) -> Set<NodeKey> { connections[id]?.nodes ?? [] }
@@ -59,8 +63,10 @@ struct Connections {
     }
 
     mutating func forget(_ key: NodeKey) {
-        guard let id = places.removeValue(forKey: key) else { return }
-        connections[id]?.nodes.remove(key)
+        guard let number = places[key.rawValue] else { return }
+        places.remove(key.rawValue)
+        connections[ConnectionID(socket: number >> 32, descriptor: Int32(truncatingIfNeeded: number))]?.nodes.remove(
+            key)
     }
 
     /// Applies what was reported of connections, in order, after heartbeats were received.
@@ -88,9 +94,16 @@ struct Connections {
         return earlier.map { connection in
             var connection = connection
             // The others use another connection by now.
-            connection.nodes.removeAll { places[$0] != nil }
+            connection.nodes.removeAll { places[$0.rawValue] != nil }
             return connection
         }
+    }
+
+    /// The same for the nodes of a detector. It is not changed: `inout` saves a copy.
+    mutating func update<Model>(
+        after changes: [Change], isDrained: Bool, watchedBy detector: inout RecordingDetector<Model>
+    ) -> [ClosedConnection] {
+        update(after: changes, isDrained: isDrained) { detector.detector.knows($0) }
     }
 
     /// How many connections had each descriptor that occurs in these changes.
@@ -107,7 +120,7 @@ struct Connections {
 
     private mutating func move(_ node: Announcement) {
         forget(node.key)
-        places[node.key] = node.id
+        places.insert(node.key.rawValue, slot: node.id.number)
         var connection =
             connections.removeValue(forKey: node.id) ?? Connection(first: node.key, peer: node.peer)  // not copied
         connection.nodes.insert(node.key)
@@ -118,7 +131,7 @@ struct Connections {
     @discardableResult
     private mutating func remove(_ id: ConnectionID) -> ClosedConnection? {
         guard let connection = connections.removeValue(forKey: id) else { return nil }
-        for key in connection.nodes { places[key] = nil }
+        for key in connection.nodes { places.remove(key.rawValue) }
         return ClosedConnection(
             nodes: Array(connection.nodes), isShared: connection.isShared, peer: connection.peer)
     }

@@ -73,6 +73,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     var expected: Set<NodeIdentity> = []
     var joinWithin: JoinTimes
     var selfObservation = SelfObservation(at: MonotonicClock.now)
+    /// Everything that arrived until this instant was received, and its deadlines are still to be handled.
+    private var pendingAdvance: Instant?
     /// What self-observation concluded, until it is applied.
     var conclusions: [SelfObservation.Conclusion] = []
     var pauseLog = RateLimitedLog<String>()
@@ -143,7 +145,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 asleep = MonotonicClock.now  // handling a pause is no pause, which would take as long again
             }
             var wakeUp =
-                connections.hasClosed
+                connections.hasClosed || pendingAdvance != nil
                 ? asleep : selfObservation.nextWakeUp(after: asleep, deadline: detector.nextDeadline)
             if !pendingRequests.isEmpty { wakeUp = min(wakeUp, max(asleep, answersFrom)) }
             if detector.detector.isChangingPolicies || !longRequests.isEmpty || pendingCensus != nil { wakeUp = asleep }
@@ -166,7 +168,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 ))
             if let agentSlot, loop.isReadable(agentSlot) { receiveAgentReports() }
             if loop.isReadable(requestSlot) { receiveRequests() }
-            if !pendingRequests.isEmpty, awake >= answersFrom { answerRequests() }
+            // What a request changes must come after the deadlines before it.
+            if !pendingRequests.isEmpty, awake >= answersFrom, pendingAdvance == nil { answerRequests() }
             continueLongRequest(at: awake)
             if pendingCensus != nil { continueCensus() }
             if awake - lastFlush >= Self.flushInterval {
@@ -214,13 +217,23 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         detector.setBacklog(!isComplete)
         selfObservation.drained(completely: isComplete, since: start, into: &conclusions)
         applyConclusions()
-        if isComplete,
+        if isComplete, pendingAdvance == nil,
             selfObservation.mayAdvance(to: start, nextDeadline: detector.nextDeadline, at: MonotonicClock.now)
         {
-            detector.advance(to: start, into: &events)
+            pendingAdvance = start
         }
+        continueAdvance()
         try updateConnections(isDrained: isComplete)
         publishEvents()
+    }
+
+    /// After an overload, this takes several turns. In one, it would be a pause, which causes the next overload.
+    private mutating func continueAdvance() {
+        guard let target = pendingAdvance else { return }
+        let start = MonotonicClock.now
+        while detector.prepareAdvance(to: target) { if MonotonicClock.now - start > Self.timePerTurn { return } }
+        detector.advance(to: target, into: &events)
+        pendingAdvance = nil
     }
 
     /// Applies what self-observation concluded. Returns whether there was anything to apply.
@@ -300,10 +313,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                     for: code, at: MonotonicClock.now, alternative: "let nodes share connections", logger: logger)
             }
         }
-        var known = Connections()
-        swap(&known, &connections)  // it asks for nodes, which are the loop's as well
-        let closed = known.update(after: changes, isDrained: isDrained) { detector.detector.knows($0) }
-        swap(&known, &connections)
+        let closed = connections.update(after: changes, isDrained: isDrained, watchedBy: &detector)
         guard !closed.isEmpty else { return }
         let now = MonotonicClock.now
         let isReliable = selfObservation.listening(at: now) == .yes

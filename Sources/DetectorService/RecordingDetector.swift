@@ -37,6 +37,8 @@ struct RecordingDetector<Model: ArrivalModel> {
         guard followed.isEmpty else { return followed.pass(batch, to: &detector, at: now, into: &events) }
         detector.receive(batch, at: now, into: &events)
     }
+    /// It has no effect that a replay would have to repeat.
+    mutating func prepareAdvance(to now: Instant) -> Bool { detector.prepareAdvance(to: now) }
     mutating func advance(to now: Instant, into events: inout [Event]) {
         let stepCount = detector.stepCount
         detector.advance(to: now, into: &events)

@@ -98,9 +98,9 @@ private struct SwarmRun: ~Copyable {
     private let interval: Int64  // ns
     private let jitter: Int64  // ns
     private let incarnation = UInt32(truncatingIfNeeded: WallClock.now / 1_000_000_000)
-    private let announcements: [NodeAnnouncement]
-    /// In the order of their heartbeats within an interval, so that memory is accessed sequentially.
+    /// Both in the order of the heartbeats within an interval, so that memory is accessed sequentially.
     private var nodes: [SwarmNode]
+    private let announcements: [NodeAnnouncement]
     private let outlets: [SwarmSender]
     private var loop: EventLoop
     /// The next heartbeat of the schedule: its interval, counted from the start, and its node.
@@ -115,11 +115,11 @@ private struct SwarmRun: ~Copyable {
         self.plan = plan
         let interval = plan.settings.interval.nanoseconds
         (self.interval, jitter) = (interval, plan.settings.jitter.nanoseconds)
-        var announcements: [NodeAnnouncement] = []
-        for node in plan.nodes { announcements.append(try NodeAnnouncement(identity: node.identity)) }
-        self.announcements = announcements
         nodes = plan.nodes.enumerated().map { SwarmNode($1, number: $0, interval: interval) }
         nodes.sort { $0.phase < $1.phase }
+        var announcements: [NodeAnnouncement] = []
+        for node in nodes { announcements.append(try NodeAnnouncement(identity: plan.nodes[node.number].identity)) }
+        self.announcements = announcements
         random = SplitMix64(seed: plan.settings.seed &+ 1)
         self.outlets = outlets
         self.loop = loop
@@ -189,24 +189,25 @@ private struct SwarmRun: ~Copyable {
             let announces =
                 try sender(of: node.number).sender.hasNewSubscribers(at: now) || now >= node.nextAnnouncement
             if announces { nodes[place].nextAnnouncement = now.addingSaturated(HeartbeatSender.announcementInterval) }
-            try send(node, at: now, announcing: announces)
+            try send(place, at: now, announcing: announces)
         }
         nodes[place].sequence += 1
     }
 
-    private func send(_ node: SwarmNode, at now: Int64, announcing: Bool, isLeaving: Bool = false) throws {
+    private func send(_ place: Int, at now: Int64, announcing: Bool, isLeaving: Bool = false) throws {
+        let node = nodes[place]
         let heartbeat = Heartbeat(
             key: node.key, incarnation: incarnation, sequence: UInt32(truncatingIfNeeded: node.sequence), sent: now,
             announcedInterval: interval, isLeaving: isLeaving)
         try sender(of: node.number).sender.send(
-            heartbeat, announcing: announcing ? announcements[node.number] : nil)
+            heartbeat, announcing: announcing ? announcements[place] : nil)
     }
 
     private func leave(report: (Swarm.GroundTruth) -> Void) throws {
         for sender in outlets { try sender.sender.lingerOnClose() }
         let now = MonotonicClock.now.nanoseconds
-        for node in nodes where node.isAlive && node.sequence > 0 {
-            try send(node, at: now, announcing: true, isLeaving: true)
+        for (place, node) in nodes.enumerated() where node.isAlive && node.sequence > 0 {
+            try send(place, at: now, announcing: true, isLeaving: true)
             report(truth(node, .leave, at: now))
         }
     }

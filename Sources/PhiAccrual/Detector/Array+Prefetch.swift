@@ -1,6 +1,29 @@
 import CPrefetch
 
 extension Array {
+    /// Number of elements from which on an array lies in huge pages. In a smaller one, the unused part of the last page would count.
+    private static var minInHugePages: Int { 1 << 18 }
+
+    /// An empty array with room for this many elements, which are accessed in random order.
+    ///
+    /// With a million nodes, huge pages save a fifth of the time of a heartbeat: the processor has to look up fewer addresses.
+    init(reservingForRandomAccess capacity: Int) {
+        self.init(unsafeUninitializedCapacity: capacity) { memory, _ in
+            guard capacity >= Self.minInHugePages else { return }
+            phi_prefer_huge_pages(memory.baseAddress, capacity * MemoryLayout<Element>.stride)
+        }
+    }
+
+    /// The same as `append`, for an array that is accessed in random order.
+    mutating func appendForRandomAccess(_ element: Element) {
+        if count == capacity, count >= Self.minInHugePages {
+            var larger = Self(reservingForRandomAccess: 2 * count)
+            larger += self
+            self = larger
+        }
+        append(element)
+    }
+
     /// Removes the elements from an index on, and gives their memory back.
     mutating func release(from end: Int) {
         // `removeLast` would keep the memory.

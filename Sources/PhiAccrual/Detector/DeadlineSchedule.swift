@@ -103,6 +103,9 @@ struct DeadlineSchedule: Sendable {
     /// The first slot that comes up at or before `now`; nil if none does.
     mutating func firstDue(at now: Int64) -> Int? { wheel.firstDue(at: now) }
 
+    /// The same as `TimingWheel.turn`.
+    mutating func turn(towards now: Int64) -> Bool { wheel.turn(towards: now) }
+
     /// The first instant at which a slot may come up; nil if none will.
     mutating func nextInstant() -> Int64? { wheel.nextInstant() }
 

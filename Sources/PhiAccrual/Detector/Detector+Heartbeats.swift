@@ -292,16 +292,17 @@ extension Detector {
     /// Whether the silence between two heartbeats had another cause than the node, so that it must not be learned.
     @inline(__always) private func isExempt(_ slot: Int, _ node: WatchedNode, silence: Int64) -> Bool {
         if node.flags.contains(.exempt) || node.flags.contains(.paused) { return true }
-        if isTooUncertain(for: nodes.models[slot].expectedGap) { return true }
-        if node.lastArrival < suspendedUntil, suspendedUntil.subtractingSaturated(suspendedSince) > silence / 10 {
+        if isDetectorAtFault(for: silence, since: node.lastArrival, expected: nodes.models[slot].expectedGap) {
             return true
         }
         return !holds.isEmpty && holds.publishedSince(for: node) != nil
     }
 
-    /// Whether the detector is overloaded, or so slow that the timestamps say little about a gap.
-    @inline(__always) func isTooUncertain(for expectedGap: Int64?) -> Bool {
-        timestampUncertainty > min((expectedGap ?? .max) / 2, Self.overload)
+    /// Whether the detector is so slow that timestamps say little about a gap, or received nothing for a tenth of it.
+    @inline(__always) func isDetectorAtFault(for silence: Int64, since lastArrival: Int64, expected: Int64?) -> Bool {
+        if timestampUncertainty > min((expected ?? .max) / 2, Self.overload) { return true }
+        guard lastArrival < suspendedUntil else { return false }
+        return suspendedUntil.subtractingSaturated(suspendedSince) > silence / 10
     }
 
     /// Whether the node's present silence has another cause than the node, such as a downtime of the detector.

@@ -33,9 +33,7 @@ extension Detector {
             return
         case .massSilence(let scope, let found): begin(scope, found, slot, at: due, under: rule, into: &events)
         case .undecided(let scope):
-            // When the candidate's next heartbeat would arrive, every node with the same interval is either overdue or
-            // heard.
-            let time = min(nodes.models[slot].expectedGap ?? 0, rule.maxDuration)
+            let time = undecidedTime(slot, under: rule)
             guard time > 0, !holds.isActive(scope) else { return }
             let until = due.addingSaturated(time)
             holds.begin(
@@ -46,6 +44,11 @@ extension Detector {
                     candidate: ActiveHolds.SampledNode(slot: Int32(slot), key: node.key), rule: rule))
         }
         nodes[slot].flags.insert(.held)
+    }
+
+    /// When the candidate's next heartbeat would arrive, every node with the same interval is either overdue or heard.
+    private func undecidedTime(_ slot: Int, under rule: HoldRule) -> Int64 {
+        min(nodes.models[slot].expectedGap ?? 0, rule.maxDuration)
     }
 
     /// Whether an active hold explains the silence of the node. A hold of all nodes does not if the path to its own group
@@ -153,7 +156,9 @@ extension Detector {
         {
             switch classify(slot, at: now, mayWait: now < undecidedHold.until, under: rule) {
             case .massSilence(let scope, let found):
-                begin(scope, found, slot, at: now, heldSince: undecidedHold.began, under: rule, into: &events)
+                // Pauses of the detector have moved its end, and do not count as time of the hold.
+                let start = undecidedHold.until.subtractingSaturated(undecidedTime(slot, under: rule))
+                begin(scope, found, slot, at: now, heldSince: start, under: rule, into: &events)
                 return
             case .undecided where now < undecidedHold.until:
                 var undecidedHold = undecidedHold
@@ -334,7 +339,7 @@ extension Detector {
     /// Whether its silence is longer than the expected gap and than two in three of its gaps. Without φ, the expected
     /// gap decides.
     @inline(__always) private func isOverdue(_ slot: Int, at now: Int64) -> Bool {
-        let silence = max(0, now.subtractingSaturated(nodes[slot].lastArrival))
+        let silence = nodes[slot].silence(at: now)
         guard let expected = nodes.models[slot].expectedGap, silence > expected else { return false }
         return nodes.models[slot].phi(after: silence).map { $0 >= 0.5 } ?? true
     }

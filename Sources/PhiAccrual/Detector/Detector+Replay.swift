@@ -38,7 +38,7 @@ extension Detector {
     }
 
     @inline(__always) private mutating func phi(ofSlot slot: Int, at now: Instant, isExact: Bool) -> Double? {
-        let silence = max(0, now.nanoseconds.subtractingSaturated(nodes[slot].lastArrival))
+        let silence = nodes[slot].silence(at: now.nanoseconds)
         if !isExact, nodes.models[slot].isPhiSurelyBelowOne(after: silence) { return 0 }
         return nodes.models[slot].phi(after: silence)
     }

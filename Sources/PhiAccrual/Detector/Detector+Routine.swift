@@ -11,16 +11,21 @@ extension Detector {
             return false
         }
         let (now, last) = (instant.nanoseconds, nodes[slot].lastArrival)
-        guard now > last, last >= suspendedUntil else { return false }
-        let expected = nodes.models[slot].expectedGap
-        if isTooUncertain(for: expected) { return false }
-
-        let senderLate = Self.senderLateness(heartbeat, after: nodes[slot], step: 1, expected: expected)
-        let arrival = Arrival(gap: now.subtractingSaturated(last), step: 1)
-        nodes[slot].recordRoutine(heartbeat, senderLate: senderLate, at: now, after: arrival.gap, expected: expected)
+        guard now > last else { return false }
+        let (expected, silence) = (nodes.models[slot].expectedGap, now.subtractingSaturated(last))
+        nodes[slot].senderLate = Self.senderLateness(heartbeat, after: nodes[slot], step: 1, expected: expected)
+        nodes[slot].recordRoutine(heartbeat, at: now)
         nodes.noteArrival(in: nodes[slot].group, at: now)
-        nodes.observe(arrival, slot, expected: expected)
-        updateLevels(slot, after: arrival)
+        // In an overload, this is true of all heartbeats. They take a tenth longer on the long way.
+        if isDetectorAtFault(for: silence, since: last, expected: expected) {
+            nodes.models[slot].skip(silence)
+            updateLevels(slot, after: nil)
+        } else {
+            let arrival = Arrival(gap: silence, step: 1)
+            nodes[slot].recentGaps.append(silence, expected: expected)
+            nodes.observe(arrival, slot, expected: expected)
+            updateLevels(slot, after: arrival)
+        }
         if renewRoutineDeadlines(slot, at: now) != nodes[slot].infeasibleLevels {
             var node = nodes[slot]
             emitBudgetChanges(slot, &node, at: instant, into: &events)
@@ -49,10 +54,7 @@ extension Detector {
 }
 
 extension WatchedNode {
-    @inline(__always) fileprivate mutating func recordRoutine(
-        _ heartbeat: Heartbeat, senderLate: Int64?, at now: Int64, after gap: Int64, expected: Int64?
-    ) {
-        recentGaps.append(gap, expected: expected)
-        (lastArrival, lastSent, sequence, self.senderLate) = (now, heartbeat.sent, heartbeat.sequence, senderLate)
+    @inline(__always) fileprivate mutating func recordRoutine(_ heartbeat: Heartbeat, at now: Int64) {
+        (lastArrival, lastSent, sequence) = (now, heartbeat.sent, heartbeat.sequence)
     }
 }

@@ -197,6 +197,14 @@ package struct Detector<Model: ArrivalModel>: Sendable {
         }
     }
 
+    /// Does a small part of what `advance(to:)` would do without any effect: it passes deadlines that heartbeats have postponed.
+    /// With a million nodes, these take a tenth of the time by which the detector is behind.
+    ///
+    /// - Returns: False if there was nothing left to do.
+    @specialized(where Model == AdaptiveModel)
+    @specialized(where Model == NormalModel)
+    package mutating func prepareAdvance(to now: Instant) -> Bool { schedule.turn(towards: now.nanoseconds) }
+
     /// The instant until which nothing happens unless a heartbeat arrives; nil if nothing is scheduled. It is never
     /// later than the first change. It may be earlier, by a slot of the timing wheel or because a heartbeat has
     /// postponed a deadline. `advance` to such an instant emits no events.

@@ -219,7 +219,7 @@ extension Detector {
     }
 
     private func phi(ofSlot slot: Int, at now: Instant) -> Double? {
-        nodes.models[slot].phi(after: max(0, now.nanoseconds.subtractingSaturated(nodes[slot].lastArrival)))
+        nodes.models[slot].phi(after: nodes[slot].silence(at: now.nanoseconds))
     }
 
     // Inlined, and without `||`, whose closure would copy the detector: a replay asks twice for each heartbeat.

@@ -78,7 +78,8 @@ package struct KeyTable: Sendable {
 
     private mutating func rebuild(_ size: Int) {
         let old = buckets
-        buckets = Array(repeating: Bucket(), count: size)
+        buckets = Array(reservingForRandomAccess: size)
+        buckets += repeatElement(Bucket(), count: size)
         for bucket in old where bucket.slot >= 0 { put(bucket.key, slot: bucket.slot) }
     }
 }

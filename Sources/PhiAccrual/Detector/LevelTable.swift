@@ -20,7 +20,7 @@ struct LevelTable<Value: Sendable>: Sendable {
 
     /// - Parameter value: The value of each level.
     mutating func appendRow(_ value: (_ level: Int) -> Value) {
-        for level in 0..<levelCount { values.append(value(level)) }
+        for level in 0..<levelCount { values.appendForRandomAccess(value(level)) }
     }
     /// Removes the rows from this one on, and gives their memory back.
     mutating func release(from row: Int) { values.release(from: index(row, 0)) }

@@ -46,7 +46,8 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         let end = first + min(limit, slots.count - first)
         return ((first..<end).filter(isInUse), end < slots.count ? end : nil)
     }
-    @inline(__always) func isInUse(_ slot: Int) -> Bool { keys[records[slot].key] == slot }
+    /// A free slot has the key 0, which a node may have too. No other key needs a look-up, which would miss the cache.
+    @inline(__always) func isInUse(_ slot: Int) -> Bool { records[slot].key != 0 || keys[0] == slot }
 
     @inline(__always) subscript(slot: Int) -> WatchedNode {
         @inline(__always) _read { yield records[slot] }
@@ -120,8 +121,8 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     private mutating func append(
         _ record: WatchedNode, _ model: Model, _ coldState: NodeColdState, _ levelState: (Int) -> Model.LevelState
     ) {
-        records.append(record)
-        models.elements.append(model)
+        records.appendForRandomAccess(record)
+        models.elements.appendForRandomAccess(model)
         coldStates.elements.append(coldState)
         levelStates.appendRow(levelState)
         groups.appendSlot()

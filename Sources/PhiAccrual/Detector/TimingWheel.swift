@@ -17,6 +17,8 @@ package struct TimingWheel: Sendable {
     private static let slots = 256
     private static let wheels = 6
     private static let nowhere: Int32 = -1
+    /// Number of due entries at which `turn` stops.
+    private static let maxPassed = 4096
 
     private struct Entry {
         var instant: Int64 = .max  // .max: not scheduled
@@ -47,7 +49,7 @@ package struct TimingWheel: Sendable {
     /// Schedules `entry` at `instant`, instead of its earlier instant.
     package mutating func schedule(_ entry: Int, at instant: Int64) {
         guard instant != .max else { return cancel(entry) }
-        while entries.count <= entry { entries.append(Entry()) }
+        while entries.count <= entry { entries.appendForRandomAccess(Entry()) }
         entries[entry].instant = instant
         guard instant < entries[entry].filed else { return }
         unlink(entry)
@@ -102,6 +104,18 @@ package struct TimingWheel: Sendable {
                 return nil
             }
         }
+    }
+
+    /// Does the work of `firstDue` for one slot, so that a caller can spread it over time. No answer of the wheel changes, except that
+    /// `nextInstant` may become more exact.
+    ///
+    /// - Returns: False if no slot is left that begins at `now` or before, or if many entries are due: the heap must stay small.
+    mutating func turn(towards now: Int64) -> Bool {
+        guard imminent.count < Self.maxPassed, let slot = nextSlot(), slot.tick <= Self.tick(of: now) else {
+            return false
+        }
+        expire(slot)
+        return true
     }
 
     private static func tick(of instant: Int64) -> UInt64 {
@@ -235,6 +249,7 @@ struct InstantHeap: Sendable {
     private var elements: [Element] = []
 
     var first: Element? { elements.first }
+    var count: Int { elements.count }
 
     mutating func insert(_ element: Element) {
         elements.append(element)

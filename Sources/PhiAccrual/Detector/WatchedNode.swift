@@ -57,6 +57,9 @@ struct WatchedNode: Sendable {
 
     var newest: AcceptedNumber { AcceptedNumber(incarnation: incarnation, sequence: sequence, sent: lastSent) }
 
+    /// Nanoseconds since its last arrival; 0 at an earlier instant.
+    @inline(__always) func silence(at now: Int64) -> Int64 { max(0, now.subtractingSaturated(lastArrival)) }
+
     /// Compares a heartbeat with the newest accepted one.
     func order(_ heartbeat: Heartbeat, expectedInterval: Int64) -> HeartbeatOutcome {
         guard state.phase != .new, heartbeat.incarnation <= incarnation else { return .fresh }

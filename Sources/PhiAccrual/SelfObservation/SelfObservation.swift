@@ -43,7 +43,7 @@ package struct SelfObservation: Sendable {
     private var incompleteSince: Instant?
     /// Until when no deadline is handled, because the loop itself was late.
     private var recoversUntil: Instant?
-    /// When the last long pause ended, and until when silence is ignored because of it.
+    /// When the last long pause ended, or an overload began to count as one, and until when silence is ignored because of it.
     private var lastPause: (end: Instant, ignoredUntil: Instant)?
     private var overload = Overload()
     private var uncertainty: TimestampUncertainty
@@ -149,13 +149,13 @@ package struct SelfObservation: Sendable {
             uncertainty.emptied(at: start)
         } else {
             incompleteSince = incompleteSince ?? start
-            extendPause(at: start, into: &conclusions)
         }
         switch overload.change(incompleteFor: start - (incompleteSince ?? start), at: start) {
         case .begins: conclusions.append(.report(.overloaded, at: start))
         case .ends(let time): conclusions.append(.report(.caughtUp(time), at: start))
         case nil: break
         }
+        if let since = incompleteSince { ignoreBacklog(since: since, at: start, into: &conclusions) }
     }
 
     /// Whether deadlines up to `start` may be handled. Ask only after everything that arrived until then was received.
@@ -206,9 +206,14 @@ package struct SelfObservation: Sendable {
         conclusions.append(.report(.paused(time), at: end))
     }
 
-    /// A backlog built up during a pause, and what is read now has late timestamps.
-    private mutating func extendPause(at now: Instant, into conclusions: inout [Conclusion]) {
-        guard recoversUntil != nil, let (end, ignoredUntil) = lastPause else { return }
+    /// Silence is ignored during a backlog that a pause left, since what is read has late timestamps. It is also ignored during a long
+    /// one in an overload, since publishers drop heartbeats once their queues are full.
+    ///
+    /// Other backlogs do not count. A detector of a million nodes has a short one several times a second.
+    private mutating func ignoreBacklog(since: Instant, at now: Instant, into conclusions: inout [Conclusion]) {
+        let isLong = now - since > Self.recoveryTime
+        if isLong, overload.isPresent, lastPause == nil { lastPause = (now, now) }
+        guard let (end, ignoredUntil) = lastPause, isLong || since <= end + Self.recoveryTime else { return }
         recoversUntil = max(recoversUntil ?? now, now + Self.recoveryTime)
         guard now + Self.recoveryTime > ignoredUntil else { return }
         // Each extension is as long as the time since the pause, because it costs a scan of every node. It is bounded,

@@ -145,6 +145,19 @@ import Testing
         #expect(crowd.watch.status("lab-0", at: crowd.now)?.samples == samples + 1)
         #expect(crowd.emitted.isEmpty)
     }
+    @Test func `is held for its whole time if the detector paused while it was undecided`() {
+        var crowd = Crowd(["lab": 3], phi: 0.7)
+        crowd.live(seconds: 20)
+        crowd.clearEmitted()
+        let pause = crowd.now + .milliseconds(150)
+        crowd.emitted(by: pause)
+        crowd.watch.detector.ignoreSilence(
+            from: Instant(nanoseconds: pause), to: Instant(nanoseconds: pause + .seconds(40)))
+        crowd.emitted(by: pause + .seconds(69))
+        #expect(crowd.holds == [.begins] && crowd.suspicions.isEmpty)
+        crowd.emitted(by: pause + .seconds(71))
+        #expect(crowd.holds == [.begins, .expired])
+    }
     @Test func `that lasts causes suspicions when the hold expires`() throws {
         var crowd = Crowd(["lab": 100, "other": 100])
         crowd.live(seconds: 60)

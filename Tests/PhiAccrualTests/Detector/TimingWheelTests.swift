@@ -63,6 +63,29 @@ import Testing
         }
     }
 
+    @Test func `passes postponed entries one slot at a time, and keeps those that are due`() {
+        var wheel = TimingWheel()
+        #expect(wheel.firstDue(at: 0) == nil)
+        for entry in 0..<1000 { wheel.schedule(entry, at: 1_000_000_000 + Int64(entry) * 1_000_000) }
+        for entry in 1..<1000 { wheel.schedule(entry, at: 9_000_000_000) }
+        var turns = 0
+        while wheel.turn(towards: 5_000_000_000) { turns += 1 }
+        #expect(turns >= 15)  // a second has as many slots
+        #expect(wheel.popDue(at: 5_000_000_000) == 0)
+        #expect(wheel.nextInstant() ?? 0 > 8_900_000_000)
+    }
+
+    @Test func `stops turning when many entries are due`() {
+        var wheel = TimingWheel()
+        #expect(wheel.firstDue(at: 0) == nil)
+        for entry in 0..<20_000 { wheel.schedule(entry, at: 1_000_000_000 + Int64(entry) * 1_000_000) }
+        while wheel.turn(towards: 60_000_000_000) {}
+        for entry in 0..<10_000 { wheel.cancel(entry) }
+        _ = wheel.nextInstant()  // empties the heap
+        let isLeft = wheel.turn(towards: 60_000_000_000)
+        #expect(isLeft)
+    }
+
     @Test(arguments: 0..<16 as Range<UInt64>) func `agrees with a sorted array`(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var (wheel, agenda) = (TimingWheel(), Agenda())
@@ -78,6 +101,9 @@ import Testing
             case ..<0.70:
                 wheel.cancel(entry)
                 agenda.cancel(entry)
+            case ..<0.75:
+                // Changes no answer, even beyond the present.
+                _ = wheel.turn(towards: instant(near: now, &random))
             case ..<0.90:
                 #expect(pop(&wheel, at: now) == agenda.popDue(at: now))
             default:

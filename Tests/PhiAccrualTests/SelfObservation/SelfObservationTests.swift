@@ -117,10 +117,35 @@ import Testing
     @Test func `reports an overload after a second of it, and its end`() {
         var loop = Loop()
         for _ in 0..<12 { loop.turn(isComplete: false) }
-        #expect(loop.conclusions == [.report(.overloaded, at: Self.at(1200))])
+        #expect(loop.conclusions.first == .report(.overloaded, at: Self.at(1200)))
         loop.conclusions = []
         for _ in 0..<110 { loop.turn() }
         #expect(loop.conclusions == [.report(.caughtUp(.milliseconds(1100)), at: Self.at(11_200))])
+    }
+
+    @Test func `ignores the time of an overload, in which publishers may drop heartbeats`() {
+        var loop = Loop()
+        for _ in 0..<50 { loop.turn(isComplete: false) }
+        var until = Self.at(1200)
+        for case .ignoreSilence(let start, let end) in loop.conclusions {
+            #expect(start == until)
+            until = end
+        }
+        #expect(until > loop.now && until <= loop.now + .seconds(1))
+    }
+
+    @Test func `recovers from a pause although short backlogs keep coming`() {
+        var loop = Loop()
+        loop.turn(oversleeping: .milliseconds(200))
+        for turn in 0..<200 {
+            let now = Self.at(310 + 10 * Int64(turn))
+            loop.observation.drained(completely: turn % 5 != 0, since: now, into: &loop.conclusions)
+            if turn % 5 != 0, loop.observation.mayAdvance(to: now, nextDeadline: nil, at: now) {
+                loop.advances.append(now)
+            }
+        }
+        #expect(loop.advances.first ?? Self.at(9999) < Self.at(600))
+        for case .ignoreSilence(_, let end) in loop.conclusions { #expect(end < Self.at(600)) }
     }
 
     @Test func `gives nodes five seconds to reconnect after the machine was suspended`() {
