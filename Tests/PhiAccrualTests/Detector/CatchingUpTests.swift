@@ -9,16 +9,19 @@ import Testing
         var random = SplitMix64(seed: seed)
         var plain = Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init(), seed: seed))
         var (expected, events, steps): ([Event], [Event], Int) = ([], [], 0)
-        let nodes = try (0..<50).map { try NodeIdentity(group: "g", name: "n\($0)") }
-        for node in nodes { plain.announce(node, key: NodeKey(of: node), at: Instant(nanoseconds: 0), into: &expected) }
+        let keys = (0..<50).map { NodeKey(rawValue: $0) }
+        for key in keys {
+            let node = try NodeIdentity(group: "g", name: "\(key)")
+            plain.announce(node, key: key, at: Instant(nanoseconds: 0), into: &expected)
+        }
         var stepping = plain
         var target: Instant?
         for round in 0..<60 {
-            for (number, node) in nodes.enumerated() {
+            for (number, key) in keys.enumerated() {
                 let now = Instant(nanoseconds: Int64(round * 50 + number) * 20_000_000)
                 // Some nodes die, one after the other.
                 if number % 5 != 0 || round < 10 + number / 2 {
-                    let heartbeat = Heartbeat(key: NodeKey(of: node), sequence: UInt32(round))
+                    let heartbeat = Heartbeat(key: key, sequence: UInt32(round))
                     plain.receive(heartbeat, at: now, into: &expected)
                     stepping.receive(heartbeat, at: now, into: &events)
                 }
