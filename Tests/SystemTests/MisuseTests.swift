@@ -159,9 +159,10 @@ extension SystemTests {
                 let program = try bed.phi(misuse.arguments)
                 #expect(try await program.exit() == 2)
                 #expect(program.output == [])
-                try #require(program.errors.count == 1, "\(program.errors)")
-                #expect(program.errors[0].hasPrefix("phi: "))
-                for word in misuse.words { #expect(program.errors[0].contains(word), "\(program.errors)") }
+                let errors = withoutWarningOfHTTPPort(program.errors)
+                try #require(errors.count == 1, "\(errors)")
+                #expect(errors[0].hasPrefix("phi: "))
+                for word in misuse.words { #expect(errors[0].contains(word), "\(errors)") }
             }
         }
 
@@ -176,9 +177,10 @@ extension SystemTests {
                     let others = endpoints.keys.filter { $0 != option }.flatMap { [$0, free] }
                     let second = try bed.phi(["detect", option, endpoint] + others)
                     #expect(try await second.exit() == 2)
-                    try #require(second.errors.count == 1, "\(second.errors)")
-                    #expect(second.errors[0].hasPrefix("phi: cannot bind \(endpoint): "))
-                    #expect(second.errors[0].contains("in use"))
+                    let errors = withoutWarningOfHTTPPort(second.errors)
+                    try #require(errors.count == 1, "\(errors)")
+                    #expect(errors[0].hasPrefix("phi: cannot bind \(endpoint): "))
+                    #expect(errors[0].contains("in use"))
                 }
             }
         }
@@ -195,4 +197,9 @@ struct Misuse: Sendable, CustomTestStringConvertible {
         (testDescription, self.words) = ("phi \(line)", words)
         arguments = line.split(separator: " ").map(String.init)
     }
+}
+
+/// The detector of another run of tests may have the default port for HTTP.
+private func withoutWarningOfHTTPPort(_ lines: [String]) -> [String] {
+    lines.filter { !$0.contains("running without metrics and health checks") }
 }
