@@ -49,8 +49,7 @@ import Testing
         node.leave()
         let after = try audience.next(of: "edge-1")
         #expect(after.to == .left && after.from == .trusted && after.place.epoch == before.place.epoch)
-        // The detector stopped, and started. On a busy machine, it also reports pauses.
-        #expect(after.place.sequence >= before.place.sequence + 3)
+        #expect(after.place.sequence == before.place.sequence + 3)  // the detector stopped, and started
         #expect(after.place.previous == before.place.sequence)
         #expect(try late.next(of: "edge-1") == after)
         second.service.stop()
