@@ -10,9 +10,6 @@ struct Connections {
     struct ConnectionID: Hashable {
         var socket: Int
         var descriptor: Int32
-
-        /// Both in one number, which is not negative.
-        fileprivate var number: Int { socket << 32 | Int(UInt32(bitPattern: descriptor)) }
     }
     enum Change {
         case opened(ConnectionID)
@@ -32,6 +29,9 @@ struct Connections {
         var peer: UInt64?
     }
     private var connections: [ConnectionID: Connection] = [:]
+    /// Those with at least `minLarge` nodes.
+    private var large: Set<ConnectionID> = []
+    private static let minLarge = 1000
     /// The number of each node's connection. Each announcement looks it up, and a dictionary would miss the cache three times.
     private var places = KeyTable(seed: .random(in: .min ... .max))
     /// Nodes that announced themselves since the last update where they were not known.
@@ -51,6 +51,14 @@ struct Connections {
     /// The nodes that are known to use a connection.
     func nodes(at id: ConnectionID) -> Set<NodeKey> { connections[id]?.nodes ?? [] }
 
+    /// The descriptors of the connections with the most nodes: at most four, and only large ones.
+    ///
+    /// libzmq reads equally much from each connection in turn, so these are the first to fall behind. A connection with few nodes
+    /// falls behind if they flood it, which must not delay the suspicion of others.
+    var largest: [Int32] {
+        large.map { (nodes(at: $0).count, $0.descriptor) }.sorted(by: >).prefix(4).map(\.1)
+    }
+
     /// Forgets the connections of a socket that was closed on purpose.
     mutating func removeAll(at socket: Int) {
         for id in connections.keys where id.socket == socket { remove(id) }
@@ -65,8 +73,9 @@ struct Connections {
     mutating func forget(_ key: NodeKey) {
         guard let number = places[key.rawValue] else { return }
         places.remove(key.rawValue)
-        connections[ConnectionID(socket: number >> 32, descriptor: Int32(truncatingIfNeeded: number))]?.nodes.remove(
-            key)
+        let id = ConnectionID(number: number)
+        connections[id]?.nodes.remove(key)
+        if nodes(at: id).count < Self.minLarge { large.remove(id) }
     }
 
     /// Applies what was reported of connections, in order, after heartbeats were received.
@@ -125,12 +134,14 @@ struct Connections {
             connections.removeValue(forKey: node.id) ?? Connection(first: node.key, peer: node.peer)  // not copied
         connection.nodes.insert(node.key)
         if node.key != connection.first { connection.isShared = true }
+        if connection.nodes.count == Self.minLarge { large.insert(node.id) }
         connections[node.id] = connection
     }
 
     @discardableResult
     private mutating func remove(_ id: ConnectionID) -> ClosedConnection? {
         guard let connection = connections.removeValue(forKey: id) else { return nil }
+        large.remove(id)
         for key in connection.nodes { places.remove(key.rawValue) }
         return ClosedConnection(
             nodes: Array(connection.nodes), isShared: connection.isShared, peer: connection.peer)
@@ -140,4 +151,10 @@ struct Connections {
     private static func number(of address: String) -> UInt64 {
         address.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
     }
+}
+
+extension Connections.ConnectionID {
+    /// Socket and descriptor in one number, which is not negative.
+    fileprivate var number: Int { socket << 32 | Int(UInt32(bitPattern: descriptor)) }
+    fileprivate init(number: Int) { self.init(socket: number >> 32, descriptor: Int32(truncatingIfNeeded: number)) }
 }

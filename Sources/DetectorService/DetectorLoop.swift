@@ -10,8 +10,8 @@ import ZeroMQ
 /// The thread that owns the heartbeat sockets and the detector.
 ///
 /// One turn: wait, receive everything that has arrived, handle deadlines, publish the events. Deadlines are handled
-/// only up to an instant after which the sockets reported “nothing more”: a heartbeat that waited in a queue while the
-/// loop was slow is not silence.
+/// only up to an instant until which everything was received: a heartbeat that waited in a queue while the loop or
+/// libzmq was slow is not silence.
 struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     /// Limits of a turn, so that deadlines and requests get their share.
     private static var messagesPerTurn: Int { 4096 }
@@ -45,7 +45,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private(set) var message = Message()
     /// Nil without keys.
     var publishers: PublisherGate?
-    private let audit: AuditTrail
+    let audit: AuditTrail
     var heartbeats: [Heartbeat] = []
     /// Announcements in the present batch.
     var announced: [NodeAnnouncement] = []
@@ -61,6 +61,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     var requestCount: Int { pendingRequests.count + longRequests.count }
     private(set) var malformed = RateLimitedLog<MalformedHeartbeat>()
     var connections = Connections()
+    /// Their descriptors, as of the last flush.
+    private(set) var largestConnections: [Int32] = []
     let recording: RecordingSession
     var recorder: Recorder?
     /// Offset from instants to civil time, in nanoseconds. It changes rarely, and each change is recorded, so that
@@ -78,7 +80,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     /// What self-observation concluded, until it is applied.
     var conclusions: [SelfObservation.Conclusion] = []
     var pauseLog = RateLimitedLog<String>()
-    private var refusalLog = RateLimitedLog<Int32>()
+    var refusalLog = RateLimitedLog<Int32>()
     /// A thread that hears nodes for this loop.
     let source: LocalSource?
     /// What that thread last reported, if it is an agent.
@@ -168,7 +170,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 ))
             if let agentSlot, loop.isReadable(agentSlot) { receiveAgentReports() }
             if loop.isReadable(requestSlot) { receiveRequests() }
-            // What a request changes must come after the deadlines before it.
+            // What a request changes must come after the deadlines that are being handled.
             if !pendingRequests.isEmpty, awake >= answersFrom, pendingAdvance == nil { answerRequests() }
             continueLongRequest(at: awake)
             if pendingCensus != nil { continueCensus() }
@@ -176,6 +178,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 flushRecording(at: awake)
                 noteLimits(at: awake)
                 beginMaintenance(at: awake)
+                largestConnections = connections.largest
             }
             persistLearnedState(at: awake)
         }
@@ -212,18 +215,19 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         let start = MonotonicClock.now
         selfObservation.beganTurn(at: start, awake: awake)
         received = delivered.isCounting ? [:] : nil
-        let isComplete = try drain(since: start)
+        let unread = unreadBytes
+        let isEmpty = try drain(since: start)
         if let received { delivered.add(received) }
-        detector.setBacklog(!isComplete)
-        selfObservation.drained(completely: isComplete, since: start, into: &conclusions)
+        selfObservation.drained(completely: isEmpty, since: start, unread: unread, into: &conclusions)
+        detector.setBacklog(selfObservation.hasBacklog(at: start))
         applyConclusions()
-        if isComplete, pendingAdvance == nil,
-            selfObservation.mayAdvance(to: start, nextDeadline: detector.nextDeadline, at: MonotonicClock.now)
+        if isEmpty, pendingAdvance == nil,
+            selfObservation.mayAdvance(since: start, nextDeadline: detector.nextDeadline, at: MonotonicClock.now)
         {
-            pendingAdvance = start
+            pendingAdvance = selfObservation.receivedUntil
         }
         continueAdvance()
-        try updateConnections(isDrained: isComplete)
+        try updateConnections(isDrained: isEmpty)
         publishEvents()
     }
 
@@ -298,32 +302,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         events = []  // another thread owns them now: to keep their capacity would be to allocate as much again
     }
 
-    /// Reads which connections opened and closed. The detector is given a closed connection in the next turn, after
-    /// everything that was sent through it has been received.
-    private mutating func updateConnections(isDrained: Bool) throws(ZeroMQError) {
-        var changes: [Connections.Change] = []
-        // Bounded, so that heartbeats get their turn.
-        for _ in 0..<1000 {
-            guard let event = try sockets.connectionEvent() else { break }
-            switch event {
-            case .changed(let change): changes.append(change)
-            case .failedHandshake: audit.refuseHandshakeWithoutKey()
-            case .refused(let code):
-                refusalLog.refused(
-                    for: code, at: MonotonicClock.now, alternative: "let nodes share connections", logger: logger)
-            }
-        }
-        let closed = connections.update(after: changes, isDrained: isDrained, watchedBy: &detector)
-        guard !closed.isEmpty else { return }
-        let now = MonotonicClock.now
-        let isReliable = selfObservation.listening(at: now) == .yes
-        for var connection in closed {
-            connection.isReliable = isReliable
-            detector.apply(.closing(connection, at: now), into: &events)
-        }
-    }
-
-    /// Returns whether everything that arrived before `start` was received.
+    /// Returns whether it emptied the sockets.
     private mutating func drain(since start: Instant) throws(ZeroMQError) -> Bool {
         var left = Self.messagesPerTurn
         for index in 0..<sockets.count {

@@ -102,7 +102,7 @@ struct SimulatedDetector<Model: ArrivalModel> {
         detector.hasBacklog = !isComplete
         selfObservation.drained(completely: isComplete, since: now, into: &conclusions)
         applyConclusions()
-        if isComplete, selfObservation.mayAdvance(to: now, nextDeadline: detector.nextDeadline, at: now) {
+        if isComplete, selfObservation.mayAdvance(since: now, nextDeadline: detector.nextDeadline, at: now) {
             detector.advance(to: now, into: &events)
         }
         if isComplete, !closed.isEmpty {

@@ -28,6 +28,22 @@ import Testing
         return connections.update(after: changes, isDrained: isDrained)
     }
 
+    @Test mutating func `names the four largest connections of those with a thousand nodes`() {
+        func open(_ descriptor: Int32, nodes: UInt64) {
+            let id = Connections.ConnectionID(socket: 0, descriptor: descriptor)
+            _ = turn((0..<nodes).map { (NodeKey(rawValue: UInt64(descriptor) << 32 | $0), id) }, [])
+        }
+        open(1, nodes: 999)
+        open(2, nodes: 1000)
+        #expect(connections.largest == [2])
+        for descriptor in 3...6 as ClosedRange<Int32> { open(descriptor, nodes: 1010 - UInt64(descriptor)) }
+        #expect(connections.largest == [3, 4, 5, 6])
+        _ = turn([], .closed(.init(socket: 0, descriptor: 4)))
+        #expect(connections.largest == [3, 5, 6, 2])
+        connections.forget(NodeKey(rawValue: 2 << 32))
+        #expect(connections.largest == [3, 5, 6])
+    }
+
     @Test mutating func `returns a closed connection with its nodes, once, after what it carried was received`() {
         let before = [
             turn([], .opened(first)), turn([(a, first)]), turn([], .closed(first)), turn(isDrained: false),

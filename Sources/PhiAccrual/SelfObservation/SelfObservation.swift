@@ -34,6 +34,9 @@ package struct SelfObservation: Sendable {
     static let recoveryTime: Duration = .milliseconds(100)
     /// Upper bound on one extension of a pause while a backlog is drained.
     static let maxExtension: Duration = .seconds(1)
+    /// Shortest sleep while heartbeats wait in the system's queues. Turning at once would take the processor from the thread that
+    /// reads them.
+    private static let minSleepWhileBehind: Duration = .milliseconds(1)
     /// Interval of wake-ups that reveal pauses.
     static let tick: Int64 = 100_000_000  // ns
     /// How long nodes may take to reconnect: publishers wait up to 2 s between attempts, plus a random time of up to 2 s.
@@ -45,6 +48,9 @@ package struct SelfObservation: Sendable {
     private var recoversUntil: Instant?
     /// When the last long pause ended, or an overload began to count as one, and until when silence is ignored because of it.
     private var lastPause: (end: Instant, ignoredUntil: Instant)?
+    private var systemQueues: SystemQueues
+    /// Deadlines before this instant were noticed in time, and only wait for the system's queues.
+    private var noticedUntil = Instant(nanoseconds: .min)
     private var overload = Overload()
     private var uncertainty: TimestampUncertainty
     private var clocks = ClockWatch()
@@ -58,7 +64,7 @@ package struct SelfObservation: Sendable {
     private static let maxSourcePause: Duration = .seconds(30)
 
     package init(at now: Instant) {
-        uncertainty = TimestampUncertainty(at: now)
+        (uncertainty, systemQueues) = (TimestampUncertainty(at: now), SystemQueues(at: now))
         nodesConnectUntil = now + Self.reconnectionTime
     }
 
@@ -76,14 +82,15 @@ package struct SelfObservation: Sendable {
     /// reveals a pause.
     package func nextWakeUp(after now: Instant, deadline: Instant?) -> Instant {
         let tick = Instant(nanoseconds: (now.nanoseconds / Self.tick + 1) * Self.tick)
-        return min(tick, recoversUntil ?? deadline ?? tick)
+        let wakeUp = min(tick, recoversUntil ?? deadline ?? tick)
+        return systemQueues.waitingSince == nil ? wakeUp : max(wakeUp, now + Self.minSleepWhileBehind)
     }
 
     /// The loop waited in its poller, which was to wake it at `wakeUp` at the latest.
     package mutating func polled(
         from start: Instant, to end: Instant, wakeUp: Instant, into conclusions: inout [Conclusion]
     ) {
-        uncertainty.waited(from: start, to: end)
+        if systemQueues.waitingSince == nil { uncertainty.waited(from: start, to: end) }
         guard end > wakeUp else { return }
         uncertainty.woken(late: end - max(wakeUp, start), at: end)
         paused(from: max(wakeUp, start), to: end, into: &conclusions)
@@ -140,16 +147,18 @@ package struct SelfObservation: Sendable {
     /// Heartbeats were timestamped at `now`.
     package mutating func timestamped(at now: Instant) { uncertainty.stamped(at: now) }
 
-    /// The turn that began at `start` received all that had arrived until then, or only a part.
+    /// The turn that began at `start` emptied the sockets, or received only a part.
+    ///
+    /// - Parameter unread: What waited in the system's queues after `start`, before the turn received anything.
     package mutating func drained(
-        completely isComplete: Bool, since start: Instant, into conclusions: inout [Conclusion]
+        completely isComplete: Bool, since start: Instant, unread: [UnreadBytes] = [],
+        into conclusions: inout [Conclusion]
     ) {
         if isComplete {
-            incompleteSince = nil
-            uncertainty.emptied(at: start)
-        } else {
-            incompleteSince = incompleteSince ?? start
+            systemQueues.note(unread, at: start)
+            uncertainty.emptied(at: receivedUntil)
         }
+        incompleteSince = isComplete ? nil : incompleteSince ?? start
         switch overload.change(incompleteFor: start - (incompleteSince ?? start), at: start) {
         case .begins: conclusions.append(.report(.overloaded, at: start))
         case .ends(let time): conclusions.append(.report(.caughtUp(time), at: start))
@@ -158,21 +167,31 @@ package struct SelfObservation: Sendable {
         if let since = incompleteSince { ignoreBacklog(since: since, at: start, into: &conclusions) }
     }
 
-    /// Whether deadlines up to `start` may be handled. Ask only after everything that arrived until then was received.
+    /// The instant until which everything that arrived is received. It is the start of the last turn that emptied the sockets,
+    /// unless heartbeats waited in the system's queues.
+    package var receivedUntil: Instant { systemQueues.readUntil }
+
+    /// Whether heartbeats wait in the sockets, or have waited in the system's queues for more than a moment.
+    package func hasBacklog(at now: Instant) -> Bool {
+        incompleteSince != nil || now - (systemQueues.waitingSince ?? now) > Self.toleratedLateness
+    }
+
+    /// Whether the turn that began at `start` may handle the deadlines up to `receivedUntil`. Ask only if it emptied the sockets.
     ///
     /// - Parameter now: The present instant, which is later than `start` by the time that receiving took.
-    package mutating func mayAdvance(to start: Instant, nextDeadline: Instant?, at now: @autoclosure () -> Instant)
+    package mutating func mayAdvance(since start: Instant, nextDeadline: Instant?, at now: @autoclosure () -> Instant)
         -> Bool
     {
         if let end = recoversUntil {
             if start < end { return false }
             (recoversUntil, lastPause) = (nil, nil)
-            return true
+        } else if let nextDeadline, start - max(nextDeadline, noticedUntil) > Self.toleratedLateness {
+            // The loop was stopped while at work. A stop while it waited would have been detected.
+            recoversUntil = now() + Self.recoveryTime
+            return false
         }
-        // The loop was stopped while at work. A stop while it waited would have been detected.
-        guard let nextDeadline, start - nextDeadline > Self.toleratedLateness else { return true }
-        recoversUntil = now() + Self.recoveryTime
-        return false
+        if systemQueues.waitingSince != nil { noticedUntil = start }
+        return true
     }
 
     /// What the detector can say about its listening at `now`.
@@ -201,6 +220,7 @@ package struct SelfObservation: Sendable {
         guard time > Self.recoveryTime else { return }
         incompleteSince = nil  // a pause is no overload
         overload.notePause(until: end)
+        systemQueues.notePause()
         lastPause = (end, recovered)
         conclusions.append(.ignoreSilence(from: start, to: recovered))
         conclusions.append(.report(.paused(time), at: end))

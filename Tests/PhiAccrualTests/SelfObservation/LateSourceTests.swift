@@ -11,7 +11,7 @@ struct `A thread that hears nodes for the detector` {
     private mutating func turn(progress: Double, now: Double) -> Bool {
         let now = Self.at(now)
         observation.heardThrough(Self.at(progress), at: now, into: &conclusions)
-        return observation.mayAdvance(to: now, nextDeadline: nil, at: now)
+        return observation.mayAdvance(since: now, nextDeadline: nil, at: now)
     }
 
     @Test mutating func `delays all verdicts while it is late, and its pause is ignored`() {

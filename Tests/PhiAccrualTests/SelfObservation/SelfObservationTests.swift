@@ -28,7 +28,9 @@ import Testing
             now = now + receiving
             observation.timestamped(at: now)
             observation.drained(completely: isComplete, since: start, into: &conclusions)
-            if isComplete, observation.mayAdvance(to: start, nextDeadline: deadline, at: now) { advances.append(start) }
+            if isComplete, observation.mayAdvance(since: start, nextDeadline: deadline, at: now) {
+                advances.append(start)
+            }
             let end = now
             observation.worked(from: start, to: end, into: &conclusions)
         }
@@ -109,7 +111,7 @@ import Testing
     @Test func `does not handle a deadline that passed unnoticed while it worked`() {
         var observation = SelfObservation(at: Self.at(0))
         let answers = [110, 111, 211, 212].map { start in
-            observation.mayAdvance(to: Self.at(start), nextDeadline: Self.at(100), at: Self.at(start + 1))
+            observation.mayAdvance(since: Self.at(start), nextDeadline: Self.at(100), at: Self.at(start + 1))
         }
         #expect(answers == [true, false, false, true])
     }
@@ -140,7 +142,7 @@ import Testing
         for turn in 0..<200 {
             let now = Self.at(310 + 10 * Int64(turn))
             loop.observation.drained(completely: turn % 5 != 0, since: now, into: &loop.conclusions)
-            if turn % 5 != 0, loop.observation.mayAdvance(to: now, nextDeadline: nil, at: now) {
+            if turn % 5 != 0, loop.observation.mayAdvance(since: now, nextDeadline: nil, at: now) {
                 loop.advances.append(now)
             }
         }
@@ -163,7 +165,7 @@ import Testing
                 .ignoreSilence(from: Self.at(100), to: Self.at(5100)),
                 .report(.machineSuspended(.seconds(60)), at: Self.at(100)),
             ])
-        let answers = [199, 200].map { observation.mayAdvance(to: Self.at($0), nextDeadline: nil, at: Self.at($0)) }
+        let answers = [199, 200].map { observation.mayAdvance(since: Self.at($0), nextDeadline: nil, at: Self.at($0)) }
         #expect(answers == [false, true])
     }
 
@@ -176,7 +178,7 @@ import Testing
                 at: Self.at(instant), into: &conclusions)
         }
         #expect(conclusions == [.report(.clockStepped(.milliseconds(-3_600_100)), at: Self.at(100))])
-        let mayAdvance = observation.mayAdvance(to: Self.at(100), nextDeadline: nil, at: Self.at(100))
+        let mayAdvance = observation.mayAdvance(since: Self.at(100), nextDeadline: nil, at: Self.at(100))
         #expect(mayAdvance)
     }
 
@@ -209,7 +211,7 @@ import Testing
                 ClockReading(monotonic: Self.at(instant), boot: Self.at(boot), wall: boot * 1_000_000),
                 at: Self.at(instant), into: &conclusions)
         }
-        let mayAdvance = observation.mayAdvance(to: Self.at(6200), nextDeadline: nil, at: Self.at(6200))
+        let mayAdvance = observation.mayAdvance(since: Self.at(6200), nextDeadline: nil, at: Self.at(6200))
         #expect(mayAdvance)
         #expect([11_099, 11_100].map { observation.listening(at: Self.at($0)) } == [.recovering, .yes])
     }
