@@ -81,7 +81,8 @@ let package = Package(
         .target(name: "Traces", dependencies: ["Platform", "CZlib"], swiftSettings: strict),
 
         .target(
-            name: "Evaluation", dependencies: ["BinaryCoding", "CMath", "PhiAccrual", "Recordings", "Traces"],
+            name: "Evaluation",
+            dependencies: ["BinaryCoding", "CMath", "PhiAccrual", "Platform", "Recordings", "Traces"],
             swiftSettings: computing),
 
         // Seeded nodes, networks, and faults, which drive the real detector in virtual time.

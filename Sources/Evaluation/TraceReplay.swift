@@ -20,7 +20,7 @@ package struct TraceReplay<Model: ArrivalModel> {
 
     private var detector: Detector<Model>
     private let announcedInterval: Int64
-    private let needsEveryPhi: Bool
+    private let needsSteps: Bool
     private var quality: QualityRecorder
     private var lastFresh: [Int64?] = []  // sequence number, by the trace's index of the node
     private var lastArrivals: [Int64] = []  // ns, by the same index
@@ -32,11 +32,11 @@ package struct TraceReplay<Model: ArrivalModel> {
     /// - Parameters:
     ///   - interval: The interval that every node announces; nil: the detector learns it from the trace.
     ///   - warmUp: Number of fresh heartbeats per node before judging begins.
-    ///   - needsEveryPhi: If false, steps may give a φ below 1 as 0. The report stays the same.
+    ///   - needsSteps: If false, steps have no gap, and may give a φ below 1 as 0. The report stays the same.
     package init(
-        levels: [Level], model: Model.Parameters, interval: Duration? = nil, warmUp: Int = 0, needsEveryPhi: Bool = true
+        levels: [Level], model: Model.Parameters, interval: Duration? = nil, warmUp: Int = 0, needsSteps: Bool = true
     ) {
-        self.needsEveryPhi = needsEveryPhi
+        self.needsSteps = needsSteps
         detector = Detector(.init(levels: levels, model: model, retention: nil, capacity: Int(Int32.max)))
         announcedInterval = interval?.nanoseconds ?? 0
         quality = QualityRecorder(warmUp: warmUp)
@@ -53,6 +53,8 @@ package struct TraceReplay<Model: ArrivalModel> {
         onProgress: (Double?) -> Void = { _ in }, onStep: (Step) throws -> Void
     ) throws {
         var trace = TraceReadAhead(trace)
+        var background = BackgroundQualityRecorder(quality)
+        defer { if !needsSteps { quality = background.waitForRecorder() } }
         var events: [Event] = []
         var rows = 0
         var (first, last) = (Int64(0), Int64(0))  // arrivals
@@ -76,7 +78,7 @@ package struct TraceReplay<Model: ArrivalModel> {
             let heartbeat = Heartbeat(
                 key: key, sequence: UInt32(truncatingIfNeeded: row.sequence), sent: row.sent,
                 announcedInterval: announcedInterval)
-            let replayed = detector.replay(heartbeat, at: now, needsEveryPhi: needsEveryPhi, into: &events)
+            let replayed = detector.replay(heartbeat, at: now, needsEveryPhi: needsSteps, into: &events)
             if !events.isEmpty {
                 for event in events { try onEvent(event) }
                 events.removeAll(keepingCapacity: true)
@@ -87,12 +89,13 @@ package struct TraceReplay<Model: ArrivalModel> {
                 replayed.phi, replayed.previousDeadline, replayed.deadline?.nanoseconds
             )
             let isAfterHole = lastArrivals[row.node] < lastHole
-            let gap = quality.record(
-                JudgedArrival(
-                    node: row.node, at: row.arrival,
-                    step: isAfterHole ? nil : lastFresh[row.node].map { max(1, row.sequence.subtractingSaturated($0)) },
-                    delay: row.sent.map { row.arrival.subtractingSaturated($0) }, phi: isAfterHole ? nil : phi,
-                    previousDeadline: isAfterHole ? nil : previousDeadline?.nanoseconds, deadline: deadline))
+            let arrival = JudgedArrival(
+                node: row.node, at: row.arrival,
+                step: isAfterHole ? nil : lastFresh[row.node].map { max(1, row.sequence.subtractingSaturated($0)) },
+                delay: row.sent.map { row.arrival.subtractingSaturated($0) }, phi: isAfterHole ? nil : phi,
+                previousDeadline: isAfterHole ? nil : previousDeadline?.nanoseconds, deadline: deadline)
+            var gap: JudgedGap?
+            if needsSteps { gap = quality.record(arrival) } else { background.record(arrival) }
             (lastFresh[row.node], lastArrivals[row.node]) = (row.sequence, row.arrival)
             try onStep(
                 Step(

@@ -139,7 +139,7 @@ struct ReplayCommand: ParsableCommand {
             try command.refuse(policy, Model.self)
             var replay = TraceReplay<Model>(
                 levels: levels, model: parameters, interval: command.interval, warmUp: command.warmUp,
-                needsEveryPhi: command.deadlines != nil || command.report != nil)
+                needsSteps: command.deadlines != nil || command.report != nil)
             let reader = try TraceReader(path: command.trace, columnUnit: command.unit)
             var output = try ReplayOutput(command, apartFrom: [command.trace])
             try replay.run(reader) { event in

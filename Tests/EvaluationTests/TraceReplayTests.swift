@@ -1,6 +1,7 @@
 import Evaluation
 import Foundation
 import PhiAccrual
+import TestSupport
 import Testing
 import Traces
 
@@ -54,6 +55,23 @@ import Traces
         for name in ["steady.csv", "outage.csv", "disorder.csv"] {
             #expect(try steps(of: name, policy: .phi(2)) == steps(of: name, policy: .phi(2)))
         }
+    }
+
+    @Test(arguments: [0, 5, 8192, 20_000]) func `gives the same report without its steps`(rows: Int) throws {
+        var random = SplitMix64(seed: 1)
+        let lines = (0..<rows).map {
+            "n\($0 % 4),\($0 / 4),,\($0 * 250_000_000 + .random(in: 0..<200_000_000, using: &random))\n"
+        }
+        let path = temporaryPath()
+        defer { try? FileManager.default.removeItem(atPath: path) }
+        try ("node,seq,sent_ns,arrival_ns\n" + lines.joined()).write(toFile: path, atomically: false, encoding: .utf8)
+        let reports = try [true, false].map { needsSteps in
+            var replay = TraceReplay<NormalModel>(levels: [.suspect(.phi(1))], model: .init(), needsSteps: needsSteps)
+            try replay.run(TraceReader(path: path)) { _ in }
+            return replay.report()
+        }
+        #expect(reports[0].samples == rows)
+        #expect(reports[0] == reports[1])
     }
 
     private func steps(

@@ -79,7 +79,20 @@ struct TimeoutCandidates: ~Copyable {
                 prior[edge] = PseudoCountPrior.share(longerThan: timeout)
             }
             Self.copy(means.span, to: &timeouts, row: family.rawValue)
-            for state in family.states { fit(state, pool, counts.span, others.span, prior, lendable) }
+            // States that have no heartbeats and borrow none from the group all have the same shares. On a quiet network, these
+            // are half of the states.
+            var firstUnmet: Int?
+            for state in family.states {
+                let sum = pool.totals[state - family.firstState]
+                let isUnmet = sum.own == 0 && PooledHistogram.lent(of: sum.others, upTo: lendable) == 0
+                weights[state] = (sum.own + pool.lent * sum.others) / known
+                if isUnmet, let firstUnmet {
+                    for (to, from) in zip(Self.row(state), Self.row(firstUnmet)) { shares[to] = shares[from] }
+                } else {
+                    fit(state, pool, counts.span, others.span, prior, lendable)
+                    if isUnmet { firstUnmet = state }
+                }
+            }
         }
     }
 
@@ -102,7 +115,6 @@ struct TimeoutCandidates: ~Copyable {
         }
         counts[edgeCount] = 0
         let total = max(1e-3, sum.own + fromStates * known + lent * sum.others)
-        weights[state] = (sum.own + pool.lent * sum.others) / known
 
         let survival = LatenessSurvival(counts.span, of: family, total: total)
         let (perHeartbeat, tail) = (1 / total, survival.tail)

@@ -1,0 +1,42 @@
+import Platform
+import Synchronization
+
+/// Passes arrivals to a `QualityRecorder` on a second thread, in order. That takes a tenth off the time of a replay.
+struct BackgroundQualityRecorder: ~Copyable {
+    private final class Shared: Sendable {
+        let recorder: Mutex<QualityRecorder>
+        init(_ recorder: QualityRecorder) { self.recorder = Mutex(recorder) }
+    }
+    /// Enough that the start of a thread for each block does not count.
+    private static let blockSize = 8192
+
+    private let shared: Shared
+    private var block: [JudgedArrival] = []
+    private var thread: SystemThread?
+
+    init(_ recorder: QualityRecorder) { shared = Shared(recorder) }
+    deinit { thread?.join() }
+
+    @inline(__always) mutating func record(_ arrival: JudgedArrival) {
+        block.append(arrival)
+        if block.count == Self.blockSize { flush() }
+    }
+
+    /// The recorder, once it has all arrivals so far.
+    mutating func waitForRecorder() -> QualityRecorder {
+        flush()
+        thread.take()?.join()
+        return shared.recorder.withLock { $0 }
+    }
+
+    private mutating func flush() {
+        thread.take()?.join()
+        let record: @Sendable () -> Void = { [shared, block] in
+            shared.recorder.withLock { for arrival in block { $0.record(arrival) } }
+        }
+        thread = SystemThread.start(name: "phi-quality", record).thread
+        if thread == nil { record() }
+        block = []
+        block.reserveCapacity(Self.blockSize)
+    }
+}
