@@ -14,6 +14,10 @@ struct LearnedStateSchedule {
     static let passInterval: Duration = .seconds(10)
     /// Maximum duration of the last pass, when the service stops.
     static let lastPass: Duration = .seconds(1)
+    /// Encoding and storing a page keeps two threads busy. So a page keeps this far from deadlines and transitions, and waits for that
+    /// up to `maxYield`.
+    static let distanceFromEvents: Duration = .milliseconds(2)
+    static let maxYield: Duration = .milliseconds(10)
 
     /// What to persist next.
     enum Page: Equatable {
@@ -37,6 +41,7 @@ struct LearnedStateSchedule {
     private var pagesLeft = 0
     private var nextPage: Instant
     private var nextPass: Instant
+    private var lastTransition: Instant?
     /// Groups whose learned state is in the store.
     private var groups: Set<String> = []
 
@@ -54,6 +59,7 @@ struct LearnedStateSchedule {
 
     /// Notes a node that should be persisted soon: until then, the store has only its name.
     mutating func note(_ transition: Transition) {
+        lastTransition = transition.at
         guard transition.from == .new || transition.from == .learning else { return }
         note(NodeKey(of: transition.node))
     }
@@ -65,10 +71,16 @@ struct LearnedStateSchedule {
     /// nodes change, and neither kind may delay the other.
     ///
     /// - Parameter pages: Number of pages in a pass.
-    mutating func next(ofPassWith pages: Int, at now: Instant) -> Page? {
+    mutating func next(ofPassWith pages: Int, at now: Instant, nextDeadline: Instant? = nil) -> Page? {
         guard now >= nextPage else { return nil }
+        let isNearEvent =
+            nextDeadline.map { $0 < now + Self.distanceFromEvents } == true
+            || lastTransition.map { now < $0 + Self.distanceFromEvents } == true
+        if isNearEvent, now < nextPage + Self.maxYield { return nil }
         let pause = min(Self.passPageInterval, Self.maxPassDuration / max(1, pages))
-        nextPage = now + (unpersisted.isEmpty ? pause : min(pause, Self.pageInterval))
+        // If events are near all the time, pages are late, but not fewer.
+        let due = isNearEvent ? now - Self.maxYield : now
+        nextPage = due + (unpersisted.isEmpty ? pause : min(pause, Self.pageInterval))
         let isPassDue = pagesLeft > 0 || now >= nextPass
         if !unpersisted.isEmpty, !isTurnOfPass || !isPassDue {
             isTurnOfPass = true
@@ -91,8 +103,9 @@ struct LearnedStateSchedule {
 
 extension DetectorLoop {
     mutating func persistLearnedState(at now: Instant) {
-        let pages = pagesOfAll
-        switch learnedStateSchedule?.next(ofPassWith: pages, at: now) {
+        guard learnedStateSchedule != nil else { return }
+        let (pages, nextDeadline) = (pagesOfAll, detector.nextDeadline)
+        switch learnedStateSchedule?.next(ofPassWith: pages, at: now, nextDeadline: nextDeadline) {
         case .unpersisted(let keys): persist(keys.compactMap { detector.detector.persistedNode(of: $0) })
         case .pass(let cursor):
             let next = persistPage(from: cursor)

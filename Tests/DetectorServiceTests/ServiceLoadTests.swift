@@ -49,6 +49,14 @@ import Testing
         }
     }
 
+    @Test func `keeps pages away from deadlines, but persists as many if one is always near`() {
+        var schedule = LearnedStateSchedule(unpersisted: [], nodes: 0, at: at(0))
+        #expect(schedule.next(ofPassWith: 100, at: at(10), nextDeadline: at(11)) == nil)
+        #expect(schedule.next(ofPassWith: 100, at: at(12), nextDeadline: at(15)) == .groups)
+        let times = (13..<250).filter { schedule.next(ofPassWith: 100, at: at($0), nextDeadline: at($0)) != nil }
+        #expect(times == [72, 122, 172, 222])
+    }
+
     @Test func `persists new nodes sooner than those of a pass`() {
         let keys = (0..<10 as Range<UInt64>).map { NodeKey(rawValue: $0) }
         var checkpoints = LearnedStateSchedule(unpersisted: keys, nodes: 0, at: at(0))
