@@ -19,8 +19,9 @@ struct RecoveredState {
             (store, kept) = (nil, nil)
             return
         }
+        let opened: (store: StateStore, found: StoreContents)
         do throws(StoreError) {
-            kept = try StateStore.open(
+            opened = try StateStore.open(
                 in: folder, keeping: configuration.limits.events,
                 history: HistoryBounds(
                     age: configuration.limits.history, size: configuration.limits.historySize),
@@ -30,8 +31,8 @@ struct RecoveredState {
             (store, kept) = (try StoreWriter(.failure(error), in: folder), nil)
             return
         }
-        for warning in kept?.found.warnings ?? [] { logger.warning("\(warning)") }
-        store = try kept.map { try StoreWriter(.success($0.store), in: folder) }
+        for warning in opened.found.warnings { logger.warning("\(warning)") }
+        (store, kept) = (try StoreWriter(.success(opened.store), in: folder), opened)
     }
 
     private static var unixMilliseconds: UInt64 { UInt64(max(0, WallClock.now / 1_000_000)) }

@@ -132,9 +132,7 @@ extension Detector {
         var node = nodes[slot]
         let before = node.state
         let isFirst = before.phase == .new
-        let silence =
-            isFirst && !before.isSuspectedAnywhere
-            ? 0 : max(0, now.nanoseconds.subtractingSaturated(node.lastArrival))
+        let silence = isFirst && !before.isSuspectedAnywhere ? 0 : node.silence(at: now.nanoseconds)
         // Computed before the model learns the gap. Most heartbeats change no verdict and emit nothing.
         // At most one. In an array, because an optional value of this size would be copied for each heartbeat.
         var evidence = before.isTrusted && !heartbeat.isLeaving ? [] : [evidence(slot, silence: silence, ownLate: 0)]
