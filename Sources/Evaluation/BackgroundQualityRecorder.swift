@@ -1,7 +1,7 @@
 import Platform
 import Synchronization
 
-/// Passes arrivals to a `QualityRecorder` on a second thread, in order. That takes a tenth off the time of a replay.
+/// Passes arrivals to a `QualityRecorder` on a second thread, in order. Recording them is a tenth of the work of a replay.
 struct BackgroundQualityRecorder: ~Copyable {
     private final class Shared: Sendable {
         let recorder: Mutex<QualityRecorder>
