@@ -67,12 +67,15 @@ struct LearnedStateSchedule {
         if unpersistedKeys.insert(key).inserted { unpersisted.append(key) }
     }
 
+    /// Whether enough time has passed since the last page.
+    func isDue(at now: Instant) -> Bool { now >= nextPage }
+
     /// What to persist now, if anything. Pages of the pass and pages of changed nodes alternate: after a start many
     /// nodes change, and neither kind may delay the other.
     ///
     /// - Parameter pages: Number of pages in a pass.
     mutating func next(ofPassWith pages: Int, at now: Instant, nextDeadline: Instant? = nil) -> Page? {
-        guard now >= nextPage else { return nil }
+        guard isDue(at: now) else { return nil }
         let isNearEvent =
             nextDeadline.map { $0 < now + Self.distanceFromEvents } == true
             || lastTransition.map { now < $0 + Self.distanceFromEvents } == true
@@ -103,7 +106,7 @@ struct LearnedStateSchedule {
 
 extension DetectorLoop {
     mutating func persistLearnedState(at now: Instant) {
-        guard learnedStateSchedule != nil else { return }
+        guard learnedStateSchedule?.isDue(at: now) == true else { return }
         let (pages, nextDeadline) = (pagesOfAll, detector.nextDeadline)
         switch learnedStateSchedule?.next(ofPassWith: pages, at: now, nextDeadline: nextDeadline) {
         case .unpersisted(let keys): persist(keys.compactMap { detector.detector.persistedNode(of: $0) })

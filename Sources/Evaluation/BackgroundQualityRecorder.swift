@@ -12,10 +12,9 @@ struct BackgroundQualityRecorder: ~Copyable {
 
     private let shared: Shared
     private var block: [JudgedArrival] = []
-    private var thread: SystemThread?
+    private var work = BackgroundWork(name: "phi-quality")
 
     init(_ recorder: QualityRecorder) { shared = Shared(recorder) }
-    deinit { thread?.join() }
 
     @inline(__always) mutating func record(_ arrival: JudgedArrival) {
         block.append(arrival)
@@ -25,17 +24,14 @@ struct BackgroundQualityRecorder: ~Copyable {
     /// The recorder, once it has all arrivals so far.
     mutating func waitForRecorder() -> QualityRecorder {
         flush()
-        thread.take()?.join()
+        work.wait()
         return shared.recorder.withLock { $0 }
     }
 
     private mutating func flush() {
-        thread.take()?.join()
-        let record: @Sendable () -> Void = { [shared, block] in
+        work.start { [shared, block] in
             shared.recorder.withLock { for arrival in block { $0.record(arrival) } }
         }
-        thread = SystemThread.start(name: "phi-quality", record).thread
-        if thread == nil { record() }
         block = []
         block.reserveCapacity(Self.blockSize)
     }

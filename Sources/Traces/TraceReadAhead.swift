@@ -11,12 +11,11 @@ package struct TraceReadAhead: ~Copyable {
     package var share: Double? { block.share }
 
     private let source: BlockSource
-    private var thread: SystemThread?
+    private var work = BackgroundWork(name: "phi-trace")
     private var block = Block()
     private var position = 0  // in `block.rows`
 
     package init(_ reader: consuming sending TraceReader) { source = BlockSource(reader) }
-    deinit { thread?.join() }
 
     /// The same as `TraceReader.next`.
     @inline(__always) package mutating func next() throws(TraceError) -> TraceRow? {
@@ -29,13 +28,13 @@ package struct TraceReadAhead: ~Copyable {
         return block.rows[position - 1]
     }
 
-    /// Takes the next block, and starts a thread for the one after it. Without one, that block is read when it is needed.
+    /// Takes the next block, and starts to read the one after it.
     private mutating func advance() {
-        thread.take()?.join()
+        work.wait()
         (block, position) = (source.dequeue(), 0)
         nodes += block.newNodes
         guard !block.isLast, block.share != nil else { return }
-        thread = SystemThread.start(name: "phi-trace") { [source] in source.prepare() }.thread
+        work.start { [source] in source.prepare() }
     }
 }
 

@@ -84,12 +84,13 @@ struct TimeoutCandidates: ~Copyable {
             var firstUnmet: Int?
             for state in family.states {
                 let sum = pool.totals[state - family.firstState]
-                let isUnmet = sum.own == 0 && PooledHistogram.lent(of: sum.others, upTo: lendable) == 0
+                let lent = PooledHistogram.lent(of: sum.others, upTo: lendable)
+                let isUnmet = sum.own == 0 && lent == 0
                 weights[state] = (sum.own + pool.lent * sum.others) / known
                 if isUnmet, let firstUnmet {
                     for (to, from) in zip(Self.row(state), Self.row(firstUnmet)) { shares[to] = shares[from] }
                 } else {
-                    fit(state, pool, counts.span, others.span, prior, lendable)
+                    fit(state, pool, counts.span, others.span, prior, lent: lent)
                     if isUnmet { firstUnmet = state }
                 }
             }
@@ -99,12 +100,11 @@ struct TimeoutCandidates: ~Copyable {
     /// Computes the shares of one state.
     private mutating func fit(
         _ state: Int, _ pool: borrowing PooledHistogram, _ own: Span<Float>, _ others: Span<Float>,
-        _ prior: borrowing BucketRow, _ lendable: Float
+        _ prior: borrowing BucketRow, lent: Float
     ) {
         let family = pool.family
         let (edgeCount, early) = (family.edgeCount, family.early)
         let sum = pool.totals[state - family.firstState]
-        let lent = PooledHistogram.lent(of: sum.others, upTo: lendable)
         let fromStates = family.states.count > 1 ? Self.borrowedFromStates / known : 0
         var counts = BucketRow(own, of: family, inState: state)
         let othersRow = BucketRow(others, of: family, inState: state)

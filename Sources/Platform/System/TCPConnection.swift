@@ -129,12 +129,8 @@ extension TCPConnection {
     /// connection. Nil if there are none, or it is no TCP connection.
     package static func unreadBytes(of descriptor: Int32) -> Range<UInt64>? {
         #if os(Linux)
-            // In this order, bytes that arrive in between make no unread ones look read.
-            var unread: Int32 = 0
-            guard let end = counts(of: descriptor)?.received, ioctl(descriptor, UInt(FIONREAD), &unread) == 0,
-                unread > 0
-            else { return nil }
-            return end - min(end, UInt64(unread))..<end
+            guard let unread = counts(of: descriptor)?.unread, !unread.isEmpty else { return nil }
+            return unread
         #else
             return nil
         #endif
@@ -143,26 +139,29 @@ extension TCPConnection {
 
 #if os(Linux)
     extension TCPConnection {
-        /// Numbers of bytes; nil if the socket is not a TCP connection.
-        private static func counts(of descriptor: Int32) -> (received: UInt64, confirmed: UInt64)? {
+        /// Bytes, counted from the beginning of the connection; nil if the socket is not a TCP connection.
+        private static func counts(of descriptor: Int32) -> (unread: Range<UInt64>, confirmed: UInt64)? {
             // The first 136 bytes of the kernel's `tcp_info`, whose layout only grows.
             var info = InlineArray<17, UInt64>(repeating: 0)
             var size = socklen_t(MemoryLayout.size(ofValue: info))
             guard getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_INFO, &info, &size) == 0, size >= 136 else {
                 return nil
             }
-            return (info[16], info[15])
+            // In this order, bytes that arrive in between make no unread ones look read.
+            var unread: Int32 = 0
+            _ = ioctl(descriptor, UInt(FIONREAD), &unread)
+            let received = info[16]
+            return (received - min(received, UInt64(max(0, unread)))..<received, info[15])
         }
 
         /// Nil if the socket is not a TCP connection.
         fileprivate init?(_ descriptor: Int32, port: UInt16, peer: SocketAddress) {
-            guard let (received, confirmed) = Self.counts(of: descriptor) else { return nil }
-            var (unsent, unread): (Int32, Int32) = (0, 0)
+            guard let (unread, confirmed) = Self.counts(of: descriptor) else { return nil }
+            var unsent: Int32 = 0
             _ = ioctl(descriptor, UInt(TIOCOUTQ), &unsent)
-            _ = ioctl(descriptor, UInt(FIONREAD), &unread)
             self.init(
                 descriptor: descriptor, localPort: port, peer: peer.words,
-                bytesReceived: received - min(received, UInt64(max(0, unread))), bytesConfirmed: confirmed,
+                bytesReceived: unread.lowerBound, bytesConfirmed: confirmed,
                 bytesUnconfirmed: Int(unsent))
         }
     }
