@@ -4,11 +4,18 @@ import Platform
 import ReceivingService
 import ZeroMQ
 
+/// Asks the system what waits in the queue of a connection. Tests replace it, since they cannot hold up the thread of libzmq.
+struct SystemQueueReader: Sendable {
+    var unreadBytes: @Sendable (_ descriptor: Int32) -> Range<UInt64>?
+
+    static let system = SystemQueueReader(unreadBytes: TCPConnection.unreadBytes)
+}
+
 extension DetectorLoop {
     /// What waits in the system's queues of the largest connections.
     var unreadBytes: [UnreadBytes] {
         largestConnections.compactMap { descriptor in
-            TCPConnection.unreadBytes(of: descriptor).map { UnreadBytes(connection: descriptor, positions: $0) }
+            systemQueue.unreadBytes(descriptor).map { UnreadBytes(connection: descriptor, positions: $0) }
         }
     }
 

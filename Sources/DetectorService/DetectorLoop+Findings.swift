@@ -36,4 +36,14 @@ extension DetectorLoop {
                 metadata: ["seconds": "\(time.nanoseconds.seconds)"])
         }
     }
+
+    mutating func warnOfUnreadHeartbeats(at now: Instant) {
+        pauseLog.count("unread", at: now) { [logger] count in
+            logger.warning(
+                "heartbeats of a large connection have been unread for a second; its nodes may be suspected although they are alive",
+                metadata: [
+                    "count": "\(count)", "advice": "give the detector more processor time, or use more shards",
+                ])
+        }
+    }
 }

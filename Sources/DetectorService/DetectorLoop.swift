@@ -63,6 +63,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     var connections = Connections()
     /// Their descriptors, as of the last flush.
     private(set) var largestConnections: [Int32] = []
+    let systemQueue: SystemQueueReader
     let recording: RecordingSession
     var recorder: Recorder?
     /// Offset from instants to civil time, in nanoseconds. It changes rarely, and each change is recorded, so that
@@ -110,8 +111,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         newNodes: ServiceConfiguration.NewNodeRate?, delivered: DeliveredBytes,
         labels: NodeLabels, selectionPauses: [SelectionPause], maintenance: MaintenancePlan,
         source: LocalSource?, access: AccessControl, clocks: ServiceClocks,
-        logger: Logger,
-        stop: WakeUp
+        systemQueue: SystemQueueReader, logger: Logger, stop: WakeUp
     ) throws {
         (self.labels, self.selectionPauses, self.maintenance) = (labels, selectionPauses, maintenance)
         (self.source, publishers, audit) = (source, PublisherGate(access), access.audit)
@@ -127,7 +127,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         wallOffset = clocks.civilOffset
         (self.requests, self.publisher, self.report) = (requests, publisher, report)
         (self.limits, self.delivered, self.newNodes) = (limits, delivered, NewNodeGate(newNodes, at: now))
-        (self.clocks, self.logger, self.joinWithin) = (clocks, logger, joinWithin)
+        (self.clocks, self.systemQueue, self.logger, self.joinWithin) = (clocks, systemQueue, logger, joinWithin)
         heartbeats.reserveCapacity(Self.batch)
         self.learnedStateSchedule = learnedStateSchedule
         updateExpectations(at: now)
@@ -251,6 +251,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             case .report(let finding, let now):
                 log(finding, at: now)
                 publisher.put(.notice(.observed(finding), at: now))
+            case .warnOfUnreadHeartbeats(let now): warnOfUnreadHeartbeats(at: now)
             }
         }
         conclusions.removeAll(keepingCapacity: true)

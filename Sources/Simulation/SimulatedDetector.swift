@@ -99,11 +99,11 @@ struct SimulatedDetector<Model: ArrivalModel> {
         }
         applyBatch(at: now)
         let isComplete = next.map { $0.at > start } ?? true
-        detector.hasBacklog = !isComplete
         selfObservation.drained(completely: isComplete, since: now, into: &conclusions)
+        detector.hasBacklog = selfObservation.hasBacklog(at: now)
         applyConclusions()
         if isComplete, selfObservation.mayAdvance(since: now, nextDeadline: detector.nextDeadline, at: now) {
-            detector.advance(to: now, into: &events)
+            detector.advance(to: selfObservation.receivedUntil, into: &events)
         }
         if isComplete, !closed.isEmpty {
             let isReliable = selfObservation.listening(at: now) == .yes

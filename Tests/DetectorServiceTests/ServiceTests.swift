@@ -242,7 +242,10 @@ struct Stage {
     var heartbeats: Endpoint { service.endpoints.heartbeats[0] }
     var control: Endpoint { service.endpoints.control[0] }
 
-    init(clocks: ServiceClocks = .system, _ change: (inout ServiceConfiguration) -> Void = { _ in }) throws {
+    init(
+        clocks: ServiceClocks = .system, systemQueue: SystemQueueReader = .system,
+        _ change: (inout ServiceConfiguration) -> Void = { _ in }
+    ) throws {
         var configuration = ServiceConfiguration()
         configuration.heartbeats = ["tcp://127.0.0.1:*"]
         configuration.events = ["tcp://127.0.0.1:*"]
@@ -255,7 +258,7 @@ struct Stage {
         change(&configuration)
         var logger = Logger(label: "test")
         logger.logLevel = .critical
-        service = try DetectorService(configuration, clocks: clocks, logger: logger)
+        service = try DetectorService(configuration, clocks: clocks, systemQueue: systemQueue, logger: logger)
     }
 
     func publisher(_ node: String, incarnation: UInt32 = 1000) throws -> HeartbeatPublisher {

@@ -13,6 +13,8 @@ package struct SelfObservation: Sendable {
         /// No node could be heard in this time: postpone open deadlines, and learn no gap that reaches into it.
         case ignoreSilence(from: Instant, to: Instant)
         case report(Finding, at: Instant)
+        /// Deadlines no longer wait for heartbeats that have lain in the system's queues for a second. Live nodes may be suspected.
+        case warnOfUnreadHeartbeats(at: Instant)
     }
     package enum Finding: Hashable, Sendable {
         /// The detector was stopped or starved for this long.
@@ -34,9 +36,9 @@ package struct SelfObservation: Sendable {
     static let recoveryTime: Duration = .milliseconds(100)
     /// Upper bound on one extension of a pause while a backlog is drained.
     static let maxExtension: Duration = .seconds(1)
-    /// Shortest sleep while heartbeats wait in the system's queues. Turning at once would take the processor from the thread that
-    /// reads them.
-    private static let minSleepWhileBehind: Duration = .milliseconds(1)
+    /// The sleep while heartbeats wait in the system's queues. Turning at once would take the processor from the thread that reads
+    /// them. A longer sleep would count as timestamp uncertainty, also if the last turn has received them all.
+    private static let sleepWhileBehind: Duration = .milliseconds(1)
     /// Interval of wake-ups that reveal pauses.
     static let tick: Int64 = 100_000_000  // ns
     /// How long nodes may take to reconnect: publishers wait up to 2 s between attempts, plus a random time of up to 2 s.
@@ -81,9 +83,9 @@ package struct SelfObservation: Sendable {
     /// When to wake if nothing arrives: at the next deadline or the end of a recovery, and at each tick, since a late tick
     /// reveals a pause.
     package func nextWakeUp(after now: Instant, deadline: Instant?) -> Instant {
+        guard systemQueues.waitingSince == nil else { return now + Self.sleepWhileBehind }
         let tick = Instant(nanoseconds: (now.nanoseconds / Self.tick + 1) * Self.tick)
-        let wakeUp = min(tick, recoversUntil ?? deadline ?? tick)
-        return systemQueues.waitingSince == nil ? wakeUp : max(wakeUp, now + Self.minSleepWhileBehind)
+        return min(tick, recoversUntil ?? deadline ?? tick)
     }
 
     /// The loop waited in its poller, which was to wake it at `wakeUp` at the latest.
@@ -130,8 +132,8 @@ package struct SelfObservation: Sendable {
 
     /// The caller closed the connections of its nodes, or has not let them connect again yet.
     package mutating func disconnectedNodes(at now: Instant, into conclusions: inout [Conclusion]) {
-        // No time is ignored twice: deadlines move by it.
-        let start = max(now, disconnectedUntil)
+        // What waited in the system's queues is lost with the connections. No time is ignored twice: deadlines move by it.
+        let start = max(systemQueues.waitingSince == nil ? now : receivedUntil, disconnectedUntil)
         (nodesConnectUntil, disconnectedUntil) = (now + Self.reconnectionTime, now + Self.reconnectionTime)
         if start < disconnectedUntil { conclusions.append(.ignoreSilence(from: start, to: disconnectedUntil)) }
     }
@@ -155,7 +157,7 @@ package struct SelfObservation: Sendable {
         into conclusions: inout [Conclusion]
     ) {
         if isComplete {
-            systemQueues.note(unread, at: start)
+            if !systemQueues.note(unread, at: start) { conclusions.append(.warnOfUnreadHeartbeats(at: start)) }
             uncertainty.emptied(at: receivedUntil)
         }
         incompleteSince = isComplete ? nil : incompleteSince ?? start
@@ -220,7 +222,7 @@ package struct SelfObservation: Sendable {
         guard time > Self.recoveryTime else { return }
         incompleteSince = nil  // a pause is no overload
         overload.notePause(until: end)
-        systemQueues.notePause()
+        systemQueues.notePause(time)
         lastPause = (end, recovered)
         conclusions.append(.ignoreSilence(from: start, to: recovered))
         conclusions.append(.report(.paused(time), at: end))

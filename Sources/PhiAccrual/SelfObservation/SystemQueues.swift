@@ -21,7 +21,7 @@ struct SystemQueues {
 
     /// What had arrived until this instant was read, or is waited for no longer.
     private(set) var readUntil: Instant
-    private var mark: (at: Instant, unread: [UnreadBytes])?
+    private var mark: (at: Instant, unread: [UnreadBytes], expiry: Instant)?
 
     init(at now: Instant) { readUntil = now }
 
@@ -29,19 +29,27 @@ struct SystemQueues {
     var waitingSince: Instant? { mark?.at }
 
     /// - Parameter unread: What waited at `now`. A connection that is left out has nothing, or is closed.
-    mutating func note(_ unread: [UnreadBytes], at now: Instant) {
-        guard !unread.isEmpty else { return (readUntil, mark) = (now, nil) }
+    /// - Returns: False if it stopped waiting for bytes that are still unread.
+    mutating func note(_ unread: [UnreadBytes], at now: Instant) -> Bool {
+        guard !unread.isEmpty else {
+            (readUntil, mark) = (now, nil)
+            return true
+        }
         // Another connection that has the number by now has other positions.
         func isUnread(_ marked: UnreadBytes) -> Bool {
             unread.contains { $0.connection == marked.connection && $0.positions.overlaps(marked.positions) }
         }
+        let wasRead = mark?.unread.contains(where: isUnread) != true
         if let mark {
-            if now - mark.at < Self.maxWait, mark.unread.contains(where: isUnread) { return }
+            guard wasRead || now >= mark.expiry else { return true }
             readUntil = mark.at
         }
-        mark = (now, unread)
+        mark = (now, unread, expiry: now + Self.maxWait)
+        return wasRead
     }
 
-    /// Nothing could be read for a while, which must not count as waiting.
-    mutating func notePause() { mark = nil }
+    /// Nothing could be read for this long, which must not count as waiting.
+    mutating func notePause(_ time: Duration) {
+        if let expiry = mark?.expiry { mark?.expiry = expiry + time }
+    }
 }

@@ -61,7 +61,40 @@ import Testing
             }
             #expect(Self.at(now) - turn(at: now, [7: now..<now + 1_000_000]) < .milliseconds(2200))
         }
-        #expect(conclusions.isEmpty)
+        #expect(conclusions.count == 9, "one for each second in which it waited in vain")
+        #expect(conclusions.allSatisfy { if case .warnOfUnreadHeartbeats = $0 { true } else { false } })
+    }
+
+    @Test mutating func `is at most some seconds behind if it is paused more than once a second`() {
+        for now in 0..<20_000 as Range<UInt64> where now % 800 >= 150 {
+            if now % 800 == 150 {
+                let due = Self.at(now - 150)
+                observation.polled(from: due, to: Self.at(now), wakeUp: due, into: &conclusions)
+            }
+            guard Self.at(now) - turn(at: now, [7: now..<now + 1_000_000]) > .seconds(3) else { continue }
+            Issue.record("no deadline was handled in the three seconds before \(now) ms")
+            return
+        }
+    }
+
+    @Test mutating func `ignores the silence of nodes whose unread heartbeats are lost with their connection`() {
+        turn(at: 10, [:])
+        turn(at: 11, [7: 0..<100])
+        observation.disconnectedNodes(at: Self.at(900), into: &conclusions)
+        #expect(conclusions == [.ignoreSilence(from: Self.at(10), to: Self.at(5900))])
+    }
+
+    @Test mutating func `does not take the time between two bursts for uncertainty`() {
+        turn(at: 0, [:])
+        observation.polled(from: Self.at(0), to: Self.at(10), wakeUp: Self.at(100), into: &conclusions)
+        turn(at: 10, [7: 0..<100])  // and the same turn received them
+        let wakeUp = observation.nextWakeUp(after: Self.at(10), deadline: nil)
+        #expect(wakeUp == Self.at(11))
+        observation.polled(from: Self.at(10), to: wakeUp, wakeUp: wakeUp, into: &conclusions)
+        turn(at: 11, [:])
+        observation.polled(from: Self.at(11), to: Self.at(90), wakeUp: Self.at(100), into: &conclusions)
+        turn(at: 90, [:])
+        #expect(observation.timestampUncertainty <= 1_000_000)
     }
 
     @Test mutating func `does not count a pause as waiting`() {
@@ -69,7 +102,8 @@ import Testing
         observation.polled(from: Self.at(5), to: Self.at(5000), wakeUp: Self.at(6), into: &conclusions)
         turn(at: 5000, [7: 0..<200])
         #expect(turn(at: 5200, [7: 50..<300]) == Self.at(0))
-        #expect(turn(at: 5201, [7: 200..<300]) == Self.at(5000))
+        #expect(turn(at: 5201, [7: 200..<300]) == Self.at(5))
+        #expect(turn(at: 5202, [7: 300..<400]) == Self.at(5201))
     }
 
     @Test mutating func `sleeps although a deadline has passed, and does not count that as reading`() {
