@@ -15,7 +15,7 @@ extension DetectorLoop {
     /// What waits in the system's queues of the largest connections.
     var unreadBytes: [UnreadBytes] {
         largestConnections.compactMap { descriptor in
-            systemQueue.unreadBytes(descriptor).map { UnreadBytes(connection: descriptor, positions: $0) }
+            queueReader.unreadBytes(descriptor).map { UnreadBytes(connection: descriptor, positions: $0) }
         }
     }
 

@@ -7,7 +7,7 @@ extension DetectorLoop {
     mutating func log(_ finding: SelfObservation.Finding, at now: Instant) {
         switch finding {
         case .paused(let time):
-            pauseLog.count("paused", at: now) { [logger] count in
+            findingLog.count("paused", at: now) { [logger] count in
                 logger.warning(
                     "detector was paused for \(time.nanoseconds.seconds.formattedDuration); node timeouts extended",
                     metadata: ["seconds": "\(time.nanoseconds.seconds)", "count": "\(count)"])
@@ -38,7 +38,7 @@ extension DetectorLoop {
     }
 
     mutating func warnOfUnreadHeartbeats(at now: Instant) {
-        pauseLog.count("unread", at: now) { [logger] count in
+        findingLog.count("unread", at: now) { [logger] count in
             logger.warning(
                 "heartbeats of a large connection have been unread for a second; its nodes may be suspected although they are alive",
                 metadata: [

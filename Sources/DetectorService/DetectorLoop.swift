@@ -63,7 +63,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     var connections = Connections()
     /// Their descriptors, as of the last flush.
     private(set) var largestConnections: [Int32] = []
-    let systemQueue: SystemQueueReader
+    let queueReader: SystemQueueReader
     let recording: RecordingSession
     var recorder: Recorder?
     /// Offset from instants to civil time, in nanoseconds. It changes rarely, and each change is recorded, so that
@@ -80,7 +80,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private var pendingAdvance: Instant?
     /// What self-observation concluded, until it is applied.
     var conclusions: [SelfObservation.Conclusion] = []
-    var pauseLog = RateLimitedLog<String>()
+    var findingLog = RateLimitedLog<String>()
     var refusalLog = RateLimitedLog<Int32>()
     /// A thread that hears nodes for this loop.
     let source: LocalSource?
@@ -111,7 +111,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         newNodes: ServiceConfiguration.NewNodeRate?, delivered: DeliveredBytes,
         labels: NodeLabels, selectionPauses: [SelectionPause], maintenance: MaintenancePlan,
         source: LocalSource?, access: AccessControl, clocks: ServiceClocks,
-        systemQueue: SystemQueueReader, logger: Logger, stop: WakeUp
+        queueReader: SystemQueueReader, logger: Logger, stop: WakeUp
     ) throws {
         (self.labels, self.selectionPauses, self.maintenance) = (labels, selectionPauses, maintenance)
         (self.source, publishers, audit) = (source, PublisherGate(access), access.audit)
@@ -127,7 +127,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         wallOffset = clocks.civilOffset
         (self.requests, self.publisher, self.report) = (requests, publisher, report)
         (self.limits, self.delivered, self.newNodes) = (limits, delivered, NewNodeGate(newNodes, at: now))
-        (self.clocks, self.systemQueue, self.logger, self.joinWithin) = (clocks, systemQueue, logger, joinWithin)
+        (self.clocks, self.queueReader, self.logger, self.joinWithin) = (clocks, queueReader, logger, joinWithin)
         heartbeats.reserveCapacity(Self.batch)
         self.learnedStateSchedule = learnedStateSchedule
         updateExpectations(at: now)

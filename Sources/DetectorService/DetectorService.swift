@@ -43,7 +43,7 @@ package final class DetectorService: Service {
     init(
         _ configuration: ServiceConfiguration, with source: LocalSource? = nil, http: HTTPBinding = .off,
         access: AccessControl = .localOnly, clocks: ServiceClocks,
-        systemQueue: SystemQueueReader = .system, logger: Logger
+        queueReader: SystemQueueReader = .system, logger: Logger
     ) throws {
         // Before any socket is bound: of two services on one folder, only one may receive heartbeats.
         let recovered = try RecoveredState(of: configuration, logger: logger)
@@ -78,7 +78,7 @@ package final class DetectorService: Service {
             configuration: configuration, recovered: recovered, context: context, source: source, requests: requests,
             publisher: inputs, access: access,
             report: report, limits: limits, delivered: delivered, labels: labels, clocks: clocks,
-            systemQueue: systemQueue, logger: logger, stop: stopDetectorLoop, failure: failure)
+            queueReader: queueReader, logger: logger, stop: stopDetectorLoop, failure: failure)
         let (detectorLoop, bound) = try configuration.model.open(&start)
         self.detectorLoop = detectorLoop
         access.audit.publish { inputs.put(.notice(.access($0), at: MonotonicClock.now)) }
@@ -144,7 +144,7 @@ private struct DetectorLoopStart: ModelVisitor {
     let delivered: DeliveredBytes
     let labels: NodeLabels
     let clocks: ServiceClocks
-    let systemQueue: SystemQueueReader
+    let queueReader: SystemQueueReader
     let logger: Logger
     let stop: WakeUp
     let failure: ThreadFailure
@@ -185,7 +185,7 @@ private struct DetectorLoopStart: ModelVisitor {
             newNodes: configuration.limits.newNodes, delivered: delivered, labels: labels,
             selectionPauses: recovered.selectionPauses(civilOffset: clocks.civilOffset),
             maintenance: MaintenancePlan(configuration.maintenance), source: source, access: access, clocks: clocks,
-            systemQueue: systemQueue, logger: logger,
+            queueReader: queueReader, logger: logger,
             stop: stop)
         try detectorLoop.startRecording(at: MonotonicClock.now)
         let thread = try SocketThread(

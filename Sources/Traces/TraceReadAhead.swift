@@ -28,7 +28,7 @@ package struct TraceReadAhead: ~Copyable {
         return block.rows[position - 1]
     }
 
-    /// Takes the next block, and starts to read the one after it.
+    /// Dequeues the next block, and starts to read the one after it.
     private mutating func advance() {
         work.wait()
         (block, position) = (source.dequeue(), 0)

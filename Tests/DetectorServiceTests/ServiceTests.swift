@@ -243,7 +243,7 @@ struct Stage {
     var control: Endpoint { service.endpoints.control[0] }
 
     init(
-        clocks: ServiceClocks = .system, systemQueue: SystemQueueReader = .system,
+        clocks: ServiceClocks = .system, queueReader: SystemQueueReader = .system,
         _ change: (inout ServiceConfiguration) -> Void = { _ in }
     ) throws {
         var configuration = ServiceConfiguration()
@@ -258,7 +258,7 @@ struct Stage {
         change(&configuration)
         var logger = Logger(label: "test")
         logger.logLevel = .critical
-        service = try DetectorService(configuration, clocks: clocks, systemQueue: systemQueue, logger: logger)
+        service = try DetectorService(configuration, clocks: clocks, queueReader: queueReader, logger: logger)
     }
 
     func publisher(_ node: String, incarnation: UInt32 = 1000) throws -> HeartbeatPublisher {

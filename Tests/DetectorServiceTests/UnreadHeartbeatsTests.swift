@@ -19,7 +19,7 @@ import ZeroMQ
             asked.isSet.store(true, ordering: .relaxed)
             return 0..<1
         }
-        let stage = try Stage(systemQueue: unread) { $0.limits.newNodes = nil }
+        let stage = try Stage(queueReader: unread) { $0.limits.newNodes = nil }
         defer { stage.service.stop() }
         var client = try ControlClient(endpoint: stage.control)
         let socket = try Socket(.publish, in: Context())

@@ -58,8 +58,8 @@ package struct SelfObservation: Sendable {
     private var clocks = ClockWatch()
     /// Until when nodes may still be looking for the detector, and give up connections on the way.
     private var nodesConnectUntil: Instant
-    /// Until when silence is ignored because the nodes lost their connections.
-    private var disconnectedUntil = Instant(nanoseconds: .min)
+    /// The latest end of a time in which silence is ignored.
+    private var endOfIgnoredTime = Instant(nanoseconds: .min)
     /// How far a thread had come that hears nodes for the caller, when it fell behind.
     private var sourceLateSince: Instant?
     /// A thread that does not return must not keep other nodes from being suspected.
@@ -83,7 +83,8 @@ package struct SelfObservation: Sendable {
     /// When to wake if nothing arrives: at the next deadline or the end of a recovery, and at each tick, since a late tick
     /// reveals a pause.
     package func nextWakeUp(after now: Instant, deadline: Instant?) -> Instant {
-        guard systemQueues.waitingSince == nil else { return now + Self.sleepWhileBehind }
+        // Not during a recovery, which each late wake-up would begin again.
+        if systemQueues.waitingSince != nil, recoversUntil == nil { return now + Self.sleepWhileBehind }
         let tick = Instant(nanoseconds: (now.nanoseconds / Self.tick + 1) * Self.tick)
         return min(tick, recoversUntil ?? deadline ?? tick)
     }
@@ -133,9 +134,9 @@ package struct SelfObservation: Sendable {
     /// The caller closed the connections of its nodes, or has not let them connect again yet.
     package mutating func disconnectedNodes(at now: Instant, into conclusions: inout [Conclusion]) {
         // What waited in the system's queues is lost with the connections. No time is ignored twice: deadlines move by it.
-        let start = max(systemQueues.waitingSince == nil ? now : receivedUntil, disconnectedUntil)
-        (nodesConnectUntil, disconnectedUntil) = (now + Self.reconnectionTime, now + Self.reconnectionTime)
-        if start < disconnectedUntil { conclusions.append(.ignoreSilence(from: start, to: disconnectedUntil)) }
+        let start = max(systemQueues.waitingSince == nil ? now : receivedUntil, endOfIgnoredTime)
+        nodesConnectUntil = now + Self.reconnectionTime
+        if start < nodesConnectUntil { ignoreSilence(from: start, to: nodesConnectUntil, into: &conclusions) }
     }
 
     // MARK: Receiving
@@ -222,9 +223,9 @@ package struct SelfObservation: Sendable {
         guard time > Self.recoveryTime else { return }
         incompleteSince = nil  // a pause is no overload
         overload.notePause(until: end)
-        systemQueues.notePause(time)
+        systemQueues.notePause(time, until: end)
         lastPause = (end, recovered)
-        conclusions.append(.ignoreSilence(from: start, to: recovered))
+        ignoreSilence(from: start, to: recovered, into: &conclusions)
         conclusions.append(.report(.paused(time), at: end))
     }
 
@@ -241,7 +242,12 @@ package struct SelfObservation: Sendable {
         // Each extension is as long as the time since the pause, because it costs a scan of every node. It is bounded,
         // because an extension that is too long delays every suspicion.
         let until = now + max(Self.recoveryTime, min(Self.maxExtension, now - end))
-        conclusions.append(.ignoreSilence(from: ignoredUntil, to: until))
+        ignoreSilence(from: ignoredUntil, to: until, into: &conclusions)
         lastPause = (end, until)
+    }
+
+    private mutating func ignoreSilence(from start: Instant, to end: Instant, into conclusions: inout [Conclusion]) {
+        endOfIgnoredTime = max(endOfIgnoredTime, end)
+        conclusions.append(.ignoreSilence(from: start, to: end))
     }
 }

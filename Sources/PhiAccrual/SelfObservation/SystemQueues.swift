@@ -49,7 +49,7 @@ struct SystemQueues {
     }
 
     /// Nothing could be read for this long, which must not count as waiting.
-    mutating func notePause(_ time: Duration) {
-        if let expiry = mark?.expiry { mark?.expiry = expiry + time }
+    mutating func notePause(_ time: Duration, until end: Instant) {
+        if let expiry = mark?.expiry { mark?.expiry = min(expiry + time, end + Self.maxWait) }
     }
 }

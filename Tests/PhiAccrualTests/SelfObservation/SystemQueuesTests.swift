@@ -84,7 +84,36 @@ import Testing
         #expect(conclusions == [.ignoreSilence(from: Self.at(10), to: Self.at(5900))])
     }
 
-    @Test mutating func `does not take the time between two bursts for uncertainty`() {
+    @Test mutating func `does not ignore a pause again when the connections are closed after it`() {
+        turn(at: 10, [:])
+        turn(at: 11, [7: 0..<100])
+        observation.polled(from: Self.at(11), to: Self.at(60_000), wakeUp: Self.at(12), into: &conclusions)
+        conclusions = []
+        observation.disconnectedNodes(at: Self.at(60_000), into: &conclusions)
+        #expect(conclusions == [.ignoreSilence(from: Self.at(60_100), to: Self.at(65_000))])
+    }
+
+    @Test mutating func `handles deadlines under a quota that stops it for 20 ms of every 100`() {
+        var now: UInt64 = 0
+        while now < 10_000 {
+            let wakeUp = observation.nextWakeUp(after: Self.at(now), deadline: nil)
+            let due = UInt64(wakeUp.nanoseconds / 1_000_000)
+            let awake = (30..<50).contains(due % 100) ? due / 100 * 100 + 50 : due
+            observation.polled(from: Self.at(now), to: Self.at(awake), wakeUp: wakeUp, into: &conclusions)
+            now = awake
+            turn(at: now, [7: now..<now + 1_000_000])
+        }
+        #expect(handledUntil > Self.at(7000))
+    }
+
+    @Test mutating func `waits no longer because another thread was late`() {
+        observation.heardThrough(Self.at(0), at: Self.at(20_000), into: &conclusions)
+        turn(at: 20_000, [7: 0..<100])
+        observation.heardThrough(Self.at(20_001), at: Self.at(20_001), into: &conclusions)
+        #expect(turn(at: 21_001, [7: 0..<100]) == Self.at(20_000))
+    }
+
+    @Test mutating func `does not count the time between two bursts as uncertainty`() {
         turn(at: 0, [:])
         observation.polled(from: Self.at(0), to: Self.at(10), wakeUp: Self.at(100), into: &conclusions)
         turn(at: 10, [7: 0..<100])  // and the same turn received them
