@@ -272,7 +272,7 @@ let package = Package(
         .target(
             name: "CommandSupport",
             dependencies: [
-                "PhiAccrual", "Platform", "ZeroMQ", "EventLoop",
+                "ChildProcesses", "PhiAccrual", "Platform", "ZeroMQ", "EventLoop",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ],
