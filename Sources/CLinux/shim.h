@@ -10,6 +10,7 @@
 #if defined(__linux__)
 #include <spawn.h>
 #include <stdint.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -24,6 +25,9 @@ static inline void phi_set_time_slice(int32_t niceness, uint64_t nanoseconds) {
     } attributes = {.size = sizeof attributes, .flags = 0x08 /* SCHED_FLAG_KEEP_POLICY */, .niceness = niceness, .runtime = nanoseconds};
     syscall(SYS_sched_setattr, 0, &attributes, 0);
 }
+
+// Swift cannot call prctl(2), which has a variable number of arguments.
+static inline void phi_become_subreaper(void) { prctl(PR_SET_CHILD_SUBREAPER, 1UL, 0UL, 0UL, 0UL); }
 
 // Closes all files but the standard streams in a new process. glibc has the function since 2.34, and Swift does not see it.
 static inline void phi_spawn_close_other_files(posix_spawn_file_actions_t *actions) {

@@ -1,12 +1,14 @@
 import Platform
 import PlatformFoundation
 
-/// Starts a program, which is looked up in PATH, as the leader of a new process group.
+/// Starts a program, which is looked up in PATH, as the leader of a new process group. It is in the `ChildTable` until the caller removes it.
 /// - Parameters:
 ///   - environment: Variables in addition to our own environment.
 ///   - input: Its standard input; nil: the same as for this process, and so for `output`.
+///   - inheritsFiles: Whether it gets the other open files that this process has inherited.
 func startGroupLeader(
-    _ arguments: [String], adding environment: [String: String] = [:], input: Int32? = nil, output: Int32? = nil
+    _ arguments: [String], adding environment: [String: String] = [:], input: Int32? = nil, output: Int32? = nil,
+    inheritsFiles: Bool = false
 ) throws(CannotRun) -> pid_t {
     var process = pid_t()
     let program = arguments.first ?? ""
@@ -14,12 +16,14 @@ func startGroupLeader(
     func spawn(_ arguments: borrowing CStrings, _ variables: borrowing CStrings) -> Int32 {
         spawnGroupLeader(
             &process, program, arguments: arguments.pointers, environment: variables.pointers, input: input,
-            output: output)
+            output: output, inheritsFiles: inheritsFiles)
     }
     let variables = ProcessInfo.processInfo.environment.merging(environment) { $1 }.map { "\($0)=\($1)" }
-    let code = spawn(CStrings(arguments), CStrings(variables))
-    guard code == 0 else { throw CannotRun(path: program, reason: String(cString: strerror(code))) }
-    return process
+    return try ChildTable.add { () throws(CannotRun) in
+        let code = spawn(CStrings(arguments), CStrings(variables))
+        guard code == 0 else { throw CannotRun(path: program, code: code) }
+        return process
+    }
 }
 
 /// A null-terminated array of C strings.
@@ -33,6 +37,14 @@ private struct CStrings: ~Copyable {
 package struct CannotRun: Error, CustomStringConvertible {
     package let path: String
     package let reason: String
+    /// As in shells: 127 if the program was not found, otherwise 126.
+    package private(set) var exitStatus: Int32 = 126
+
     package init(path: String, reason: String) { (self.path, self.reason) = (path, reason) }
+    /// - Parameter code: The `errno`.
+    init(path: String, code: Int32) {
+        self.init(path: path, reason: String(cString: strerror(code)))
+        if code == ENOENT { exitStatus = 127 }
+    }
     package var description: String { "cannot run \(path): \(reason)" }
 }

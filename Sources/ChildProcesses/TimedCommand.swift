@@ -74,8 +74,11 @@ package struct TimedCommand: Sendable {
         defer { timer.cancel() }
         let (status, wasSignalled) = process.waitForEnd()
         // A probe may have succeeded just before.
-        if wasSignalled, !isProbe || status != 0 { return .overtime(timeLimit) }
-        return status & 0x7f == 0 ? .exited(status >> 8 & 0xff) : .killed(signal: status & 0x7f)
+        if wasSignalled, !isProbe || status != .exited(0) { return .overtime(timeLimit) }
+        return switch status {
+        case .exited(let code): .exited(code)
+        case .killed(let signal): .killed(signal: signal)
+        }
     }
 
     /// Held from the creation of a pipe until no other command can inherit it. A command that reads its input to the
@@ -96,19 +99,14 @@ package struct TimedCommand: Sendable {
     /// The read end of a pipe that already contains all of `bytes`, so no thread has to stay to write them. Many events do not fit in
     /// a pipe, and go through a file without a name.
     private func readingEnd(of bytes: [UInt8]) throws(CannotRun) -> Int32 {
-        var ends: [Int32] = [-1, -1]
-        guard pipe(&ends) == 0 else {
-            throw CannotRun(
-                path: program, reason: "cannot create a pipe for its input: \(String(cString: strerror(errno)))")
-        }
-        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-        _ = fcntl(ends[1], F_SETFL, O_NONBLOCK)
-        defer { close(ends[1]) }
-        guard write(ends[1], bytes, bytes.count) == bytes.count else {
-            close(ends[0])
+        let ends = try PipeEnds()
+        _ = fcntl(ends.writing, F_SETFL, O_NONBLOCK)
+        defer { close(ends.writing) }
+        guard write(ends.writing, bytes, bytes.count) == bytes.count else {
+            close(ends.reading)
             return try unnamedFile(with: bytes)
         }
-        return ends[0]
+        return ends.reading
     }
 
     private func unnamedFile(with bytes: [UInt8]) throws(CannotRun) -> Int32 {
@@ -184,8 +182,8 @@ private final class CommandProcess: Sendable {
         }
     }
 
-    /// - Returns: The status as `waitpid` reports it, and whether the process group was signalled before the end.
-    func waitForEnd() -> (status: Int32, wasSignalled: Bool) {
+    /// - Returns: How the program ended, and whether the process group was signalled before the end.
+    func waitForEnd() -> (status: ExitStatus, wasSignalled: Bool) {
         // Wait without reaping first: the identifier stays reserved until the process is reaped, so no other process is
         // signalled.
         var end = siginfo_t()
@@ -195,8 +193,6 @@ private final class CommandProcess: Sendable {
             if state == .asked || isProbe { kill(-identifier, SIGKILL) }  // processes that outlived the program
             return state == .asked
         }
-        var status: Int32 = 0
-        while waitpid(identifier, &status, 0) < 0, errno == EINTR {}
-        return (status, wasSignalled)
+        return (ChildTable.reap(identifier), wasSignalled)
     }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ChildProcesses
 import PhiAccrual
 import Platform
 
@@ -9,6 +10,9 @@ extension ParsableCommand {
     package static func runAsProgram(_ arguments: [String]? = nil) async {
         // The program that reads our output may end first. `Console` handles that where it writes.
         signal(SIGPIPE, SIG_IGN)
+        // If our parent process ignored SIGCHLD, we would not learn how a child ended.
+        signal(SIGCHLD, SIG_DFL)
+        InitProcess.setUpIfCurrent()
         var command: any ParsableCommand
         do {
             command = try parseAsRoot(arguments)

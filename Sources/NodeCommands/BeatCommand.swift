@@ -15,16 +15,19 @@ package struct BeatCommand: AsyncParsableCommand {
             The command runs until SIGTERM or SIGINT. It then sends a goodbye, so that detectors do not suspect the \
             node. After SIGKILL there is no goodbye, and the node is suspected.
 
-            With --while, it starts a program and sends heartbeats as long as the program runs. If the program fails, \
-            there is no goodbye, and 'phi beat' ends with the exit status of the program. When 'phi beat' ends, the \
-            program ends too, even if 'phi beat' was killed.
+            With a program after --, or a shell command in --while, it sends heartbeats as long as that runs, and ends with \
+            its exit status. If the program fails or cannot be started, detectors get a failure report and suspect the node at \
+            once. If 'phi beat' is killed, the program ends too.
+
+            Signals are passed on to the program, so SIGHUP can reload it. After SIGTERM, SIGINT, or the time of --for, \
+            heartbeats continue until all processes of the program's group have ended. The node then says goodbye.
 
             With --lines, each line of standard input is a heartbeat of the node that it names. So any program that prints \
             can report nodes. When the input ends, there is no goodbye, \
             because the nodes may still run.
 
             Examples:
-              phi beat --group edge --node edge-1 --every 1s --while ./my-service
+              phi beat --group edge --node edge-1 --every 1s -- ./my-service --port 8080
               mosquitto_sub -v -t 'fleet/+/state' | phi beat --group fleet --lines --pattern 'fleet/([^/]+)/'
             """)
 
@@ -61,13 +64,22 @@ package struct BeatCommand: AsyncParsableCommand {
     var label: [Label] = []
     @Option(
         name: .customLong("while"),
-        help: ArgumentHelp("Run this shell command, and stop when it ends.", valueName: "command"))
+        help: ArgumentHelp("Run this shell command as the program.", valueName: "command"))
     var command: String?
     @Option(
         name: .customLong("for"), help: ArgumentHelp("Stop after this time, with a goodbye.", valueName: "duration"),
         transform: Parsing.duration)
     var time: Duration?
+    @Option(
+        help: ArgumentHelp(
+            "Send SIGKILL to the program's processes if they still run this long after a stop, or after the program's end (default: no limit).",
+            valueName: "duration"), transform: Parsing.duration)
+    var stopTimeout: Duration?
     @OptionGroup(title: "Security") var keys: KeyOptions
+    @Argument(
+        parsing: .postTerminator,
+        help: ArgumentHelp("After --: a program and its arguments, to run without a shell.", valueName: "program"))
+    var arguments: [String] = []
 
     package func validate() throws {
         guard lines || node != nil else {
@@ -77,11 +89,28 @@ package struct BeatCommand: AsyncParsableCommand {
         if lines, let option = [node.map { _ in "--node" }, command.map { _ in "--while" }].compactMap(\.self).first {
             throw ValidationError("\(option) cannot be combined with --lines: leave one of them out")
         }
+        try validateProgram()
         guard lines || pattern == nil else { throw ValidationError("--pattern needs --lines") }
         _ = try Parsing.explained {
             _ = try LinePattern(pattern)
             return try announcement
         }
+    }
+    private func validateProgram() throws {
+        // An empty variable in a script must not give a node that is healthy without its program.
+        if arguments.first?.isEmpty ?? (CommandLine.arguments.last == "--") {
+            throw ValidationError("the program after -- is missing: name it, or leave -- out")
+        }
+        if !arguments.isEmpty, lines || command != nil {
+            throw ValidationError(
+                "a program after -- cannot be combined with \(lines ? "--lines" : "--while"): leave one of them out")
+        }
+        if stopTimeout != nil, program == nil {
+            throw ValidationError("--stop-timeout needs a program: name it after --, or use --while")
+        }
+    }
+    private var program: Program? {
+        arguments.isEmpty ? command.map(Program.init(shell:)) : Program(arguments: arguments)
     }
     private var announcement: NodeAnnouncement {
         get throws {
@@ -96,38 +125,73 @@ package struct BeatCommand: AsyncParsableCommand {
 
     package func run() async throws {
         if lines { return try await runLines() }
+        if let program { return try await run(program) }
+        let signals = await trapStopSignals()
+        let publisher = try startPublisher()
+        await untilStopped(by: signals) { await waitForTimeLimit(reportingOn: publisher) }
+        await publisher.leave()
+    }
+
+    private func run(_ program: Program) async throws {
+        let supervisor = try Supervisor()
+        let publisher = try startPublisher()
+        let events: AsyncStream<Supervisor.Event>
+        do {
+            events = try supervisor.start(program, stopTimeout: stopTimeout)
+        } catch {
+            await publisher.fail()
+            Console.error("\(error)")
+            throw ExitCode(error.exitStatus)
+        }
+        let timeLimit = Task {
+            try await Task.sleep(for: time ?? .forever)
+            supervisor.stop()
+        }
+        let missingDetector = Task { await reportMissingDetector(of: publisher) }
+        let serviceManager = Task { await Self.reportToServiceManager() }
+        var status: Int32 = 0
+        for await event in events {
+            switch event {
+            case .finished, .failed:
+                missingDetector.cancel()
+                if event == .failed { await publisher.fail() } else { await publisher.leave() }
+            case .waitingForGroup:
+                Console.note("the program has ended; waiting for the other processes of its group")
+            case .killed(let timeout):
+                let time = timeout.nanoseconds.seconds.formattedDuration
+                Console.error(
+                    "sent SIGKILL to the program's processes: they did not end within \(time) (--stop-timeout)")
+            case .ended(let code): status = code
+            }
+        }
+        timeLimit.cancel()
+        serviceManager.cancel()
+        await serviceManager.value
+        if status != 0 { throw ExitCode(status) }
+    }
+
+    private func startPublisher() throws -> HeartbeatPublisher {
         let announcement = try announcement
         let identity = announcement.identity
         var configuration = HeartbeatPublisher.Configuration(identity: identity, interval: every ?? .seconds(1))
         (configuration.connect, configuration.bind) = try keys.secured(connect: detectors, bind: bind)
         configuration.labels = announcement.labels
-        // Start the command before signals are trapped, so that it inherits their default handling.
-        let process = try command.map {
-            try ChildProcess(ChildProcess.ownProgram, ["supervise", "--parent", "\(getpid())", "--", $0])
-        }
-        let publisher: HeartbeatPublisher
-        do { publisher = try HeartbeatPublisher(configuration) } catch {
-            process?.terminate()
-            throw error
-        }
+        let publisher = try HeartbeatPublisher(configuration)
         for endpoint in publisher.boundEndpoints { Console.note("publishing heartbeats of \(identity) at \(endpoint)") }
         try configuration.connect.reportSecurityProblems(
             as: .publish, unless: { [weak publisher] in publisher?.isSubscribed ?? true })
-        await untilStopped { [self, time] in
-            await withTaskGroup { group in
-                group.addTask { try? await Task.sleep(for: time ?? .forever) }
-                if let process { group.addTask { await process.end() } }
-                group.addTask { await reportMissingDetector(of: publisher) }
-                group.addTask { await Self.reportToServiceManager() }
-                await group.next()
-                group.cancelAll()
-            }
+        return publisher
+    }
+
+    /// Returns after the time of `--for`, or when cancelled.
+    private func waitForTimeLimit(reportingOn publisher: HeartbeatPublisher) async {
+        await withTaskGroup { group in
+            group.addTask { try? await Task.sleep(for: time ?? .forever) }
+            group.addTask { await reportMissingDetector(of: publisher) }
+            group.addTask { await Self.reportToServiceManager() }
+            await group.next()
+            group.cancelAll()
         }
-        if let status = process?.failure {
-            publisher.stop()
-            throw ExitCode(status)
-        }
-        await publisher.leave()
     }
 }
 

@@ -1,13 +1,12 @@
 import ArgumentParser
 import ChildProcesses
 import CommandSupport
-import Dispatch
 import Platform
 
-/// Runs the command of `phi beat --while`, and ends it with all its processes when `phi beat` is gone, even after SIGKILL.
+/// Runs a shell command, and ends it with all its processes when the parent is gone, even after SIGKILL.
 package struct SuperviseCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "supervise", abstract: "Run the command of 'phi beat --while', and end it when that is gone.",
+        commandName: "supervise", abstract: "Run a shell command, and end it when the parent process is gone.",
         shouldDisplay: false)
 
     @Option(help: "Process to watch.")
@@ -18,23 +17,17 @@ package struct SuperviseCommand: AsyncParsableCommand {
     /// How often to look for the parent. No signal tells of its end reliably: Linux sends one when the thread ends that started
     /// this process.
     private static let interval: Duration = .milliseconds(200)
-    /// Time from SIGTERM to SIGKILL.
-    private static let grace = 5.0  // s
 
     package init() {}
 
     package func run() async throws {
-        let signals = await trapStopSignals()
-        let process = try ChildProcess(shell: command)
-        await untilStopped(by: signals) { [parent] in
-            await withTaskGroup { group in
-                group.addTask { await process.end() }
-                group.addTask { while getppid() == parent, (try? await Task.sleep(for: Self.interval)) != nil {} }
-                await group.next()
-                group.cancelAll()  // asks the command to end, and waits for it
-                DispatchQueue.global().asyncAfter(deadline: .now() + Self.grace) { process.crash() }
-            }
+        let supervisor = try Supervisor()
+        let events = try supervisor.start(Program(shell: command), stopTimeout: .seconds(5))
+        let watch = Task { [parent] in
+            while getppid() == parent { try await Task.sleep(for: Self.interval) }
+            supervisor.stop()
         }
-        if let status = process.failure { throw ExitCode(status) }
+        defer { watch.cancel() }
+        for await case .ended(let status) in events where status != 0 { throw ExitCode(status) }
     }
 }

@@ -16,9 +16,9 @@ struct PhiBeat: AsyncParsableCommand {
     func run() async throws { try await beat.run() }
 
     static func main() async {
-        // With --while, the program starts itself again. A subcommand would need the required options of this command.
+        // To run a program, this one starts itself again. A subcommand would need the required options of this command.
         let arguments = CommandLine.arguments.dropFirst()
-        guard arguments.first == SuperviseCommand.configuration.commandName else { return await runAsProgram() }
-        await SuperviseCommand.runAsProgram(Array(arguments.dropFirst()))
+        guard arguments.first == GuardGroupCommand.configuration.commandName else { return await runAsProgram() }
+        await GuardGroupCommand.runAsProgram(Array(arguments.dropFirst()))
     }
 }

@@ -106,7 +106,11 @@ struct DetectorCost {
             "PROGRAM": program
         ]) { $1 }
         (process.standardOutput, process.standardError) = (FileHandle.nullDevice, FileHandle.nullDevice)
-        try process.run()
+        process.terminationHandler = { ChildTable.remove($0.processIdentifier) }
+        _ = try ChildTable.add {
+            try process.run()
+            return process.processIdentifier
+        }
         return process
     }
 

@@ -76,8 +76,6 @@ final class EventHooks: Sendable {
     {
         (self.plan, self.file, self.onError) = (plan, file, onError)
         state = Mutex(State(queue: KeyedSerialQueue(atOnce: plan.jobs, capacity: Self.backlog), cursor: cursor))
-        // If our parent process ignored SIGCHLD, we would not learn how a command ended.
-        signal(SIGCHLD, SIG_DFL)
     }
 
     // MARK: Events

@@ -50,7 +50,6 @@ struct LeadCommand: AsyncParsableCommand {
             throw ValidationError("leaders need a cluster: add --cluster and --etcd")
         }
         let signals = await trapStopSignals()
-        signal(SIGCHLD, SIG_DFL)  // otherwise we might not learn how a command ended
         let (items, feed) = AsyncStream<LeaderFeed.Item>.makeStream()
         let thread = try SubscriberThread { [group] stop in
             defer { feed.finish() }

@@ -23,7 +23,7 @@ struct Phi: AsyncParsableCommand {
             TuneCommand.self, PlanCommand.self, KeygenCommand.self, KeyCommand.self,
             PauseCommand.self, ResumeCommand.self, ForgetCommand.self, RecordCommand.self, ReplayCommand.self,
             CompareCommand.self, SimulateCommand.self, SimulateGossipCommand.self, FitCommand.self, DemoCommand.self,
-            SuperviseCommand.self,
+            SuperviseCommand.self, GuardGroupCommand.self,
         ])
 
     static func main() async { await runAsProgram() }

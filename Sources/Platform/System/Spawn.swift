@@ -3,18 +3,19 @@
 #endif
 
 /// Starts a program, which is looked up in PATH, as a process group leader. `input` is its standard input, and `output` takes its
-/// output; nil passes on those of this process. Our other files are closed. No signal is blocked, and SIGTERM, SIGINT, and SIGPIPE are not ignored.
+/// output; nil passes on those of this process. No signal is blocked, and SIGTERM, SIGINT, and SIGPIPE are not ignored.
 ///
 /// - Parameters:
 ///   - arguments: C strings that end with nil, and so does `environment`.
+///   - inheritsFiles: Whether it gets our other files that are not marked close-on-exec.
 /// - Returns: 0, or the `errno`.
 package func spawnGroupLeader(
     _ process: inout pid_t, _ path: String, arguments: [UnsafeMutablePointer<CChar>?],
-    environment: [UnsafeMutablePointer<CChar>?], input: Int32?, output: Int32?
+    environment: [UnsafeMutablePointer<CChar>?], input: Int32?, output: Int32?, inheritsFiles: Bool
 ) -> Int32 {
     #if canImport(Darwin)
         var (actions, attributes): (posix_spawn_file_actions_t?, posix_spawnattr_t?) = (nil, nil)
-        let closingOthers = POSIX_SPAWN_CLOEXEC_DEFAULT
+        let closingOthers = inheritsFiles ? 0 : POSIX_SPAWN_CLOEXEC_DEFAULT
     #else
         var (actions, attributes) = (posix_spawn_file_actions_t(), posix_spawnattr_t())
         let closingOthers: Int32 = 0
@@ -29,7 +30,8 @@ package func spawnGroupLeader(
     posix_spawn_file_actions_adddup2(&actions, output ?? STDOUT_FILENO, STDOUT_FILENO)
     posix_spawn_file_actions_adddup2(&actions, output ?? STDERR_FILENO, STDERR_FILENO)
     #if os(Linux)
-        phi_spawn_close_other_files(&actions)  // the sockets of SwiftNIO are not marked close-on-exec
+        // The sockets of SwiftNIO are not marked close-on-exec.
+        if !inheritsFiles { phi_spawn_close_other_files(&actions) }
     #endif
     var (none, defaulted) = (sigset_t(), sigset_t())
     sigemptyset(&none)
@@ -41,6 +43,28 @@ package func spawnGroupLeader(
     let flags = Int32(POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF) | closingOthers
     posix_spawnattr_setflags(&attributes, Int16(flags))
     return posix_spawnp(&process, path, &actions, &attributes, arguments, environment)
+}
+
+/// Makes this process the parent of its orphaned descendants, which it must then reap. Only Linux can do that.
+package func becomeSubreaper() {
+    #if os(Linux)
+        phi_become_subreaper()
+    #endif
+}
+
+/// Waits until a child has ended, and does not reap it. Nil if this process has no child.
+package func waitForEndedChild() -> pid_t? {
+    var child = siginfo_t()
+    while waitid(P_ALL, 0, &child, WEXITED | WNOWAIT) < 0 {
+        guard errno == EINTR else { return nil }
+    }
+    #if canImport(Darwin)
+        return child.si_pid
+    #elseif canImport(Musl)
+        return child.__si_fields.__si_common.__first.__piduid.si_pid
+    #else
+        return child._sifields._sigchld.si_pid
+    #endif
 }
 
 /// The file of this program; nil if the system does not say.

@@ -37,6 +37,7 @@ package enum Terminal {
                 Terminal.restore()
                 signal(number, SIG_DFL)
                 raise(number)
+                if getpid() == 1 { _exit(128 + number) }  // the kernel discards the signal for process 1
             }
         }
         signal(SIGTSTP) { _ in

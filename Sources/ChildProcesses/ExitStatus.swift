@@ -1,0 +1,21 @@
+/// How a process ended.
+package enum ExitStatus: Hashable, Sendable {
+    case exited(Int32)
+    case killed(signal: Int32)
+
+    /// - Parameter waitStatus: From `waitpid`, for a process that has ended.
+    init(waitStatus: Int32) {
+        self = waitStatus & 0x7f == 0 ? .exited(waitStatus >> 8 & 0xff) : .killed(signal: waitStatus & 0x7f)
+    }
+
+    /// As shells report it: 128 + n for signal n.
+    package var code: Int32 {
+        switch self {
+        case .exited(let code): code
+        case .killed(let signal): 128 + signal
+        }
+    }
+
+    /// Whether one of these signals ended the process. Shells and the JVM catch the signal, and then exit with its code.
+    func isCaused(by signals: Set<Int32>) -> Bool { signals.contains(code - 128) }
+}

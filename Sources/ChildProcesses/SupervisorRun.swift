@@ -1,0 +1,137 @@
+import Platform
+
+/// The thread of a `Supervisor`, from the start of the program until its process group is gone.
+struct SupervisorRun {
+    private let program: Program
+    private let group: ProcessGroup
+    private let signals: SignalQueue
+    private let stopTimeout: Duration?
+    private let emit: (Supervisor.Event) -> Void
+    private let jobControl: JobControl?
+
+    /// The signals with which a stop was requested.
+    private var stopSignals: Set<Int32> = []
+    /// When the stop timeout began.
+    private var stopStart: ContinuousClock.Instant?
+    private var killTime: ContinuousClock.Instant?
+    private var hasProgramEnded = false
+
+    /// The signals of which a process may die in a clean stop. The reader in a pipeline may end first.
+    private static let signalsOfStop: Set = [SIGTERM, SIGINT, SIGPIPE]
+    /// No signal announces that a group has become empty.
+    private static let pollInterval: Duration = .milliseconds(50)
+    /// A service manager, or a shutdown, signals every process. The program may end of that before our own signal arrives.
+    private static let signalSkew: Duration = .milliseconds(100)
+    /// Time after which a process that should be gone is unusual.
+    private static let usualExitTime: Duration = .seconds(1)
+
+    init(
+        _ program: Program, in group: ProcessGroup, signals: SignalQueue, stopTimeout: Duration?,
+        emit: @escaping (Supervisor.Event) -> Void
+    ) {
+        (self.program, self.group, self.signals) = (program, group, signals)
+        (self.stopTimeout, self.emit) = (stopTimeout, emit)
+        jobControl = JobControl(for: group)
+    }
+
+    /// - Returns: The exit status for this process.
+    mutating func supervise() -> Int32 {
+        unblockSignalsOfCurrentThread()
+        if jobControl != nil { signals.trap(SIGTSTP) }
+        defer { jobControl?.end() }
+        ChildTable.track(group: group.leader)
+        var status = waitForProgram()
+        if stopSignals.isEmpty, status.isCaused(by: [SIGTERM, SIGINT]) { lookForStopRequest(behind: status) }
+        if stopSignals.isEmpty { jobControl?.reclaimTerminal() }
+        stopStart = stopStart ?? .now
+
+        // A process that is left over must not make the node look healthy, so the outcome does not wait for the group.
+        let isRequested = !stopSignals.isEmpty && !isCrash(status)
+        if !isRequested { emit(status.code == 0 ? .finished : .failed) }
+        // SIGINT is not enough: a shell lets the commands that it starts with `&` ignore it.
+        if isRequested || status.code != 0, !stopSignals.contains(SIGTERM) { group.stop(with: SIGTERM) }
+        waitForGroup(isExpected: isRequested)
+        let lastOrphan = ChildTable.stopTracking(group: group.leader)
+        guard isRequested else { return status.code }
+
+        // The shell ends at once, and leaves us the command that shuts down.
+        if program.isBehindShell, status.isCaused(by: stopSignals), let lastOrphan { status = lastOrphan }
+        emit(isCrash(status) ? .failed : .finished)
+        if killTime != nil { return 128 + SIGKILL }
+        return status.isCaused(by: Self.signalsOfStop) ? 0 : status.code
+    }
+
+    /// Whether a signal killed the process that is no part of a stop.
+    private func isCrash(_ status: ExitStatus) -> Bool {
+        guard case .killed(let number) = status else { return false }
+        return !Self.signalsOfStop.contains(number) && !(number == SIGKILL && killTime != nil)
+    }
+
+    private mutating func waitForProgram() -> ExitStatus {
+        while true {
+            var status: Int32 = 0
+            guard waitpid(group.leader, &status, WNOHANG | WUNTRACED) == group.leader else {
+                applyNextSignal(within: .seconds(3600))  // SIGCHLD is one of them
+                continue
+            }
+            if status & 0xff == 0x7f {
+                jobControl?.groupWasSuspended(by: status >> 8 & 0xff)
+                continue
+            }
+            ChildTable.remove(group.leader)
+            hasProgramEnded = true
+            return ExitStatus(waitStatus: status)
+        }
+    }
+
+    /// Finds the request behind a stop signal that reached the program directly. Without one, the program was killed.
+    private mutating func lookForStopRequest(behind status: ExitStatus) {
+        if status.isCaused(by: [SIGINT]), jobControl?.isGroupInForeground == true { stopSignals = [SIGINT] }  // Ctrl-C
+        let end = ContinuousClock.now + Self.signalSkew
+        while stopSignals.isEmpty, .now < end { applyNextSignal(within: end - .now) }
+    }
+
+    private mutating func waitForGroup(isExpected: Bool) {
+        var reportTime = isExpected ? nil : ContinuousClock.now + Self.usualExitTime
+        while !group.isEmpty {
+            // SIGKILL does not end a process of another user, or one that hangs in the kernel.
+            if let killTime, .now > killTime + Self.usualExitTime { return }
+            if let time = reportTime, .now > time {
+                emit(.waitingForGroup)
+                reportTime = nil
+            }
+            applyNextSignal(within: Self.pollInterval)
+        }
+    }
+
+    /// Waits for one signal and passes it on, or kills the group if the stop timeout has passed.
+    private mutating func applyNextSignal(within timeout: Duration) {
+        var timeout = timeout
+        if let stopTimeout, let stopStart, killTime == nil {
+            timeout = min(timeout, stopTimeout - (.now - stopStart))
+            if timeout <= .zero {
+                group.signal(SIGKILL)
+                killTime = .now
+                return emit(.killed(after: stopTimeout))
+            }
+        }
+        guard let number = signals.next(within: timeout), number != SIGCHLD else { return }
+        switch number {
+        case SIGTERM, SIGINT:
+            stopSignals.insert(number)
+            stopStart = stopStart ?? .now
+            group.stop(with: number)
+            if number == SIGINT, hasProgramEnded { group.signal(SIGTERM) }
+        case SIGTSTP, SIGCONT, SIGWINCH:  // as from a terminal
+            group.signal(number)
+            if number == SIGTSTP, hasProgramEnded { jobControl?.groupWasSuspended(by: number) }
+        default:
+            // A server tells its workers itself. They would often die of the signal.
+            if program.isBehindShell {
+                group.signal(number)
+            } else if !hasProgramEnded {
+                kill(group.leader, number)
+            }
+        }
+    }
+}
