@@ -93,7 +93,7 @@ spec:
             - {name: PHI_KEY, value: /run/keys/publisher.key}
             - {name: PHI_SERVER_KEY, value: /run/keys/detector.pub}
           volumeMounts: [{name: keys, mountPath: /run/keys}]
-          # Heartbeats begin when the server answers, and end without a goodbye when it no longer does.
+          # Heartbeats begin when the server answers, and end with a failure report when it no longer does.
           # The container runs on, because its end would take the pod out of service.
           command:
             - sh

@@ -19,14 +19,16 @@ def notation(argument):
 
 def usage(names, arguments):
     """The command with what it needs."""
-    words = list(names)
+    words, last = list(names), []
     for argument in arguments:
         word = notation(argument).split(", ")[-1] + (" ..." if argument["isRepeating"] else "")
-        if not argument["isOptional"]:
+        if argument.get("parsingStrategy") == "postTerminator":
+            last.append(f"[-- {word}]")
+        elif not argument["isOptional"]:
             words.append(word)
         elif argument["kind"] == "positional":
             words.append(f"[{word}]")
-    return " ".join(words + ["[options]"])
+    return " ".join(words + ["[options]"] + last)
 
 
 def man_page(names, command, version):
