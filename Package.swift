@@ -114,7 +114,8 @@ let package = Package(
             swiftSettings: computing),
 
         .target(
-            name: "Comparison", dependencies: ["CMath", "Evaluation", "PhiAccrual", "Traces"], swiftSettings: computing),
+            name: "Comparison", dependencies: ["CMath", "Evaluation", "PhiAccrual", "Recordings", "Traces"],
+            swiftSettings: computing),
         .target(name: "Charts", dependencies: ["CMath"], swiftSettings: strict),
         .target(
             name: "ArrivalReport", dependencies: ["Charts", "CMath", "Evaluation", "HeartbeatProtocol", "PhiAccrual"],
@@ -134,7 +135,9 @@ let package = Package(
             resources: [.embedInCode("Network")], swiftSettings: strict),
         .target(
             name: "ProfileFitting",
-            dependencies: ["CMath", "Comparison", "CSodium", "NetworkProfiles", "PhiAccrual", "Platform", "Traces"],
+            dependencies: [
+                "CMath", "Comparison", "CSodium", "NetworkProfiles", "PhiAccrual", "Platform", "Recordings", "Traces",
+            ],
             swiftSettings: strict),
 
         // Sockets, and the threads that wait for them.
@@ -168,7 +171,7 @@ let package = Package(
             swiftSettings: strict),
         // Recordings of everything that a detector received.
         .target(
-            name: "Recordings", dependencies: ["BinaryCoding", "PhiAccrual", "Platform", "CZlib"],
+            name: "Recordings", dependencies: ["BinaryCoding", "PhiAccrual", "Platform", "Traces", "CZlib"],
             swiftSettings: strict),
 
         // The shells: threads, processes, and the command line.
@@ -337,7 +340,10 @@ let package = Package(
             exclude: ["Fixtures"], swiftSettings: strict),
         .testTarget(
             name: "ComparisonTests",
-            dependencies: ["Comparison", "PhiConfiguration", "NetworkProfiles", "PhiAccrual", "Traces", "TestSupport"],
+            dependencies: [
+                "Comparison", "PhiConfiguration", "NetworkProfiles", "PhiAccrual", "Recordings", "Traces",
+                "TestSupport",
+            ],
             swiftSettings: strict),
         .testTarget(
             name: "SimulationTests",
@@ -358,7 +364,7 @@ let package = Package(
             name: "NetworkProfilesTests", dependencies: ["NetworkProfiles", "PhiAccrual"], swiftSettings: strict),
         .testTarget(
             name: "ProfileFittingTests",
-            dependencies: ["NetworkProfiles", "PhiAccrual", "ProfileFitting", "TestSupport"],
+            dependencies: ["NetworkProfiles", "PhiAccrual", "ProfileFitting", "Recordings", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
             name: "ChartsTests", dependencies: ["Charts", "PhiAccrual", "TestSupport"], swiftSettings: strict),
@@ -380,7 +386,8 @@ let package = Package(
             name: "ConfigurationTests", dependencies: ["PhiConfiguration", "NetworkProfiles", "PhiAccrual", "Probes"],
             swiftSettings: strict),
         .testTarget(
-            name: "RecordingsTests", dependencies: ["PhiAccrual", "Recordings", "TestSupport"], exclude: ["Golden"],
+            name: "RecordingsTests",
+            dependencies: ["BinaryCoding", "PhiAccrual", "Recordings", "TestSupport", "Traces"], exclude: ["Golden"],
             swiftSettings: strict),
         .testTarget(
             name: "ZeroMQTests", dependencies: ["EventLoop", "SocketTestSupport", "ZeroMQ"], swiftSettings: strict),

@@ -1,11 +1,12 @@
 import PhiAccrual
+import Recordings
 import Traces
 
 /// A recording in memory: the fresh heartbeats of its nodes, in order of arrival.
 package struct RecordedArrivals: Sendable {
     package struct Node: Sendable {
         package var name: String
-        /// Number of fresh heartbeats, without the first one, which ends no gap.
+        /// Number of fresh heartbeats, without those that end no gap, such as the first one.
         package fileprivate(set) var arrivals = 0
         fileprivate var last: (sequence: Int64, arrival: Int64)?  // arrival in ns
         fileprivate var time: Int128 = 0  // ns, sum of gaps
@@ -36,12 +37,13 @@ package struct RecordedArrivals: Sendable {
         return file.split(separator: ".").first.map(String.init) ?? file
     }
 
-    /// Reads a whole trace. Duplicate and out-of-order heartbeats are left out.
-    package init(path: String, columnUnit: TimeUnit? = nil) throws(TraceError) {
-        self.init(name: Self.name(ofFile: path), nodes: [])
-        var reader = try TraceReader(path: path, columnUnit: columnUnit)
-        while let row = try reader.next() {
-            if row.node == nodes.count { nodes.append(Node(name: reader.nodes[row.node])) }
+    /// Reads a whole trace or recording. Duplicate and out-of-order heartbeats are left out.
+    package init(_ file: ArrivalFile, onNote: (TraceNote) -> Void = { _ in }) throws(TraceError) {
+        self.init(name: Self.name(ofFile: file.path), nodes: [])
+        let source = try file.open()
+        try source.forEachArrival(onNote: onNote) { row in
+            if row.node == nodes.count { nodes.append(Node(name: source.nodes[row.node])) }
+            if row.silence != .gap { nodes[row.node].last = nil }
             append(row.sequence, at: row.arrival, node: row.node)
         }
     }

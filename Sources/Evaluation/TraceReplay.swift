@@ -19,18 +19,19 @@ package struct TraceReplay<Model: ArrivalModel> {
     }
 
     private var detector: Detector<Model>
-    private let announcedInterval: Int64
+    private let announcedInterval: Int64?
     private let needsSteps: Bool
     private var quality: QualityRecorder
     private var lastFresh: [Int64?] = []  // sequence number, by the trace's index of the node
     private var lastArrivals: [Int64] = []  // ns, by the same index
+    private var restarts: [UInt32] = []  // by the same index
     /// Times in which no node was heard, so long that the recorder cannot have listened. They are left out.
     package private(set) var holes: [Duration] = []
     private var lastHole = Int64.min  // ns, its end
     package var levels: [Level] { detector.levels }
 
     /// - Parameters:
-    ///   - interval: The interval that every node announces; nil: the detector learns it from the trace.
+    ///   - interval: The interval that every node announces; nil: that of each row, or else the detector learns it.
     ///   - warmUp: Number of fresh heartbeats per node before judging begins.
     ///   - needsSteps: If false, steps have no gap, and may give a φ below 1 as 0. The report stays the same.
     package init(
@@ -38,7 +39,7 @@ package struct TraceReplay<Model: ArrivalModel> {
     ) {
         self.needsSteps = needsSteps
         detector = Detector(.init(levels: levels, model: model, retention: nil, capacity: Int(Int32.max)))
-        announcedInterval = interval?.nanoseconds ?? 0
+        announcedInterval = interval?.nanoseconds
         quality = QualityRecorder(warmUp: warmUp)
     }
 
@@ -49,16 +50,21 @@ package struct TraceReplay<Model: ArrivalModel> {
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
     package mutating func run(
-        _ trace: consuming sending TraceReader, onEvent: (Event) throws -> Void = { _ in },
-        onProgress: (Double?) -> Void = { _ in }, onStep: (Step) throws -> Void
+        _ source: sending any ArrivalSource, onEvent: (Event) throws -> Void = { _ in },
+        onNote: (TraceNote) -> Void = { _ in }, onProgress: (Double?) -> Void = { _ in }, onStep: (Step) throws -> Void
     ) throws {
-        var trace = TraceReadAhead(trace)
+        var trace = TraceReadAhead(source)
         var background = BackgroundQualityRecorder(quality)
         defer { if !needsSteps { quality = background.waitForRecorder() } }
         var events: [Event] = []
         var rows = 0
         var (first, last) = (Int64(0), Int64(0))  // arrivals
-        while let row = try trace.next() {
+        while let item = try trace.next() {
+            guard case .arrival(let row) = item else {
+                if case .note(let note) = item { onNote(note) }
+                if let end = apply(item, into: &events) { last = max(last, end) }
+                continue
+            }
             rows += 1
             if rows % 1024 == 0 { onProgress(trace.share) }
             let now = Instant(nanoseconds: row.arrival)
@@ -71,13 +77,15 @@ package struct TraceReplay<Model: ArrivalModel> {
             if row.node == lastFresh.count {
                 lastFresh.append(nil)
                 lastArrivals.append(row.arrival)
+                restarts.append(0)
                 let identity = Self.identity(ofNode: trace.nodes[row.node], numbered: row.node)
                 detector.announce(identity, key: key, at: now, into: &events)
             }
             detector.advanceIdeally(before: now, into: &events)
+            if row.silence != .gap { exemptSilence(before: row) }
             let heartbeat = Heartbeat(
-                key: key, sequence: UInt32(truncatingIfNeeded: row.sequence), sent: row.sent,
-                announcedInterval: announcedInterval)
+                key: key, incarnation: restarts[row.node], sequence: UInt32(truncatingIfNeeded: row.sequence),
+                sent: row.sent, announcedInterval: announcedInterval ?? row.announcedInterval)
             let replayed = detector.replay(heartbeat, at: now, needsEveryPhi: needsSteps, into: &events)
             if !events.isEmpty {
                 for event in events { try onEvent(event) }
@@ -88,12 +96,12 @@ package struct TraceReplay<Model: ArrivalModel> {
             let (phi, previousDeadline, deadline) = (
                 replayed.phi, replayed.previousDeadline, replayed.deadline?.nanoseconds
             )
-            let isAfterHole = lastArrivals[row.node] < lastHole
+            let isExempt = row.silence != .gap || lastArrivals[row.node] < lastHole
             let arrival = JudgedArrival(
                 node: row.node, at: row.arrival,
-                step: isAfterHole ? nil : lastFresh[row.node].map { max(1, row.sequence.subtractingSaturated($0)) },
-                delay: row.sent.map { row.arrival.subtractingSaturated($0) }, phi: isAfterHole ? nil : phi,
-                previousDeadline: isAfterHole ? nil : previousDeadline?.nanoseconds, deadline: deadline)
+                step: isExempt ? nil : lastFresh[row.node].map { max(1, row.sequence.subtractingSaturated($0)) },
+                delay: row.sent.map { row.arrival.subtractingSaturated($0) }, phi: isExempt ? nil : phi,
+                previousDeadline: isExempt ? nil : previousDeadline?.nanoseconds, deadline: deadline)
             var gap: JudgedGap?
             if needsSteps { gap = quality.record(arrival) } else { background.record(arrival) }
             (lastFresh[row.node], lastArrivals[row.node]) = (row.sequence, row.arrival)
@@ -101,6 +109,56 @@ package struct TraceReplay<Model: ArrivalModel> {
                 Step(
                     node: trace.nodes[row.node], sequence: row.sequence, arrival: row.arrival, phi: phi,
                     deadline: deadline, gap: gap))
+        }
+        for event in events { try onEvent(event) }
+    }
+
+    /// Applies what a recording says between its arrivals.
+    ///
+    /// - Returns: The end of a time in which no node could be heard, in nanoseconds.
+    private mutating func apply(_ item: TraceItem, into events: inout [Event]) -> Int64? {
+        func key(_ node: Int) -> NodeKey { NodeKey(rawValue: UInt64(node)) }
+        switch item {
+        case .arrival, .note: break
+        case .goodbye(let row):
+            let now = advance(to: row.arrival, into: &events)
+            exemptSilence(before: row)
+            let goodbye = Heartbeat(
+                key: key(row.node), incarnation: restarts[row.node], sequence: UInt32(truncatingIfNeeded: row.sequence),
+                announcedInterval: announcedInterval ?? row.announcedInterval, isLeaving: true)
+            detector.receive(goodbye, at: now, into: &events)
+        case .pause(let node, let until, let reason, let time):
+            let now = advance(to: time, into: &events)
+            detector.pause(key(node), Pause(until: Instant(nanoseconds: until), reason: reason), at: now, into: &events)
+        case .resumption(let node, let time):
+            let now = advance(to: time, into: &events)
+            detector.resume(key(node), at: now, into: &events)
+        case .detectorPause(let start, let end):
+            let now = advance(to: start, into: &events)
+            detector.ignoreSilence(from: now, to: Instant(nanoseconds: end))
+            return end
+        case .downtime(let start, let end):
+            _ = advance(to: start, into: &events)
+            // Deadlines also move by the time to reconnect. It is added in front, so that gaps after the end are learned.
+            let earlier = start.subtractingSaturated(SelfObservation.reconnectionTime.nanoseconds)
+            detector.ignoreSilence(from: Instant(nanoseconds: earlier), to: Instant(nanoseconds: end))
+            return end
+        }
+        return nil
+    }
+
+    private mutating func advance(to time: Int64, into events: inout [Event]) -> Instant {
+        let now = Instant(nanoseconds: time)
+        detector.advanceIdeally(before: now, into: &events)
+        return now
+    }
+
+    /// The detector learns nothing from the time before this row.
+    private mutating func exemptSilence(before row: TraceRow) {
+        if row.silence == .restart {
+            restarts[row.node] &+= 1
+        } else {
+            detector.exemptSilence(of: NodeKey(rawValue: UInt64(row.node)))
         }
     }
 

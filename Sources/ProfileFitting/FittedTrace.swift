@@ -1,6 +1,7 @@
 import Comparison
 import NetworkProfiles
 import PhiAccrual
+import Recordings
 import Traces
 
 /// The contribution of one recording to a profile.
@@ -12,13 +13,12 @@ package struct FittedTrace: Sendable {
     /// Minimum number of heartbeats in a recording. Shorter recordings are dominated by chance events.
     package static let minHeartbeats = 1000
 
-    /// - Parameters:
-    ///   - columnUnit: The unit of a plain column of numbers; nil: seconds.
-    ///   - origin: The source of the recording, and its licence.
-    /// - Throws: `TraceError`, `CannotRead`, or `TooFewHeartbeats`.
-    package init(path: String, columnUnit: TimeUnit? = nil, origin: String? = nil) throws {
-        let digest = try InputFile.sha256(ofFile: path)
-        arrivals = try RecordedArrivals(path: path, columnUnit: columnUnit)
+    /// - Parameter origin: The source of the recording, and its licence.
+    /// - Throws: `TraceError`, `RecordingError`, `CannotRead`, or `TooFewHeartbeats`.
+    package init(_ input: ArrivalFile, origin: String? = nil, onNote: (TraceNote) -> Void = { _ in }) throws {
+        let path = input.path
+        let digest = try InputFile.sha256(ofFiles: try input.files)
+        arrivals = try RecordedArrivals(input, onNote: onNote)
         let file = path.split(separator: "/").last.map(String.init) ?? path
         guard arrivals.samples >= Self.minHeartbeats, let lateness = LatenessProfile(of: arrivals) else {
             throw TooFewHeartbeats(path: path, heartbeats: arrivals.samples)

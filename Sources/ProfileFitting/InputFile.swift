@@ -26,21 +26,22 @@ package struct InputFile: ~Copyable {
         throw CannotRead(path: path, reason: "it is larger than the maximum of \(limit) bytes")
     }
 
-    /// SHA-256 of the whole file, in 64 hexadecimal digits. Only regular files are allowed: the file is read twice, and
-    /// a pipe can be read only once.
-    package static func sha256(ofFile path: String) throws(CannotRead) -> String {
-        var status = stat()
-        guard stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
-            throw CannotRead(
-                path: path, reason: "it must be a regular file, not a folder or a pipe, because it is read twice")
-        }
-        var file = try InputFile(path: path)
+    /// SHA-256 of the files, one after the other, in 64 hexadecimal digits. Only regular files are allowed: each is read
+    /// twice, and a pipe can be read only once.
+    package static func sha256(ofFiles paths: [String]) throws(CannotRead) -> String {
         var state = crypto_hash_sha256_state()
         crypto_hash_sha256_init(&state)
-        while true {
-            let count = try file.readPiece()
-            if count == 0 { break }
-            crypto_hash_sha256_update(&state, file.piece, UInt64(count))
+        for path in paths {
+            var status = stat()
+            guard stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
+                throw CannotRead(path: path, reason: "it must be a regular file, not a pipe, because it is read twice")
+            }
+            var file = try InputFile(path: path)
+            while true {
+                let count = try file.readPiece()
+                if count == 0 { break }
+                crypto_hash_sha256_update(&state, file.piece, UInt64(count))
+            }
         }
         var hash = [UInt8](repeating: 0, count: Int(crypto_hash_sha256_BYTES))
         crypto_hash_sha256_final(&state, &hash)

@@ -6,12 +6,13 @@ import Evaluation
 import HeartbeatProtocol
 import NetworkProfiles
 import PhiAccrual
+import Recordings
 import Traces
 
 struct CompareCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "compare",
-        abstract: "Compare detectors on recorded traces: timeouts at equal mistake rates, and calibration.",
+        abstract: "Compare detectors on traces or recordings: timeouts at equal mistake rates, and calibration.",
         discussion: """
             For each trace and each mistake rate (false suspicions per heartbeat) that the trace is long enough for, \
             the command prints the mean timeout of the adaptive detector, that of the best of \
@@ -22,10 +23,12 @@ struct CompareCommand: AsyncParsableCommand {
 
             \(ReplayCommand.formats)
 
-            Example: phi compare traces/*.csv.gz --json > comparison.json
+            Examples:
+            phi compare recording
+            phi compare traces/*.csv.gz --json > comparison.json
             """)
 
-    @Argument(help: "Traces to read.")
+    @Argument(help: "Traces or recordings to read.")
     var traces: [String] = []
     @Option(help: ReplayCommand.unitHelp)
     var unit: TimeUnit?
@@ -90,16 +93,13 @@ struct CompareCommand: AsyncParsableCommand {
         }
     }
 
-    private var work: ParallelRuns {
-        let families = synthetic ? SyntheticFamily.allCases.map { RecordingSource.synthetic($0, seed: seed) } : []
-        return ParallelRuns(sources: traces.map { RecordingSource.file($0, columnUnit: unit) } + families)
-    }
-
     func run() async throws {
+        let files = try ArrivalFile.all(traces, unit: unit)
+        let families = synthetic ? SyntheticFamily.allCases.map { RecordingSource.synthetic($0, seed: seed) } : []
+        let work = ParallelRuns(sources: files.map(RecordingSource.file) + families)
         if coldStart {
-            try await compareColdStarts()
+            try await compareColdStarts(work)
         } else if checkBudgets {
-            let work = work
             let checks = zip(work.sources, try await work.outcomes { recording, _ in BudgetCheck.checks(recording) })
             func all(synthetic: Bool) -> [BudgetCheck] {
                 checks.filter { $0.0.isSynthetic == synthetic }.flatMap(\.1)
@@ -108,18 +108,18 @@ struct CompareCommand: AsyncParsableCommand {
                 BudgetReport(recordings: all(synthetic: false), synthetic: all(synthetic: true)),
                 as: ComparisonTables.budgetChecks)
         } else {
-            try await compare()
+            try await compare(work, reading: try files.flatMap { try $0.files })
         }
+        try work.notes.requireWhole()
     }
 
-    private func compareColdStarts() async throws {
+    private func compareColdStarts(_ work: ParallelRuns) async throws {
         let names = traces.map(RecordedArrivals.name(ofFile:))
         let campaigns = campaign.map { $0.split(separator: ",").map(String.init) }
         for name in campaigns.joined() where !names.contains(name) {
             throw ValidationError(
                 "--campaign \(name): no trace has this name; expected one of \(names.joined(separator: ", "))")
         }
-        let work = work
         let profiles = try await work.outcomes { recording, _ in
             (name: recording.name, profile: LatenessProfile(of: recording))
         }
@@ -142,10 +142,9 @@ struct CompareCommand: AsyncParsableCommand {
         }
     }
 
-    private func compare() async throws {
-        let work = work
+    private func compare(_ work: ParallelRuns, reading inputs: [String]) async throws {
         // Open the file before the long computation, so that an unwritable path fails early.
-        var file = try html.map { try OutputFile(path: $0, apartFrom: traces) }
+        var file = try html.map { try OutputFile(path: $0, apartFrom: inputs) }
         let draws = html != nil
         let outcomes = try await work.outcomes { recording, onProgress in
             let comparison = DetectorComparison(recording, onProgress: onProgress)
@@ -239,7 +238,8 @@ struct CompareCommand: AsyncParsableCommand {
             let least = ComparisonCell.minSamples
             let reason =
                 trace.samples < least
-                ? "too few heartbeats (\(trace.samples)); the minimum is \(least)"
+                ? "too few heartbeats (\(trace.samples)); the minimum is \(least), "
+                    + "not counting the first \(DetectorComparison.warmUp) of each node"
                 : "all heartbeats arrive at the same time, so the baselines have a timeout of 0"
             return "\(trace.name.padded(to: 26)) not compared: \(reason)"
         }

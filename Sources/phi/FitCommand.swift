@@ -4,12 +4,13 @@ import HeartbeatProtocol
 import NetworkProfiles
 import PhiAccrual
 import ProfileFitting
+import Recordings
 import Traces
 
 struct FitCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fit",
-        abstract: "Create a network profile from recorded traces.",
+        abstract: "Create a network profile from traces or recordings.",
         discussion: """
             A profile describes how late heartbeats arrive on one kind of network. 'phi detect --profile' and 'phi \
             replay --profile' use it for nodes with few heartbeats. All traces have the same weight, whatever their \
@@ -23,7 +24,7 @@ struct FitCommand: ParsableCommand {
             Example: phi fit a.csv.gz b.csv.gz --name depot --kind wifi --origin a.csv.gz='own recording' -o depot.json
             """)
 
-    @Argument(help: "Traces to read: files of at least 1000 heartbeats.")
+    @Argument(help: "Traces or recordings to read, each with at least 1000 heartbeats.")
     var traces: [String]
     @Option(help: ReplayCommand.unitHelp)
     var unit: TimeUnit?
@@ -71,13 +72,15 @@ struct FitCommand: ParsableCommand {
     private static func file(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
     func run() throws {
+        let (inputs, notes) = (try ArrivalFile.all(traces, unit: unit), ReadingNotes())
         var progress = ProgressLine(after: .zero)
         defer { progress.clear() }
         var fitted: [FittedTrace] = []
-        for (number, path) in traces.enumerated() {
+        for (number, input) in inputs.enumerated() {
+            let path = input.path
             progress.show("reading \(number + 1) of \(traces.count): \(path)")
             let origin = origin.last { $0.file == Self.file(path) }?.text
-            let trace = try FittedTrace(path: path, columnUnit: unit, origin: origin)
+            let trace = try FittedTrace(input, origin: origin, onNote: notes.print)
             if let twin = fitted.first(where: { $0.source.sha256 == trace.source.sha256 }) {
                 throw SameTrace(files: [twin.source.trace, trace.source.trace])
             }
@@ -91,11 +94,12 @@ struct FitCommand: ParsableCommand {
         if output == "-" {
             Console.print(json)
         } else {
-            var file = try OutputFile(path: output, apartFrom: traces)
+            var file = try OutputFile(path: output, apartFrom: try inputs.flatMap { try $0.files })
             try file.write(String(decoding: json, as: UTF8.self) + "\n")
             try file.finish()
             for line in Self.table(fit) { Console.print(line) }
         }
+        try notes.requireWhole()
     }
 
     private struct SameTrace: Error, CustomStringConvertible {

@@ -1,24 +1,25 @@
 import CommandSupport
 import Comparison
+import Recordings
 import Synchronization
 import Traces
 
 /// A recording to compare detectors on, not yet loaded into memory.
 enum RecordingSource: Sendable {
-    case file(String, columnUnit: TimeUnit?)
+    case file(ArrivalFile)
     case synthetic(SyntheticFamily, seed: UInt64)
 
     var name: String {
         switch self {
-        case .file(let path, _): path.split(separator: "/").last.map(String.init) ?? path
+        case .file(let file): file.path.split(separator: "/").last.map(String.init) ?? file.path
         case .synthetic(let family, _): family.rawValue
         }
     }
     var isSynthetic: Bool { if case .synthetic = self { true } else { false } }
 
-    func load() throws -> RecordedArrivals {
+    func load(onNote: (TraceNote) -> Void) throws -> RecordedArrivals {
         switch self {
-        case .file(let path, let unit): try RecordedArrivals(path: path, columnUnit: unit)
+        case .file(let file): try RecordedArrivals(file, onNote: onNote)
         case .synthetic(let family, let seed): family.recording(seed: seed)
         }
     }
@@ -27,6 +28,7 @@ enum RecordingSource: Sendable {
 /// Runs the same computation on several recordings, in parallel on all cores, and shows its progress.
 struct ParallelRuns {
     let sources: [RecordingSource]
+    let notes = ReadingNotes()
 
     /// - Parameter body: The computation. Its second argument reports the completed share.
     /// - Returns: The outcomes in the order of the sources.
@@ -40,7 +42,7 @@ struct ParallelRuns {
                 group.addTask {
                     try Task.checkCancellation()
                     progress.show(0, of: number)
-                    let outcome = body(try source.load()) { progress.show($0, of: number) }
+                    let outcome = body(try source.load(onNote: notes.print)) { progress.show($0, of: number) }
                     progress.show(1, of: number)
                     return (number, outcome)
                 }

@@ -198,40 +198,18 @@ struct PlanCommand: AsyncParsableCommand {
 
     private func rows(of path: String) throws -> [TraceRow] {
         var rows: [TraceRow] = []
-        guard RecordingReader.isRecording(path) else {
-            var reader = try TraceReader(path: path, columnUnit: unit)
-            while let row = try reader.next() { rows.append(row) }
-            return rows
-        }
-        guard unit == nil else { throw ValidationError("--unit cannot be used with a recording: leave it out") }
-        var reader = try RecordingReader([path])
-        var senders: [RecordedSender: Int] = [:]
-        var (boots, last) = (0, Instant(nanoseconds: .min))
-        while let item = try reader.next() {
-            switch item {
-            case .damage(let damage): Console.note("phi: \(damage)")
-            case .beginning(let header, _):
-                if header.start < last { boots += 1 }
-            case .input(.heartbeats(let heartbeats, let now)):
-                last = now
-                for heartbeat in heartbeats where heartbeat.report != .failed {
-                    let sender = RecordedSender(key: heartbeat.key, incarnation: heartbeat.incarnation, boot: boots)
-                    let node = senders[sender] ?? senders.count
-                    senders[sender] = node
-                    // The sender's clock is another one than the detector's.
-                    rows.append(
-                        TraceRow(node: node, sequence: Int64(heartbeat.sequence), sent: nil, arrival: now.nanoseconds))
-                }
-            default: break
+        // Delays are computed within runs of heartbeats that only gaps separate. Each run counts as a node.
+        var (runs, runOfNode) = (0, [Int: Int]())
+        let source = try ArrivalFile.all([path], unit: unit)[0].open()
+        try source.forEachArrival(onNote: ReadingNotes().print) { row in
+            if row.silence != .gap || runOfNode[row.node] == nil {
+                runOfNode[row.node] = runs
+                runs += 1
             }
+            var row = row
+            row.node = runOfNode[row.node] ?? 0
+            rows.append(row)
         }
         return rows
-    }
-
-    /// A process that numbered its heartbeats, while the clock of the detector did not start again.
-    private struct RecordedSender: Hashable {
-        var key: NodeKey
-        var incarnation: UInt32
-        var boot: Int
     }
 }

@@ -17,19 +17,22 @@ struct ReplayCommand: ParsableCommand {
 
             \(formats)
 
-            A recording is a file or a folder from 'phi detect --record'. It contains the detector's configuration, \
-            and its replay gives the same events as the recorded service. With --policy, it gives the events of \
-            another policy.
+            The replay of a recording gives the same events as the recorded detector. With --policy, it gives the events of \
+            another policy. With --detector, --profile, or --interval, a new detector receives only the recording's arrivals.
 
             Examples:
             phi replay day.csv.gz --policy mistakes=1/10000hb --deadlines deadlines.csv
             phi replay recordings --policy mistakes=1/1h,within=4s
+            phi replay recordings --detector akka
             """)
     /// The trace formats, for the help of all commands that read traces.
     static let formats = """
         A trace is a CSV file with the header 'node,seq,sent_ns,arrival_ns', another table with a column of arrival times, \
         the output of 'ping -D', or one arrival time per line. It can be compressed with gzip. docs/reference/traces.md \
         describes these formats.
+
+        A recording is a folder from 'phi detect --record' or 'phi record', or one of its files. Silences with a known cause, \
+        such as a restart, a goodbye, or downtime of the detector, do not count as gaps between its arrivals.
         """
     static let unitHelp: ArgumentHelp =
         "Unit of a column of arrival times, unless its header has one, as 'arrival_ns' does (default: seconds)."
@@ -41,7 +44,7 @@ struct ReplayCommand: ParsableCommand {
     @Option(
         help:
             """
-            Detection algorithm: 'adaptive' (default), or a baseline such as 'normal' or 'akka,threshold=12'.
+            Detection algorithm: 'adaptive', or a baseline such as 'normal' or 'akka,threshold=12' (default: adaptive, or that of the recording).
             """,
         transform: Parsing.model)
     var detector: DetectorSpec?
@@ -56,7 +59,7 @@ struct ReplayCommand: ParsableCommand {
     var policy: Policy?
     @Option(
         help: ArgumentHelp(
-            "Interval between heartbeats, as if the nodes had announced it (default: learned from the trace).",
+            "Interval between heartbeats, as if the nodes had announced it (default: learned from a trace, or as in the recording).",
             valueName: "duration"),
         transform: Parsing.duration
     )
@@ -89,32 +92,37 @@ struct ReplayCommand: ParsableCommand {
     }
 
     func run() throws {
-        if RecordingReader.isRecording(trace) {
+        let input = try ArrivalFile.all([trace], unit: unit)[0]
+        if input.isRecording, detector == nil, profile == nil, interval == nil {
             try runRecording()
         } else {
-            try runTrace()
+            try runArrivals(input)
         }
     }
 
-    private func runTrace() throws {
-        let (stated, levels) = (detector ?? .adaptive(.init())).under(policy)
+    private func runArrivals(_ input: ArrivalFile) throws {
+        let (stated, levels) = try detectorAndLevels(for: input)
         var detector = stated
         let standard = detector.isAdaptive ? NetworkProfile.any : nil
         let profile = try profile.map { try $0.load() } ?? standard
         if let profile { detector = .adaptive(.init(profile: profile.lateness)) }
-        var run = TraceRun(command: self, detector: detector, levels: levels, profile: profile?.name)
+        var run = TraceRun(command: self, input: input, detector: detector, levels: levels, profile: profile?.name)
         try detector.open(&run)
     }
 
-    private func runRecording() throws {
-        let own = ["--detector": detector != nil, "--profile": profile != nil, "--interval": interval != nil]
-            .merging(["--unit": unit != nil]) { $1 }
-        if let option = own.filter(\.value).keys.sorted().first {
-            throw ValidationError(
-                "\(option) cannot be used with a recording, which contains this setting: leave it out, "
-                    + "or export the recording as a trace with 'phi record --csv'"
-            )
+    /// Without --detector, a recording keeps its detector and its levels.
+    private func detectorAndLevels(for input: ArrivalFile) throws -> (detector: DetectorSpec, levels: [Level]) {
+        guard input.isRecording, detector == nil else { return (detector ?? .adaptive(.init())).under(policy) }
+        let recorded = try DetectorSpec(parsing: try RecordingReader.header(of: [trace]).detector)
+        try profile?.validate(for: recorded)
+        try recorded.validate(policy: policy)
+        guard policy == nil, let levels = try CheckpointSummary.first(of: trace)?.levels else {
+            return recorded.under(policy)
         }
+        return (recorded, levels)
+    }
+
+    private func runRecording() throws {
         let header = try RecordingReader.header(of: [trace])
         let made = try DetectorSpec(parsing: header.detector)
         guard policy == nil || made.usesPolicy else {
@@ -131,6 +139,7 @@ struct ReplayCommand: ParsableCommand {
         typealias Outcome = Void
 
         let command: ReplayCommand
+        let input: ArrivalFile
         let detector: DetectorSpec
         let levels: [Level]
         let profile: String?
@@ -140,10 +149,13 @@ struct ReplayCommand: ParsableCommand {
             var replay = TraceReplay<Model>(
                 levels: levels, model: parameters, interval: command.interval, warmUp: command.warmUp,
                 needsSteps: command.deadlines != nil || command.report != nil)
-            let reader = try TraceReader(path: command.trace, columnUnit: command.unit)
-            var output = try ReplayOutput(command, apartFrom: [command.trace])
-            try replay.run(reader) { event in
+            let source = try input.open()
+            let notes = ReadingNotes()
+            var output = try ReplayOutput(command, apartFrom: try input.files)
+            try replay.run(source) { event in
                 try output.write(event, levels: levels)
+            } onNote: { note in
+                notes.print(note)
             } onProgress: { share in
                 output.show(share)
             } onStep: { step in
@@ -154,7 +166,8 @@ struct ReplayCommand: ParsableCommand {
             }
             try output.finish(
                 detector: detector, policy: policy, profile: profile, quality: replay.report(),
-                hasConnections: false)
+                withoutConnections: input.isRecording ? "not replayed" : "not in a trace")
+            try notes.requireWhole()
         }
     }
 
@@ -249,7 +262,8 @@ private struct ReplayOutput: ~Copyable {
     }
 
     mutating func finish(
-        detector: DetectorSpec, policy: Policy, profile: String?, quality: QualityReport, hasConnections: Bool = true
+        detector: DetectorSpec, policy: Policy, profile: String?, quality: QualityReport,
+        withoutConnections: String? = nil
     ) throws {
         let time = ContinuousClock().now - start
         progress.clear()
@@ -258,7 +272,7 @@ private struct ReplayOutput: ~Copyable {
         let run = ReplayReport(
             trace: command.trace, detector: detector.description,
             policy: detector.usesPolicy ? policy.description : nil, profile: profile, quality: quality,
-            hasConnections: hasConnections,
+            withoutConnections: withoutConnections,
             timing: command.timing ? .init(seconds: Double(time.nanoseconds) / 1e9, heartbeats: heartbeats) : nil)
         if report != nil {
             let page = ReplayPage(facts: run.rows, quality, digest)

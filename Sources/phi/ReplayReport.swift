@@ -16,8 +16,8 @@ struct ReplayReport: Encodable {
     /// Name of the profile that the groups started with; nil: none.
     var profile: String?
     var quality: QualityReport
-    /// Whether closed connections were replayed, too. A trace has none.
-    var hasConnections = true
+    /// Why closed connections had no effect; nil if they were replayed.
+    var withoutConnections: String?
     var timing: Timing?
 
     private enum Keys: String, CodingKey {
@@ -108,7 +108,9 @@ struct ReplayReport: Encodable {
                         + "(log10 error \((line.log10Error ?? 0).decimals(2)))"
                 ))
         }
-        if !hasConnections { rows.append(("connections", "not in a trace: suspicions rest on timeouts alone")) }
+        if let withoutConnections {
+            rows.append(("connections", "\(withoutConnections): suspicions rest on timeouts alone"))
+        }
         if let timing {
             let perSecond = Double(timing.heartbeats) / max(1e-9, timing.seconds)
             rows.append(

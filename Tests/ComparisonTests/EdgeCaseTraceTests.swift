@@ -1,5 +1,6 @@
 import Foundation
 import PhiAccrual
+import Recordings
 import TestSupport
 import Testing
 import Traces
@@ -13,7 +14,7 @@ import Traces
         defer { try? FileManager.default.removeItem(atPath: path) }
         try trace.text.write(toFile: path, atomically: false, encoding: .utf8)
 
-        let arrivals = try RecordedArrivals(path: path)
+        let arrivals = try RecordedArrivals(ArrivalFile(path))
         #expect(arrivals.samples > 0 || trace == .oneHeartbeat)
         var report = ComparisonResults()
         let comparison = DetectorComparison(arrivals)

@@ -1,5 +1,6 @@
 import Foundation
 import PhiAccrual
+import Recordings
 import Testing
 
 @testable import Comparison
@@ -11,7 +12,7 @@ import Testing
         let rows = ["a,7,,1000", "b,1,,1500", "a,8,,2000", "a,8,,2100", "b,4,,2500", "b,3,,2600", "a,9,,3500"]
         try (["node,seq,sent_ns,arrival_ns"] + rows).joined(separator: "\n").appending("\n")
             .write(to: file, atomically: false, encoding: .utf8)
-        let recording = try RecordedArrivals(path: file.path)
+        let recording = try RecordedArrivals(ArrivalFile(file.path))
         #expect(recording.name == file.lastPathComponent.prefix { $0 != "." })
         #expect(recording.nodes.map(\.name) == ["a", "b"])
         #expect(recording.nodes.map(\.arrivals) == [2, 1])

@@ -23,7 +23,7 @@ struct CheckedReplay: ModelVisitor {
         var failure: TraceError?
         var invalid = 0  // values of φ
         do {
-            try replay.run(try TraceReader(path: path)) { event in
+            try replay.run(try TraceFile(path: path)) { event in
                 expectFinite(event)
             } onStep: { step in
                 if let phi = step.phi, !(phi.isFinite && phi >= 0) { invalid += 1 }

@@ -31,7 +31,7 @@ import Traces
         var events: [Event] = []
         var deadlines: [Int64?] = []
         var replay = TraceReplay<NormalModel>(levels: [.suspect(.phi(3))], model: .init(), interval: .seconds(1))
-        try replay.run(TraceReader(path: fixture("outage.csv"))) {
+        try replay.run(TraceFile(path: fixture("outage.csv"))) {
             events.append($0)
         } onStep: {
             deadlines.append($0.deadline)
@@ -67,7 +67,7 @@ import Traces
         try ("node,seq,sent_ns,arrival_ns\n" + lines.joined()).write(toFile: path, atomically: false, encoding: .utf8)
         let reports = try [true, false].map { needsSteps in
             var replay = TraceReplay<NormalModel>(levels: [.suspect(.phi(1))], model: .init(), needsSteps: needsSteps)
-            try replay.run(TraceReader(path: path)) { _ in }
+            try replay.run(TraceFile(path: path)) { _ in }
             return replay.report()
         }
         #expect(reports[0].samples == rows)
@@ -79,7 +79,7 @@ import Traces
     ) throws -> [TraceReplay<NormalModel>.Step] {
         var steps: [TraceReplay<NormalModel>.Step] = []
         var replay = TraceReplay<NormalModel>(levels: [.suspect(policy)], model: .init(), interval: interval)
-        try replay.run(TraceReader(path: fixture(name))) { steps.append($0) }
+        try replay.run(TraceFile(path: fixture(name))) { steps.append($0) }
         return steps
     }
 }
@@ -90,7 +90,7 @@ struct `Replays of real recordings` {
     @Test(arguments: recordings) func `end without an error, with valid deadlines`(path: String) throws {
         var replay = TraceReplay<NormalModel>(levels: [.suspect()], model: .init())
         var (steps, invalid) = (0, 0)
-        try replay.run(TraceReader(path: path)) { step in
+        try replay.run(TraceFile(path: path)) { step in
             steps += 1
             if let deadline = step.deadline, deadline < step.arrival { invalid += 1 }
             if let phi = step.phi, !phi.isFinite || phi < 0 { invalid += 1 }

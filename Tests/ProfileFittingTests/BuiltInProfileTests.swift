@@ -1,6 +1,7 @@
 import Foundation
 import NetworkProfiles
 import PhiAccrual
+import Recordings
 import Testing
 
 @testable import ProfileFitting
@@ -21,7 +22,7 @@ import Testing
     func `matches a new fit of its recordings`(name: String) throws {
         let profile = try #require(try NetworkProfile.builtIn(name))
         let fitted = try #require(profile.provenance).map { source in
-            try FittedTrace(path: Self.folder + "/" + source.trace, origin: source.origin)
+            try FittedTrace(ArrivalFile(Self.folder + "/" + source.trace), origin: source.origin)
         }
         #expect(fitted.map(\.source) == profile.provenance)
         let now = try #require(ProfileFit.mixed(fitted)).tables

@@ -1,6 +1,7 @@
 import Foundation
 import NetworkProfiles
 import PhiAccrual
+import Recordings
 import TestSupport
 import Testing
 
@@ -20,10 +21,10 @@ import Testing
         try "abc".write(toFile: path, atomically: false, encoding: .utf8)
         defer { try? FileManager.default.removeItem(atPath: path) }
         #expect(
-            try InputFile.sha256(ofFile: path) == "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad")
+            try InputFile.sha256(ofFiles: [path]) == "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad")
         #expect(try InputFile.contents(ofFile: path, upTo: 3) == Array("abc".utf8))
         #expect(throws: CannotRead.self) { try InputFile.contents(ofFile: path, upTo: 2) }
-        #expect(throws: CannotRead.self) { try InputFile.sha256(ofFile: path + ".none") }
+        #expect(throws: CannotRead.self) { try InputFile.sha256(ofFiles: [path + ".none"]) }
     }
 
     /// One trace is ten times as long as the other. In the long one every heartbeat is on time, in the short one half
@@ -100,6 +101,6 @@ import Testing
         let lines = ["node,seq,sent_ns,arrival_ns"] + rows.sorted { $0.arrival < $1.arrival }.map(\.line)
         try (lines.joined(separator: "\n") + "\n").write(toFile: path, atomically: false, encoding: .utf8)
         defer { try? FileManager.default.removeItem(atPath: path) }
-        return try FittedTrace(path: path, origin: origin)
+        return try FittedTrace(ArrivalFile(path), origin: origin)
     }
 }

@@ -87,7 +87,7 @@ extension SystemTests {
                 #expect(try await text.exit() == 0)
                 #expect(
                     text.output.contains {
-                        $0.hasPrefix("short ") && $0.hasSuffix(" too few heartbeats (99); the minimum is 200")
+                        $0.hasPrefix("short ") && $0.contains(" too few heartbeats (99); the minimum is 200,")
                     })
                 let json = try bed.phi("compare", "short.csv", "--json")
                 #expect(try await json.exit() == 0)

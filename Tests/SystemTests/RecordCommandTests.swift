@@ -74,7 +74,7 @@ extension SystemTests {
                 #expect(try bed.contents("other") != bed.contents("events"))
 
                 for option in [
-                    ["--detector", "chen"], ["--interval", "1s"], ["--unit", "ms"], ["--profile", "lan"],
+                    ["--unit", "ms"], ["--profile", "lan"],
                 ] {
                     let odd = try bed.phi(["replay", "recording"] + option)
                     #expect(try await odd.exit() == 64)

@@ -11,10 +11,10 @@ import Traces
         let lines = (0..<count).map { "n\($0 / 1000),\($0),,\($0)\n" } + (isDamaged ? ["wrong\n"] : [])
         try ("node,seq,sent_ns,arrival_ns\n" + lines.joined()).write(to: file, atomically: false, encoding: .utf8)
 
-        var trace = TraceReadAhead(try TraceReader(path: file.path))
+        var trace = TraceReadAhead(try TraceFile(path: file.path))
         var (found, failedLine) = ([String](), Int?.none)
         do throws(TraceError) {
-            while let row = try trace.next() {
+            while case .arrival(let row)? = try trace.next() {
                 found.append("\(trace.nodes[row.node]),\(row.sequence),,\(row.arrival)\n")
             }
         } catch {

@@ -43,8 +43,14 @@ struct DetectorRun<Model: ArrivalModel> {
             detector.advanceIdeally(before: instant, into: &events)
             events.removeAll(keepingCapacity: true)
             guard let arrival = heartbeat.arrival else {
-                detector.receive(Heartbeat(key: key, sequence: 0), at: instant, into: &events)
-                nodes[heartbeat.node].last = now
+                // The node's first heartbeat, or the first one after a silence that is no gap.
+                node.incarnation &+= 1
+                node.sequence = 0
+                detector.receive(
+                    Heartbeat(key: key, incarnation: node.incarnation, sequence: 0), at: instant, into: &events)
+                if node.gaps > 0 { node.rule.setDeadline(detector.deadline(of: key)?.nanoseconds, at: now) }
+                node.last = now
+                nodes[heartbeat.node] = node
                 continue
             }
             let wasSuspected = node.rule.isSuspected
@@ -60,7 +66,8 @@ struct DetectorRun<Model: ArrivalModel> {
                 suspectedSince: wasSuspected ? node.last : lateSince, isLate: lateSince != nil)
             before(step, detector)
             node.sequence &+= UInt32(truncatingIfNeeded: arrival.step)
-            detector.receive(Heartbeat(key: key, sequence: node.sequence), at: instant, into: &events)
+            detector.receive(
+                Heartbeat(key: key, incarnation: node.incarnation, sequence: node.sequence), at: instant, into: &events)
             node.rule.setDeadline(detector.deadline(of: key)?.nanoseconds, at: now)
             node.gaps += 1
             node.last = now
@@ -70,6 +77,7 @@ struct DetectorRun<Model: ArrivalModel> {
     }
 
     private struct NodeState {
+        var incarnation: UInt32 = 0
         var sequence: UInt32 = 0
         var gaps = 0
         var last: Int64 = 0  // ns
