@@ -11,9 +11,7 @@ struct HeartbeatSockets: ~Copyable {
     let count = 2
     private var listening: NodeListener
     private let connecting: Socket
-    /// Reports the connections of `connecting`.
-    private let monitor: Monitor
-    private var abandoned: AbandonedEndpoints?
+    private let connector: Connector
     /// The shards that a cluster has assigned.
     private var assigned: Set<UInt8> = []
 
@@ -27,12 +25,10 @@ struct HeartbeatSockets: ~Copyable {
         }
         let connecting = try Socket.heartbeatReceiver(.subscribe, in: context)
         for prefix in prefixes { try connecting.subscribe(to: prefix) }
-        let monitor = try Monitor(of: connecting, events: AbandonedEndpoints.events.union(.connected), in: context)
-        for endpoint in connect { try connecting.connect(to: endpoint) }
+        let connector = try Connector(of: connecting, to: connect, monitoring: .always, in: context)
         self.listening = listening
         self.connecting = connecting
-        self.monitor = monitor
-        abandoned = AbandonedEndpoints(among: connect)
+        self.connector = connector
     }
 
     private static func prefixes(of shard: Shard) -> [[UInt8]] {
@@ -55,7 +51,7 @@ struct HeartbeatSockets: ~Copyable {
     borrowing func add(to loop: inout EventLoop) {
         listening.add(to: &loop)
         loop.add(connecting)
-        loop.add(monitor)
+        loop.add(connector)
     }
 
     // MARK: Resets
@@ -79,18 +75,14 @@ struct HeartbeatSockets: ~Copyable {
     mutating func connectionEvent() throws(ZeroMQError) -> ConnectionEvent? {
         if let (event, value) = try listening.connectionEvent() {
             if event == .handshakeFailedProtocol { return .failedHandshake }
-            return event == .acceptFailed ? .refused(value) : .changed(Self.change(event, 0, value))
+            return event == .acceptFailed
+                ? .refused(value) : .changed(Self.change(isOpen: event != .disconnected, 0, value))
         }
-        while let (event, value, endpoint) = try monitor.next() {
-            abandoned?.note(event, at: endpoint)
-            if event != .connectRetried { return .changed(Self.change(event, 1, value)) }
-        }
-        try abandoned?.reconnect(connecting)
-        return nil
+        return try connector.nextChange(connecting).map { .changed(Self.change(isOpen: $0.isOpen, 1, $0.descriptor)) }
     }
-    private static func change(_ event: Monitor.Events, _ socket: Int, _ descriptor: Int32) -> Connections.Change {
+    private static func change(isOpen: Bool, _ socket: Int, _ descriptor: Int32) -> Connections.Change {
         let id = Connections.ConnectionID(socket: socket, descriptor: descriptor)
-        return event == .disconnected ? .closed(id) : .opened(id)
+        return isOpen ? .opened(id) : .closed(id)
     }
 
     borrowing func receive(from index: Int, into message: inout Message) throws(ZeroMQError) -> Bool {

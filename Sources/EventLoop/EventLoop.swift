@@ -33,6 +33,9 @@ package struct EventLoop: ~Copyable {
     @discardableResult
     package mutating func add(_ monitor: borrowing Monitor) -> Int { poller.add(monitor) }
 
+    /// A wait also ends when the connector has something to do. Call its `advance` after each.
+    package mutating func add(_ connector: Connector) { poller.add(connector) }
+
     /// The file descriptor must stay open as long as the loop waits.
     @discardableResult
     package mutating func add(fileDescriptor: Int32) -> Int { poller.add(fileDescriptor: fileDescriptor) }

@@ -9,6 +9,7 @@ package struct Poller: ~Copyable {
     private var items: [zmq_pollitem_t] = []
     private var sockets: [SocketHandle?] = []  // by slot; nil for a file descriptor
     private var wakeUps: [WakeUp] = []  // kept open as long as the poller waits for them
+    private var connectors: [Connector] = []
 
     package init() {}
 
@@ -20,6 +21,13 @@ package struct Poller: ~Copyable {
 
     @discardableResult
     package mutating func add(_ monitor: borrowing Monitor) -> Int { add(monitor.reader) }
+
+    /// A wait also ends when the connector has something to do. Call its `advance` after each.
+    package mutating func add(_ connector: Connector) {
+        guard let reader = connector.reader else { return }
+        connectors.append(connector)
+        _ = add(zmq_pollitem_t(socket: reader.pointer, fd: -1, events: Int16(ZMQ_POLLIN), revents: 0), reader)
+    }
 
     @discardableResult
     package mutating func add(_ wakeUp: WakeUp) -> Int {
@@ -41,6 +49,12 @@ package struct Poller: ~Copyable {
     package mutating func wait(timeoutMilliseconds: Int?) throws(ZeroMQError) -> Int {
         precondition(!items.isEmpty, "there is nothing to wait for")
         passOverClosedSockets()
+        var timeoutMilliseconds = timeoutMilliseconds
+        for connector in connectors {
+            guard let wakeUp = connector.wakeUp else { continue }
+            let left = Int(((wakeUp - .now) / .milliseconds(1)).rounded(.up))
+            timeoutMilliseconds = min(timeoutMilliseconds ?? left, left)
+        }
         let clock = SuspendingClock()  // CLOCK_MONOTONIC
         let deadline = timeoutMilliseconds.map { clock.now + .milliseconds(min(max(0, $0), Self.maxTimeout)) }
         let result = uninterrupted {

@@ -11,7 +11,12 @@ package enum TrialHandshake: Hashable, Sendable {
 
     /// Blocks for at most `time`.
     package init(as kind: Socket.Kind, with endpoint: Endpoint, within time: Duration = .seconds(3)) {
-        self = (try? Self.outcome(as: kind, with: endpoint, within: time)) ?? .unknown
+        self = .unknown
+        let end = MonotonicClock.now + time
+        for address in endpoint.resolved(within: time / 2) where self == .unknown && MonotonicClock.now < end {
+            self = (try? Self.outcome(as: kind, with: address, within: end - MonotonicClock.now)) ?? .unknown
+        }
+        if case .failed(let failure) = self { self = .failed(HandshakeFailure(at: endpoint, failure.cause)) }
     }
 
     private static func outcome(as kind: Socket.Kind, with endpoint: Endpoint, within time: Duration) throws -> Self {

@@ -11,6 +11,9 @@ struct GossipConnections: ~Copyable {
     /// A class, since a dictionary cannot contain noncopyable values.
     private final class Connection {
         let socket: Socket
+        private let connector: Connector
+        /// Messages for a name that has no connection yet. libzmq would drop them with each address that fails.
+        private var waiting: [[UInt8]] = []
         let opened = ContinuousClock.now
         var lastUse: UInt64 = 0
         /// The key of the other agent.
@@ -26,13 +29,30 @@ struct GossipConnections: ~Copyable {
             try socket.set(.reconnectIntervalMaximum, to: 2000)
             try socket.set(.connectTimeout, to: 2000)
             try socket.set(.tcpMaximumRetransmitTime, to: 10_000)
-            try socket.connect(to: endpoint)
+            connector = try Connector(of: socket, to: [endpoint], monitoring: .forNames, in: context)
+        }
+
+        /// - Returns: False if the socket's queue is full.
+        func send(_ bytes: [UInt8]) throws(ZeroMQError) -> Bool {
+            guard connector.hasNames else { return try socket.send(bytes) }
+            if waiting.count == Int(GossipConnections.queue) { waiting.removeFirst() }
+            waiting.append(bytes)
+            try advance()
+            return true
+        }
+
+        func advance() throws(ZeroMQError) {
+            try connector.advance(socket)
+            guard !waiting.isEmpty, connector.connectedCount > 0 else { return }
+            for bytes in waiting { try socket.send(bytes) }
+            waiting = []
         }
     }
     private let context: Context
     let access: AccessControl
     private var connections: [String: Connection] = [:]
     private var useCount: UInt64 = 0
+    private var nextAdvance = ContinuousClock.now
 
     init(access: AccessControl, in context: Context) { (self.access, self.context) = (access, context) }
 
@@ -93,9 +113,16 @@ struct GossipConnections: ~Copyable {
         }
         connection.lastUse = useCount
         // libzmq gives a connection up after some failed handshakes. The next message opens another.
-        if try !connection.socket.send(bytes), connection.key != nil, connection.opened + .seconds(10) < .now {
+        if try !connection.send(bytes), connection.key != nil, connection.opened + .seconds(10) < .now {
             connections[address] = nil
         }
+    }
+
+    /// Looks after the connections to names. Call it in every turn: it does its work at most every 20 ms.
+    mutating func advance() throws(ZeroMQError) {
+        guard nextAdvance <= .now else { return }
+        nextAdvance = .now + .milliseconds(20)
+        for connection in connections.values { try connection.advance() }
     }
 
     /// Gives the last messages half a second to leave after the sockets are closed.

@@ -65,6 +65,7 @@ struct GossipRun: ~Copyable {
             agent.note(unixTime: WallClock.now / 1_000_000_000, at: now)
             agent.advance(to: now, into: &effects)
             try apply(at: now)
+            try peers.advance()
             renewSocket(at: now)
             if now >= nextStatus { reportStatus(at: now) }
             progress.note(until: now)

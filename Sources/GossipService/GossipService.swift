@@ -26,7 +26,7 @@ package final class GossipService: Service {
     /// - Throws: `InvalidGossip`, or `ZeroMQError` for an endpoint that cannot be used; then nothing is left running.
     package init(_ configuration: GossipConfiguration, access: AccessControl = .localOnly, logger: Logger) throws {
         if let reason = configuration.mistake { throw InvalidGossip(reason: reason) }
-        // Apart from that of the detector: libzmq looks up the hosts of peers in the thread that serves all sockets of a context.
+        // Apart from that of the detector: each context has one authenticator, and one thread for all its connections.
         let (context, peers) = (try Context(), try Context())
         authenticator = try Authenticator(for: access, in: peers)
         var receiver = try ListeningSocket { () throws(ZeroMQError) in
@@ -34,7 +34,7 @@ package final class GossipService: Service {
             try Socket.receiver(.dealer, queue: 64, maximumSize: GossipMessage.maximumSize, in: peers)
         }
         try receiver.bind(to: access.secured([configuration.bind], as: .gossip))
-        let (bound, link) = (try receiver.socket.lastEndpoint(), try AgentLink(bound: receiver.bound))
+        let (bound, link) = (Endpoint(receiver.bound[0].address), try AgentLink(bound: receiver.bound))
         // Many nodes share this connection, and all of them may be heard at once.
         let sender = try HeartbeatSender(connect: [], bind: ["inproc://gossip"], queue: 65_536, in: context)
         let progress = SourceProgress(at: MonotonicClock.now)

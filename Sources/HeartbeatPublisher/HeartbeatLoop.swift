@@ -1,14 +1,14 @@
 import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
+import Platform
 import Synchronization
 import ZeroMQ
 
 /// What the publisher's thread and its owner tell each other.
 final class PublisherState: Sendable {
-    /// Whether the publisher ends with a goodbye. The caller that stops it decides.
-    let isGoodbye = Atomic<Bool>(false)
-    /// Whether a detector had subscribed at the last heartbeat.
+    /// The last message of the publisher; nil if it falls silent. The caller that stops it decides.
+    let lastReport = Mutex<Heartbeat.Report?>(nil)
     let isSubscribed = Atomic<Bool>(false)
     private let lastPulse = Atomic<Int64>(MonotonicClock.now.nanoseconds)
     private let pulseTimeout: Int64?  // ns
@@ -26,37 +26,105 @@ final class PublisherState: Sendable {
 ///
 /// Sequence numbers count the slots of the schedule, not the heartbeats sent. After a pause of this process the numbers
 /// show how many heartbeats were never sent, and the schedule continues unchanged.
+///
+/// When a detector subscribes, the heartbeat of the present slot is sent again, with the same number and send time. Detectors
+/// that have it recognise the copy, and learn nothing from it.
 struct HeartbeatLoop: ~Copyable {
-    var sender: HeartbeatSender
-    /// Ends the heartbeats when it is stopped.
-    var loop: EventLoop
+    private var sender: HeartbeatSender
+    private var loop: EventLoop
+    /// Ends the heartbeats when it is signalled.
+    private let end: WakeUp
+    private let state: PublisherState
+    private let announcement: NodeAnnouncement
+    /// Of the present slot.
+    private var beat: Heartbeat
+    /// Whether the present slot has a heartbeat: the application worked when it began.
+    private var isSent = false
+    private let start = MonotonicClock.now
+    private var nextSlot: Int64 = 0
+    private var nextAnnouncement = Int64.min
 
-    mutating func run(
-        _ first: Heartbeat, announcing announcement: NodeAnnouncement, sharing state: PublisherState
-    ) throws {
-        let start = MonotonicClock.now.nanoseconds
-        var slot: Int64 = 0
-        var nextAnnouncement = Int64.min
-        var beat = first
-        while true {
-            let now = MonotonicClock.now.nanoseconds
-            (beat.sequence, beat.sent) = (UInt32(truncatingIfNeeded: slot), now)
-            let announces = try sender.hasNewSubscribers(at: now) || now >= nextAnnouncement
-            state.isSubscribed.store(sender.hasSubscribers, ordering: .relaxed)
-            if state.isWorking(at: now) {
-                if announces { nextAnnouncement = now.addingSaturated(HeartbeatSender.announcementInterval) }
-                try sender.send(beat, announcing: announces ? announcement : nil)
-            }
+    /// The age up to which a node's first connections may still be under way.
+    private static let startingTime: Duration = .seconds(2)
 
-            slot = max(slot + 1, (MonotonicClock.now.nanoseconds - start) / first.announcedInterval)
-            let (offset, overflow) = slot.multipliedReportingOverflow(by: first.announcedInterval)
-            try loop.wait(until: overflow ? nil : Instant(nanoseconds: start.addingSaturated(offset)))
-            if loop.isStopped { break }
+    init(
+        _ first: Heartbeat, announcing announcement: NodeAnnouncement, through sender: consuming HeartbeatSender,
+        sharing state: PublisherState, until end: WakeUp, timer: consuming DeadlineTimer
+    ) {
+        var loop = EventLoop(until: end, timer: timer)
+        sender.add(to: &loop)
+        self.loop = loop
+        self.sender = sender
+        (beat, self.announcement, self.state, self.end) = (first, announcement, state, end)
+    }
+
+    /// - Parameter hasClockIncarnation: Whether the incarnation is the Unix time of the start.
+    mutating func run(hasClockIncarnation: Bool) throws {
+        try sendDue()
+        while !loop.isStopped {
+            try loop.wait(until: nextWakeUp)
+            if !loop.isStopped { try sendDue() }
         }
-        guard state.isGoodbye.load(ordering: .relaxed) else { return }
+        guard let report = state.lastReport.withLock({ $0 }) else { return }
+        try waitForSubscribers(atMost: report == .failed ? .seconds(1) : .milliseconds(400))
+        if sender.repetitions.cancel(), isSent { try sender.send(beat, announcing: announcement) }
         try sender.lingerOnClose()
         (beat.sequence, beat.sent) = (beat.sequence &+ 1, MonotonicClock.now.nanoseconds)
-        beat.report = .leaving
+        beat.report = report
         try sender.send(beat, announcing: announcement)
+        if hasClockIncarnation, sender.hasSubscribers { outlastIncarnation() }
+    }
+
+    private var nextSlotStart: Instant {
+        let (offset, overflow) = nextSlot.multipliedReportingOverflow(by: beat.announcedInterval)
+        return Instant(nanoseconds: overflow ? .max : start.nanoseconds.addingSaturated(offset))
+    }
+    private var nextWakeUp: Instant? {
+        let instant = min(nextSlotStart, sender.repetitions.due ?? nextSlotStart)
+        return instant.nanoseconds == .max ? nil : instant
+    }
+
+    private mutating func sendDue() throws {
+        let now = MonotonicClock.now
+        try sender.update(at: now.nanoseconds)
+        state.isSubscribed.store(sender.hasSubscribers, ordering: .relaxed)
+        if now >= nextSlotStart {
+            try beginSlot(at: now.nanoseconds)
+        } else if sender.repetitions.admit(at: now), isSent, state.isWorking(at: now.nanoseconds) {
+            try sender.send(beat, announcing: announcement)
+        }
+    }
+
+    private mutating func beginSlot(at now: Int64) throws {
+        (beat.sequence, beat.sent) = (UInt32(truncatingIfNeeded: nextSlot), now)
+        isSent = state.isWorking(at: now)
+        if isSent {
+            let announces = try sender.hasNewSubscribers(at: now) || now >= nextAnnouncement
+            if announces { nextAnnouncement = now.addingSaturated(HeartbeatSender.announcementInterval) }
+            try sender.send(beat, announcing: announces ? announcement : nil)
+            sender.repetitions.cancel()
+        }
+        nextSlot = max(nextSlot + 1, (MonotonicClock.now - start).nanoseconds / beat.announcedInterval)
+    }
+
+    /// A short life would be over before its connections are there. Heartbeats continue meanwhile.
+    private mutating func waitForSubscribers(atMost time: Duration) throws {
+        let deadline = min(MonotonicClock.now + time, start + Self.startingTime)
+        try sender.update(at: MonotonicClock.now.nanoseconds)
+        while sender.awaitsSubscribers, MonotonicClock.now < deadline {
+            end.clear()
+            try loop.wait(until: min(deadline, nextWakeUp ?? deadline))
+            try sendDue()
+        }
+    }
+
+    /// Waits for the end of the second in which the node started. A successor that started within it would have the same incarnation
+    /// and the same numbers, and detectors would discard its first heartbeats and its report.
+    private func outlastIncarnation() {
+        let (second, fraction) = WallClock.now.quotientAndRemainder(dividingBy: 1_000_000_000)
+        guard UInt32(truncatingIfNeeded: second) == beat.incarnation else { return }
+        var time = timespec(tv_sec: 0, tv_nsec: Int(999_999_999 - fraction))
+        var left = time
+        while nanosleep(&time, &left) < 0, errno == EINTR { time = left }
     }
 }

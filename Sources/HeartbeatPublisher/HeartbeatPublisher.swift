@@ -46,7 +46,7 @@ public final class HeartbeatPublisher: Sendable {
     private let state: PublisherState
     private let thread: SocketThread
 
-    /// Starts publishing. The first heartbeat is sent at once.
+    /// Starts publishing. A detector gets a heartbeat as soon as it is connected, whatever the interval.
     /// - Throws: `InvalidName`, `LabelsTooLong`, `InvalidInterval` (also for the pulse timeout), `NoEndpoint`, or `ZeroMQError` if an endpoint cannot be used.
     public init(_ configuration: Configuration) throws {
         let interval = configuration.interval.nanoseconds
@@ -64,11 +64,13 @@ public final class HeartbeatPublisher: Sendable {
         let beat = Heartbeat(
             key: NodeKey(of: configuration.identity), incarnation: incarnation, sequence: 0, sent: 0,
             announcedInterval: interval)
-        let loop = EventLoop(until: end, timer: try DeadlineTimer())
-        thread = try SocketThread(name: "phi-beat", owning: HeartbeatLoop(sender: sender, loop: loop)) { loop in
+        let timer = try DeadlineTimer()
+        let loop = HeartbeatLoop(
+            beat, announcing: announcement, through: sender, sharing: state, until: end, timer: timer)
+        thread = try SocketThread(name: "phi-beat", owning: loop) { loop in
             var loop = loop
             // An error here means that the context was shut down, so no peer is left to send to.
-            try? loop.run(beat, announcing: announcement, sharing: state)
+            try? loop.run(hasClockIncarnation: configuration.incarnation == nil)
         }
     }
 
@@ -82,18 +84,29 @@ public final class HeartbeatPublisher: Sendable {
 
     deinit { end.signal() }
 
-    /// Whether a detector had subscribed at the last heartbeat. False for long means that none runs at these endpoints.
+    /// Whether a detector has subscribed. False for long means that none runs at these endpoints.
     public var isSubscribed: Bool { state.isSubscribed.load(ordering: .relaxed) }
 
     /// Sends a goodbye and stops, so that the node's silence does not count as a failure. Returns when the goodbye has
     /// been sent, within half a second.
-    public func leave() {
-        state.isGoodbye.store(true, ordering: .relaxed)
-        stop()
-    }
+    ///
+    /// A node that has just started first waits for its connections, so that detectors get its heartbeat and the goodbye. It
+    /// also lets the second of its start pass, so that a successor has another incarnation. That can take a second in all.
+    public func leave() { stop(reporting: .leaving) }
 
     /// Like the synchronous `leave()`, without blocking the thread of the task.
     public func leave() async { await offPool { $0.leave() } }
+
+    /// Reports that the node failed, and stops. Detectors suspect it at once, and not only after its timeout.
+    ///
+    /// It also gets through after a life of milliseconds: like `leave()`, it waits for connections that are under way, here for up to a
+    /// second.
+    public func fail() async { await offPool { $0.stop(reporting: .failed) } }
+
+    private func stop(reporting report: Heartbeat.Report) {
+        state.lastReport.withLock { $0 = $0 ?? report }
+        stop()
+    }
 
     /// Says that the application works. Needed only with a `pulseTimeout`: call it from where the application does its work, several times
     /// within that time. After a longer break, heartbeats resume, and the break shows as missing heartbeats of the same start.

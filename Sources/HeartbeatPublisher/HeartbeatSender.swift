@@ -1,3 +1,4 @@
+import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
 import ZeroMQ
@@ -9,7 +10,9 @@ import ZeroMQ
 package struct HeartbeatSender: ~Copyable {
     package let boundEndpoints: [Endpoint]
     private let socket: Socket
-    private let reconnector: Reconnector?
+    private let connector: Connector
+    /// Each subscription asks for the newest heartbeats once more: the subscriber has missed them.
+    var repetitions = Pacer()
     /// Interval at which a node announces itself even without new subscribers.
     package static let announcementInterval: Int64 = 10_000_000_000  // ns
     /// How often the socket is polled for subscriptions: each poll costs a system call.
@@ -24,9 +27,11 @@ package struct HeartbeatSender: ~Copyable {
     /// - Parameters:
     ///   - queue: How many heartbeats may wait for a slow connection. A sender that serves many nodes needs more than
     ///     the few of one node.
+    ///   - monitoring: `awaitsSubscribers` needs `always`.
     ///   - context: Nil for a new one.
     package init(
-        connect: [Endpoint], bind: [Endpoint], queue: Int32 = 16, in context: Context? = nil
+        connect: [Endpoint], bind: [Endpoint], queue: Int32 = 16, monitoring: Connector.Monitoring = .always,
+        in context: Context? = nil
     ) throws(ZeroMQError) {
         // Peers see a PUB. An XPUB also reports subscriptions; verbose, it reports each one, even those that a relay
         // repeats.
@@ -37,31 +42,49 @@ package struct HeartbeatSender: ~Copyable {
         try socket.setMaximumMessageSize(64)
         var bound: [Endpoint] = []
         for endpoint in bind {
-            try socket.bind(to: endpoint)
-            bound.append(try socket.lastEndpoint())
+            bound.append(Endpoint(try socket.bind(to: endpoint).address))
         }
-        let reconnector = try Reconnector(of: socket, to: connect, in: context)
-        for endpoint in connect { try socket.connect(to: endpoint) }
-        (boundEndpoints, self.reconnector) = (bound, reconnector)
+        let connector = try Connector(of: socket, to: connect, monitoring: monitoring, in: context)
+        (boundEndpoints, self.connector) = (bound, connector)
         floods = SubscriptionFloods(at: bound)
         self.socket = socket
+    }
+
+    /// Ends the loop's waits when a detector subscribes, or a connection needs attention. Call `update` after each.
+    package borrowing func add(to loop: inout EventLoop) {
+        loop.add(socket)
+        loop.add(connector)
+    }
+
+    /// Reads the subscriptions, and looks after the connections.
+    package mutating func update(at now: Int64) throws(ZeroMQError) {
+        nextPoll = now.addingSaturated(Self.subscriptionPollInterval)
+        let (added, removed) = try subscriptions.update(from: socket)
+        try connector.advance(socket)
+        if added > 0 {
+            newSubscribersUntil = now.addingSaturated(10_000_000_000)
+            repetitions.request()
+        }
+        floods?.endFloods(after: added + removed, at: now)
     }
 
     /// Whether nodes should announce themselves in every heartbeat: a subscription arrived within the last ten seconds,
     /// or none exists yet. A new subscriber should not receive a heartbeat without a name.
     package mutating func hasNewSubscribers(at now: Int64) throws(ZeroMQError) -> Bool {
-        if now >= nextPoll {
-            nextPoll = now.addingSaturated(Self.subscriptionPollInterval)
-            try reconnector?.check(socket)
-            let (added, removed) = try subscriptions.update(from: socket)
-            if added > 0 { newSubscribersUntil = now.addingSaturated(10_000_000_000) }
-            floods?.endFloods(after: added + removed, at: now)
-        }
+        if now >= nextPoll { try update(at: now) }
         return subscriptions.isEmpty || now < newSubscribersUntil
     }
 
     /// Whether any detector wants heartbeats, as far as that is known.
     package var hasSubscribers: Bool { !subscriptions.isEmpty }
+
+    package var connectsToNames: Bool { connector.hasNames }
+
+    /// Whether a detector may be about to subscribe for the first time: a connection is under way, or none has come to a bound endpoint.
+    var awaitsSubscribers: Bool {
+        connector.isStarting || subscriptions.peerCount < connector.connectedCount
+            || !boundEndpoints.isEmpty && subscriptions.peerCount == 0
+    }
 
     /// Drops the heartbeat if there is no connection, or if the connection is slower than the heartbeats.
     package borrowing func send(

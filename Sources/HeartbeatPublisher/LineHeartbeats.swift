@@ -92,13 +92,15 @@ private struct LineRun: ~Copyable {
         reading input: Int32, onProblem: (LineHeartbeats.Problem, String) -> Void
     ) throws {
         let pattern = try LinePattern(configuration.pattern)
-        try waitForDetector()
+        nodes.add(to: &loop)
+        try waitForDetectors()
         let slot = loop.add(fileDescriptor: input)
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 65_536, alignment: 16)
         defer { buffer.deallocate() }
         while true {
-            try loop.wait(until: nil)
+            try loop.wait(until: nodes.wakeUp)
             if loop.isStopped { return try nodes.leave(at: MonotonicClock.now.nanoseconds) }
+            try nodes.advance(to: MonotonicClock.now)
             guard loop.isReadable(slot) else { continue }
             let count = read(input, buffer.baseAddress, buffer.count)
             if count < 0, errno == EINTR || errno == EAGAIN { continue }
@@ -110,11 +112,15 @@ private struct LineRun: ~Copyable {
         }
     }
 
-    /// A short input would be over before the connection is there.
-    private mutating func waitForDetector() throws {
-        let end = MonotonicClock.now + .seconds(2)
-        while !loop.isStopped, MonotonicClock.now < end, try !nodes.isHeard(at: MonotonicClock.now.nanoseconds) {
-            try loop.wait(until: MonotonicClock.now + .milliseconds(10))
+    /// A short input would be over before the connections are there. One that is slow does not keep the others waiting for long.
+    private mutating func waitForDetectors() throws {
+        let start = MonotonicClock.now
+        while !loop.isStopped {
+            try nodes.advance(to: MonotonicClock.now)
+            if nodes.hasSubscribers, !nodes.awaitsSubscribers { return }
+            let end = start + (nodes.hasSubscribers ? .milliseconds(400) : .seconds(2))
+            guard MonotonicClock.now < end else { return }
+            try loop.wait(until: end)
         }
     }
 

@@ -1,3 +1,4 @@
+import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
 import ZeroMQ
@@ -9,17 +10,46 @@ package struct NodeHeartbeats: ~Copyable {
         /// The one sent last.
         var heartbeat: Heartbeat
         var nextAnnouncement = Int64.min
+
+        /// Whether the heartbeat sent last still speaks for the node: the next one is not due yet. Without an interval that is
+        /// unknown, and a detector would learn a wrong one from a late copy.
+        func isCurrent(at now: Int64) -> Bool {
+            heartbeat.sent.map { now.subtractingSaturated($0) < heartbeat.announcedInterval } ?? false
+        }
     }
     private var sender: HeartbeatSender
     private var nodes: [Node?] = []
     /// Numbers of removed nodes.
     private var free: [Int] = []
+    /// The nodes whose heartbeats are still to be repeated for a new subscriber.
+    private var unrepeated = 0..<0
+    private var nextBatch = Instant(nanoseconds: 0)
+
+    /// Repetitions are spread out, so that they leave room in the queue for new heartbeats.
+    private static let batch = (size: 250, interval: Duration.milliseconds(5))
 
     package init(_ sender: consuming HeartbeatSender) { self.sender = sender }
 
     /// Whether any detector wants heartbeats, as far as that is known.
     package var hasSubscribers: Bool { sender.hasSubscribers }
     package var count: Int { nodes.count - free.count }
+    /// Whether a detector may be about to subscribe for the first time.
+    var awaitsSubscribers: Bool { sender.awaitsSubscribers }
+
+    /// Call `advance` after each wait of the loop, and wait no longer than until `wakeUp`.
+    package borrowing func add(to loop: inout EventLoop) { sender.add(to: &loop) }
+    package var wakeUp: Instant? { unrepeated.isEmpty ? sender.repetitions.due : nextBatch }
+
+    /// Looks after the connections, and repeats the current heartbeats for a detector that has subscribed, as `HeartbeatLoop` does.
+    package mutating func advance(to now: Instant) throws(ZeroMQError) {
+        try sender.update(at: now.nanoseconds)
+        if unrepeated.isEmpty, sender.repetitions.admit(at: now) { unrepeated = nodes.indices }
+        guard !unrepeated.isEmpty, now >= nextBatch else { return }
+        for case let node? in nodes[unrepeated.prefix(Self.batch.size)] where node.isCurrent(at: now.nanoseconds) {
+            try sender.send(node.heartbeat, announcing: node.announcement)
+        }
+        (unrepeated, nextBatch) = (unrepeated.dropFirst(Self.batch.size), now + Self.batch.interval)
+    }
 
     /// - Parameters:
     ///   - interval: Announced, in nanoseconds; 0 if it is unknown.
@@ -64,12 +94,6 @@ package struct NodeHeartbeats: ~Copyable {
         guard nodes.indices.contains(number), nodes[number] != nil else { return }
         nodes[number] = nil
         free.append(number)
-    }
-
-    /// Whether a detector has subscribed by now.
-    package mutating func isHeard(at now: Int64) throws(ZeroMQError) -> Bool {
-        _ = try sender.hasNewSubscribers(at: now)
-        return sender.hasSubscribers
     }
 
     /// Gives the last messages half a second to leave after the end.

@@ -12,9 +12,10 @@ struct SubscriptionFloods {
     /// When each connection was seen first, in nanoseconds.
     private var began: [Sender: Int64] = [:]
     private var nextCheck: Int64 = .min  // ns
+    private var changesSinceCheck = 0
 
     private static let interval: Int64 = 5_000_000_000  // ns
-    /// Number of changed subscriptions at once that no detector has.
+    /// Number of changed subscriptions that no detector has.
     private static let many = 500
     /// What a peer may send at its start, and in each second after it for ZMTP's own heartbeats.
     private static let allowed = (atOnce: 10_000, perSecond: 20)  // bytes
@@ -27,8 +28,9 @@ struct SubscriptionFloods {
 
     /// - Parameter changes: Number of subscriptions that were just read.
     mutating func endFloods(after changes: Int, at now: Int64) {
-        guard now >= nextCheck || changes >= Self.many else { return }
-        nextCheck = now &+ Self.interval
+        changesSinceCheck += changes
+        guard now >= nextCheck || changesSinceCheck >= Self.many else { return }
+        (nextCheck, changesSinceCheck) = (now &+ Self.interval, 0)
         var present: [Sender: Int64] = [:]
         for connection in ProcessView()?.connections().connections ?? [] where ports.contains(connection.localPort) {
             let sender = Sender(descriptor: connection.descriptor, peer: connection.peer)

@@ -40,6 +40,8 @@ struct RelayRun: ~Copyable {
     /// Nil without keys.
     private var gate: RelayGate?
     private let audit: AuditTrail
+    /// Repetitions of the subscription. Each costs a message to every node, and a heartbeat from it.
+    private var repetitions = Pacer()
     private var message = Message()
     private var counts: RelayCounts
     private var malformed = RateLimitedLog<MalformedHeartbeat>()
@@ -66,7 +68,7 @@ struct RelayRun: ~Copyable {
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
     mutating func run() throws(ZeroMQError) {
         while true {
-            try loop.wait(until: receiver.isBound ? nil : MonotonicClock.now + Self.bindingInterval)
+            try loop.wait(until: receiver.isBound ? repetitions.due : MonotonicClock.now + Self.bindingInterval)
             let now = MonotonicClock.now
             if loop.isReadable(resetSlot) { resetReceiver(at: now) }
             if !receiver.isBound { _ = receiver.bindAgain(at: now) }
@@ -93,20 +95,19 @@ struct RelayRun: ~Copyable {
         nanosleep(&time, nil)  // a sleep that a signal ends is only shorter
     }
 
-    /// A detector that subscribes does not know the nodes' names yet.
+    /// A detector that subscribes does not know the nodes yet.
     private mutating func forwardSubscriptions(at now: Instant) throws(ZeroMQError) {
-        var isNew = false
         for (index, sender) in senders.enumerated() where try sender.drainSubscriptions() {
-            isNew = true
+            repetitions.request()
             subscribed.count(index, at: now) { [logger, counts] _ in
                 logger.info(
                     "detector connected and subscribed to heartbeats",
                     metadata: ["detector": "\(counts.detectors[index].endpoint)"])
             }
         }
-        // Publishers that watch for subscriptions (`HeartbeatSender`) see every repetition, and announce themselves; a PUB socket
-        // ignores a subscription that it knows.
-        if isNew { try receiver.send(Self.subscription) }
+        // Publishers that watch for subscriptions (`HeartbeatSender`) see every repetition, and send a heartbeat with
+        // their name; a PUB socket ignores a subscription that it knows.
+        if repetitions.admit(at: now) { try receiver.send(Self.subscription) }
     }
 
     /// Forwards pending frames. Returns whether these were all.

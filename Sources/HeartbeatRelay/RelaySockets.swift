@@ -8,7 +8,7 @@ import ZeroMQ
 /// losses are counted. A class, since an array cannot contain noncopyable values.
 final class RelaySender {
     private let socket: Socket
-    private let reconnector: Reconnector?
+    private let connector: Connector
     /// One for each first byte of a key, and one for everything.
     private var subscriptions = Subscriptions(limit: 257)
     /// Per first byte of a key: whether the detector subscribed to such heartbeats.
@@ -21,12 +21,15 @@ final class RelaySender {
         let socket = try Socket.bestEffortPublisher(queue: Self.queue, in: context)
         try socket.set(.xpublishNoDrop, to: 1)  // otherwise drops could not be counted
         try socket.setMaximumMessageSize(1024)  // only subscriptions come back
-        reconnector = try Reconnector(of: socket, to: [endpoint], in: context)
-        try socket.connect(to: endpoint)
+        try socket.set(.xpublishVerbose, to: 1)  // a relay behind this one repeats its subscription for each detector
+        connector = try Connector(of: socket, to: [endpoint], in: context)
         self.socket = socket
     }
 
-    func add(to loop: inout EventLoop) { loop.add(socket) }
+    func add(to loop: inout EventLoop) {
+        loop.add(socket)
+        loop.add(connector)
+    }
 
     /// Whether the detector is connected and has subscribed to anything.
     var isSubscribed: Bool { !subscriptions.isEmpty || subscriptions.excess > 0 }
@@ -36,8 +39,8 @@ final class RelaySender {
 
     /// Reads the detector's changed subscriptions. Returns whether one was added.
     func drainSubscriptions() throws(ZeroMQError) -> Bool {
-        try reconnector?.check(socket)
         let (added, removed) = try subscriptions.update(from: socket)
+        try connector.advance(socket)
         if added + removed > 0 { noteWanted() }
         return added > 0
     }

@@ -31,13 +31,15 @@ package final class Swarm: Sendable {
         report: @escaping @Sendable (GroundTruth) -> Void, ended: @escaping @Sendable () -> Void
     ) throws {
         precondition(connections >= 1 && (connections == 1 || bind.isEmpty))
-        // With keys, each socket has a monitor.
+        // With keys or names, each socket has a monitor.
         let context = try Context(maximumSockets: connections == 1 ? nil : Int32(clamping: 3 * connections))
         // Room for a burst of heartbeats from all nodes.
         let queue = Int32(clamping: 1000 + 2 * plan.nodes.count / connections)
         var outlets: [SwarmSender] = []
         for _ in 0..<connections {
-            outlets.append(SwarmSender(try HeartbeatSender(connect: connect, bind: bind, queue: queue, in: context)))
+            let sender = try HeartbeatSender(
+                connect: connect, bind: bind, queue: queue, monitoring: .forNamesAndKeys, in: context)
+            outlets.append(SwarmSender(sender))
         }
         let timer = try DeadlineTimer()
         let end = try WakeUp()
@@ -129,14 +131,20 @@ private struct SwarmRun: ~Copyable {
         start = MonotonicClock.now.nanoseconds
         let over = start.addingSaturated(plan.settings.time.nanoseconds)
         var awake = start
+        // Waiting for thousands of sockets would cost more than their heartbeats. Those that connect to names are visited in turn.
+        var nextVisit = outlets[0].sender.connectsToNames ? start : .max
         while true {
-            let due = min(nextDue, late.nextInstant() ?? over)
+            let due = min(nextDue, late.nextInstant() ?? over, nextVisit)
             try loop.wait(
                 until: Instant(nanoseconds: min(over, max(due, awake.addingSaturated(Self.minSleep)))))
             if loop.isStopped { break }
             let now = MonotonicClock.now.nanoseconds
             awake = now
             if now >= over { break }
+            if now >= nextVisit {
+                for outlet in outlets { try outlet.sender.update(at: now) }
+                nextVisit = now + 20_000_000 + 100_000 * Int64(outlets.count)
+            }
             // Bounded, so that a swarm that cannot keep up still ends on time.
             var left = 10_000
             while left > 0, let place = late.popDue(at: now) {

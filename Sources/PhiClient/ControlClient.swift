@@ -6,6 +6,7 @@ import ZeroMQ
 /// Sends a service one request at a time, and waits for the answer.
 package struct ControlClient: ~Copyable {
     private let socket: Socket
+    private let connector: Connector
     private var poller = Poller()
     private let endpoint: Endpoint
     private var lastID: Int64 = 0
@@ -16,14 +17,19 @@ package struct ControlClient: ~Copyable {
 
     /// - Throws: If the endpoint cannot be used. Whether a service is there shows at the first request.
     package init(endpoint: Endpoint) throws(ZeroMQError) {
-        let socket = try Socket(.dealer, in: Context())
+        let context = try Context()
+        let socket = try Socket(.dealer, in: context)
         try socket.set(.linger, to: 0)
         // A request that waited for a detector would be carried out after its caller had given up.
         try socket.set(.immediate, to: 1)
         try socket.set(.reconnectInterval, to: 100)
         try socket.setMaximumMessageSize(Self.maximumSize)
-        try socket.connect(to: endpoint)
+        // The next address of a name gets its turn.
+        if endpoint.hostName != nil { try socket.set(.connectTimeout, to: 2000) }
+        let connector = try Connector(of: socket, to: [endpoint], monitoring: .forNames, in: context)
         _ = poller.add(socket)
+        poller.add(connector)
+        self.connector = connector
         self.endpoint = endpoint
         self.socket = socket
     }
@@ -89,7 +95,7 @@ package struct ControlClient: ~Copyable {
             let trial = TrialHandshake(as: .dealer, with: endpoint, within: min(.seconds(3), sent.end - now))
             guard trial != .unknown, MonotonicClock.now < sent.end else { continue }
             if try socket.send([json]) { break }
-            try socket.reconnect(to: endpoint)  // libzmq gives up after some failed handshakes
+            try connector.reconnect(socket)  // libzmq gives up after some failed handshakes
             if case .failed(let failure) = trial { throw failure }
         }
         return sent
@@ -106,6 +112,7 @@ package struct ControlClient: ~Copyable {
         }
         let end = min(request.end, now + time, onDelay.map { request.start + $0.time } ?? request.end)
         _ = try poller.wait(timeoutMilliseconds: Int((end - now).nanoseconds / 1_000_000) + 1)
+        try connector.advance(socket)
     }
 
     /// - Returns: The answer, and the JSON of the whole reply.

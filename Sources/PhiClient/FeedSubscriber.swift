@@ -39,7 +39,7 @@ package struct FeedSubscriber: ~Copyable {
 
     private let events: Socket
     private let control: Socket
-    private let endpoints: (events: Endpoint, control: Endpoint)
+    private let connectors: (events: Connector, control: Connector)
     private var loop: EventLoop
     private var replica: FeedReplica
     private let topics: FeedTopics?
@@ -89,17 +89,21 @@ package struct FeedSubscriber: ~Copyable {
         try events.subscribe(to: Array(Beacon.topic.utf8))
         try events.setMaximumMessageSize(ControlClient.maximumSize)
         try control.setMaximumMessageSize(ControlClient.maximumSize)
-        try events.connect(to: eventsEndpoint)
-        try control.connect(to: controlEndpoint)
+        let connectors = (
+            try Connector(of: events, to: [eventsEndpoint], monitoring: .forNames, in: context),
+            try Connector(of: control, to: [controlEndpoint], monitoring: .forNames, in: context)
+        )
         loop = EventLoop(until: wakeUp)
         loop.add(events)
         loop.add(control)
+        loop.add(connectors.0)
+        loop.add(connectors.1)
         replica =
             cursor.map { FeedReplica(after: $0, otherwise: start) }
             ?? FeedReplica(from: start, startingOverAfterGaps: startsOver)
         self.events = events
         self.control = control
-        endpoints = (eventsEndpoint, controlEndpoint)
+        self.connectors = connectors
         self.topics = topics
     }
 
@@ -111,6 +115,8 @@ package struct FeedSubscriber: ~Copyable {
             if let delivery = ready.popFirst() { return item(delivery) }
             try receiveEvents()
             try receiveAnswers()
+            try connectors.events.advance(events)
+            try connectors.control.advance(control)
             try request()
             ready += replica.dequeueDeliveries()
             guard ready.isEmpty else {
@@ -136,6 +142,8 @@ package struct FeedSubscriber: ~Copyable {
     func add(to loop: inout EventLoop) {
         loop.add(events)
         loop.add(control)
+        loop.add(connectors.events)
+        loop.add(connectors.control)
     }
 
     /// The newest beacon, once, and only after all events before it were delivered.
@@ -146,14 +154,14 @@ package struct FeedSubscriber: ~Copyable {
         let now = MonotonicClock.now
         if now - lastHeard > Self.silenceTimeout {
             lastHeard = now
-            try events.reconnect(to: endpoints.events)
+            try connectors.events.reconnect(events)
             return .feedSilent
         }
         if let since = unansweredSince, now - since > Self.silenceTimeout {
             unansweredSince = now
             controlSilences += 1
             // A long answer may take some time on a slow link.
-            if controlSilences % 3 == 0 { try control.reconnect(to: endpoints.control) }
+            if controlSilences % 3 == 0 { try connectors.control.reconnect(control) }
             return .controlSilent
         }
         return nil

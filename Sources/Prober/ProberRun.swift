@@ -90,6 +90,7 @@ struct ProberRun: ~Copyable {
         found = Array(repeating: [:], count: plan.discoveries.count)
         loop.add(fileDescriptor: files.fileDescriptor)
         loop.add(commands)
+        self.nodes.add(to: &loop)
     }
 
     /// - Throws: `LabelsTooLong`.
@@ -110,8 +111,10 @@ struct ProberRun: ~Copyable {
             let asleep = MonotonicClock.now.nanoseconds
             // It may have been stopped while it worked.
             if asleep - awake > Self.toleratedLateness { pausedTime += asleep - awake }
-            let wakeUp = [starts.nextInstant(), timeouts.nextInstant(), http.wakeUp, names.wakeUp(at: asleep)]
-                .compactMap(\.self).min()
+            let wakeUp = [
+                starts.nextInstant(), timeouts.nextInstant(), http.wakeUp, names.wakeUp(at: asleep),
+                nodes.wakeUp?.nanoseconds,
+            ].compactMap(\.self).min()
             let latest = min(asleep + Self.tick, max(asleep, wakeUp ?? .max))
             try loop.wait(until: Instant(nanoseconds: latest))
             let now = MonotonicClock.now.nanoseconds
@@ -119,6 +122,7 @@ struct ProberRun: ~Copyable {
             if loop.isStopped { return try leave(at: now) }
             // Answers that came meanwhile are still to be read.
             if now - latest > Self.toleratedLateness { pausedTime += now - latest }
+            try nodes.advance(to: Instant(nanoseconds: now))
             try receive()
             try expire(at: MonotonicClock.now.nanoseconds)
             try beginDue()

@@ -6,6 +6,8 @@ package struct ListeningSocket: ~Copyable {
     package private(set) var socket: Socket
     /// With wildcards resolved.
     package private(set) var bound: [Endpoint] = []
+    /// The same, as they are bound after a reset.
+    private var rebindings: [Endpoint] = []
     /// Still to be bound after a reset.
     private var unbound: ArraySlice<Endpoint> = []
     private var lastReset: Instant?
@@ -26,10 +28,9 @@ package struct ListeningSocket: ~Copyable {
 
     package mutating func bind(to endpoints: [Endpoint]) throws(ZeroMQError) {
         for endpoint in endpoints {
-            try socket.bind(to: endpoint)
-            var resolved = endpoint
-            resolved.address = try socket.lastEndpoint().address
+            let resolved = try socket.bind(to: endpoint)
             bound.append(resolved)
+            rebindings.append(endpoint.rebinding(resolved))
         }
     }
 
@@ -40,7 +41,7 @@ package struct ListeningSocket: ~Copyable {
     package mutating func reset(to new: consuming Socket, at now: Instant) {
         socket = new
         let wasBound = unbound.isEmpty
-        unbound = bound[...]
+        unbound = rebindings[...]
         guard wasBound else { return }  // it opens when it was to
         bindsAt = lastReset.map { now - $0 < Self.period ? $0 + Self.period : now } ?? now
         lastReset = bindsAt
@@ -49,7 +50,7 @@ package struct ListeningSocket: ~Copyable {
     /// Closes the socket, so that all peers must show their keys again. `bindAgain` binds the new one without a delay.
     package mutating func reopen() throws(ZeroMQError) {
         socket = try open()
-        unbound = bound[...]
+        unbound = rebindings[...]
     }
 
     /// Binds what a reset closed, if it is time. libzmq frees an address some time after a socket closed, so this may need several

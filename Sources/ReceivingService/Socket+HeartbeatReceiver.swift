@@ -21,7 +21,7 @@ extension Socket {
         try socket.setMaximumMessageSize(Int64(maximumSize))
         try socket.set(.backlog, to: 4096)
         try socket.set(.reconnectInterval, to: 100)
-        try socket.set(.reconnectIntervalMaximum, to: 2000)
+        try socket.set(.reconnectIntervalMaximum, to: maxReconnectInterval)
         try socket.set(.connectTimeout, to: 2000)
         try socket.set(.tcpKeepalive, to: 1)
         try socket.set(.tcpKeepaliveIdle, to: 30)

@@ -1,5 +1,3 @@
-import Platform
-
 /// Where a socket binds or connects, and how its connections are secured.
 ///
 /// A string literal is an endpoint without keys, which must be on this machine.
@@ -40,8 +38,8 @@ public struct Endpoint: Hashable, Sendable {
         package var serverKey: CurvePublicKey? { if case .client(_, let server) = mechanism { server } else { nil } }
         package var hasKeys: Bool { self != .localOnly && self != .insecure }
     }
-    /// In ZeroMQ's notation: `tcp://127.0.0.1:7710`, `tcp://*:7710`, `tcp://127.0.0.1:*` for any free port,
-    /// `ipc:///run/phi.sock`, or `inproc://name` within a context. It is checked when the endpoint is used.
+    /// In ZeroMQ's notation: `tcp://127.0.0.1:7710`, `tcp://[::1]:7710`, `tcp://detector:7710`, `tcp://*:7710`,
+    /// `tcp://127.0.0.1:*` for any free port, `ipc:///run/phi.sock`, or `inproc://name` within a context. It is checked when the endpoint is used.
     public var address: String
     /// How its connections are protected.
     public var security: Security
@@ -78,12 +76,6 @@ extension Endpoint {
     /// What a command says if the endpoint `isRemote`, and its user gave neither keys nor `--insecure`.
     package var missingKeysSentence: String {
         "\(printable(address)) reaches other machines, so it needs keys: add --key (see 'phi keygen --help'), or --insecure if the network is trusted"
-    }
-
-    /// Whether the address may lead to other machines. Any name but `localhost` may.
-    package var isRemote: Bool {
-        guard let host else { return Self.networkTransports.contains(transport) }
-        return !(["", "localhost", "[::1]"].contains(host) || InternetAddress(String(host))?.isLoopback == true)
     }
 }
 

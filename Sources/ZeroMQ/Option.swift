@@ -38,6 +38,13 @@ extension Socket {
         handle.maximumSize = bytes
     }
 
+    borrowing func value(of option: Option) throws(ZeroMQError) -> Int32 {
+        var (value, size) = (Int32(0), MemoryLayout<Int32>.size)
+        let result = uninterrupted { zmq_getsockopt(handle.pointer, option.number, &value, &size) }
+        if result < 0 { throw ZeroMQError(code: -result, operation: .getOption, subject: option.name) }
+        return value
+    }
+
     private borrowing func apply(_ option: Option, _ value: UnsafeRawBufferPointer) -> Int32 {
         uninterrupted { zmq_setsockopt(handle.pointer, option.number, value.baseAddress, value.count) }
     }
@@ -57,8 +64,13 @@ extension Socket.Option {
     /// 1: queue messages only for peers whose connection is complete.
     package static let immediate = Self("ZMQ_IMMEDIATE", ZMQ_IMMEDIATE, takes: "0 or 1")
 
+    /// What the socket can do now without waiting. It can only be read.
+    static let events = Self("ZMQ_EVENTS", ZMQ_EVENTS, takes: "none")
+
     // Connections.
 
+    /// 1: the next bind or connect uses IPv6.
+    static let ipv6 = Self("ZMQ_IPV6", ZMQ_IPV6, takes: "0 or 1")
     /// Milliseconds before a lost connection is retried.
     package static let reconnectInterval = Self(
         "ZMQ_RECONNECT_IVL", ZMQ_RECONNECT_IVL, takes: "-1 (no reconnection), or a number of milliseconds")

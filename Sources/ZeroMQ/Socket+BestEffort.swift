@@ -1,6 +1,8 @@
 extension Socket {
     /// How often a best-effort publisher asks its peers whether they are there, in milliseconds.
     package static let pingInterval: Int32 = 7000
+    /// The longest pause between attempts to connect, in milliseconds. With its jitter, a peer that appears is found within a second.
+    package static let maxReconnectInterval: Int32 = 700
 
     /// An XPUB socket for messages that soon become worthless. Its queue is short, nothing is queued without a
     /// connection or kept after closing, and a lost connection is retried soon.
@@ -12,7 +14,7 @@ extension Socket {
         try socket.set(.immediate, to: 1)  // else a restarted peer receives what was queued for its predecessor
         try socket.set(.linger, to: 0)
         try socket.set(.reconnectInterval, to: 100)  // libzmq adds jitter of up to the same amount
-        try socket.set(.reconnectIntervalMaximum, to: 2000)
+        try socket.set(.reconnectIntervalMaximum, to: maxReconnectInterval)
         try socket.set(.connectTimeout, to: 2000)  // the system's own attempts wait ever longer
         try socket.set(.tcpMaximumRetransmitTime, to: 10_000)
         // That acts on unconfirmed data only. A node with a long interval has none, and a proxy confirms what it cannot pass on.

@@ -8,8 +8,6 @@ extension Socket {
     private static let handshakeSize: Int64 = 512  // bytes
     /// A refused peer keeps its connection for this long. Less would end honest handshakes when thousands of nodes connect at once.
     private static let handshakeTime: Int32 = 10_000  // ms
-    /// As an interval. With −1, libzmq would not report attempts that fail.
-    private static let never: Int32 = 1 << 29  // ms
 
     /// Sets the options for the next bind or connect, which keeps a copy of them. So each endpoint has its own keys.
     borrowing func applySecurity(of endpoint: Endpoint, for operation: ZeroMQError.Operation) throws(ZeroMQError) {
@@ -32,10 +30,6 @@ extension Socket {
             try set(.curveSecretKey, to: key.bytes)
             try set(.zapDomain, to: Array(domain.utf8))
             try set(.zapEnforceDomain, to: 1)
-            // libzmq would apply a late answer of the handler to the next peer at this endpoint. `AbandonedEndpoints` reconnects instead.
-            guard operation == .connect else { break }
-            try set(.reconnectInterval, to: Self.never)
-            try set(.reconnectIntervalMaximum, to: 0)
         }
         guard !handle.hasUsedKeys else { return }
         handle.hasUsedKeys = true

@@ -18,35 +18,80 @@ package struct Socket: ~Copyable {
 
     deinit { handle.close() }
 
-    /// Accepts peers at an endpoint. `lastEndpoint()` returns it with the port that libzmq chose.
+    /// Accepts peers at an endpoint. `*` and `localhost` stand for an address of IPv4 and, if the machine has it, one of IPv6.
     ///
+    /// - Returns: The endpoint with the address and the port that libzmq chose; of two addresses, that of IPv4.
     /// - Throws: `bind` with the endpoint, if it is malformed, in use, not on this machine, or open to others without keys.
-    package borrowing func bind(to endpoint: Endpoint) throws(ZeroMQError) {
-        guard let file = LocalEndpoint(endpoint.address) else { return try call(.bind, endpoint) { zmq_bind($0, $1) } }
-        let descriptor = try file.openListener(mode: endpoint.fileMode)
+    @discardableResult
+    package borrowing func bind(to endpoint: Endpoint) throws(ZeroMQError) -> Endpoint {
+        if endpoint.isDualStack { return try bindBothFamilies(endpoint) }
+        if let file = LocalEndpoint(endpoint.address) {
+            try bind(to: endpoint, listener: try file.openListener(mode: endpoint.fileMode))
+        } else {
+            do { try call(.bind, endpoint) { zmq_bind($0, $1) } } catch {
+                // An interface may have addresses of IPv6 only.
+                guard error.code == ENODEV, endpoint.hostName != nil else { throw error }
+                try call(.bind, endpoint, usingIPv6: true) { zmq_bind($0, $1) }
+            }
+        }
+        return try bound(endpoint)
+    }
+
+    /// Two listeners, and not one for both families: peers of IPv4 then keep their usual addresses in logs and events.
+    private borrowing func bindBothFamilies(_ endpoint: Endpoint) throws(ZeroMQError) -> Endpoint {
+        let (isLoopback, backlog) = (endpoint.isLocalhost, try value(of: .backlog))
+        func failure(_ code: Int32) -> ZeroMQError {
+            ZeroMQError(code: code, operation: .bind, subject: endpoint.address)
+        }
+        // A given port is taken for IPv6 first, so that a failure leaves nothing bound.
+        var listener = endpoint.port.flatMap {
+            $0 == 0 ? nil : openIPv6Listener(port: $0, isLoopback: isLoopback, backlog: backlog)
+        }
+        if let code = listener?.code, code == EADDRINUSE || code == EMFILE { throw failure(code) }
+        let first: Endpoint
+        do throws(ZeroMQError) {
+            try call(.bind, isLoopback ? endpoint.at("127.0.0.1") : endpoint) { zmq_bind($0, $1) }
+            first = try bound(endpoint)
+        } catch {
+            if let descriptor = listener?.descriptor, descriptor >= 0 { close(descriptor) }
+            throw error.operation == .bind ? failure(error.code) : error
+        }
+        listener = listener ?? first.port.map { openIPv6Listener(port: $0, isLoopback: isLoopback, backlog: backlog) }
+        if let descriptor = listener?.descriptor, descriptor >= 0 {
+            try bind(to: first.at(isLoopback ? "::1" : "::"), listener: descriptor)
+        }
+        return first
+    }
+
+    /// Hands a descriptor that listens over to libzmq, or closes it.
+    private borrowing func bind(to endpoint: Endpoint, listener: Int32) throws(ZeroMQError) {
         defer { try? set(.listener, to: -1) }
         do throws(ZeroMQError) {
-            try set(.listener, to: descriptor)
+            try set(.listener, to: listener)
             try call(.bind, endpoint) { zmq_bind($0, $1) }
         } catch {
-            close(descriptor)
+            close(listener)
             throw error
         }
     }
 
+    private borrowing func bound(_ endpoint: Endpoint) throws(ZeroMQError) -> Endpoint {
+        var bound = endpoint
+        bound.address = try lastEndpoint().address
+        return bound
+    }
+
     /// Connects in the background, and reconnects as long as the socket lives. The peer need not exist yet.
+    ///
+    /// Use a `Connector` for endpoints that users give: libzmq looks up a name in the thread that carries all connections.
     ///
     /// - Throws: `connect` with the endpoint, if it is malformed, or remote without keys. A host that does not resolve is not an error.
     package borrowing func connect(to endpoint: Endpoint) throws(ZeroMQError) {
         try call(.connect, endpoint) { zmq_connect($0, $1) }
     }
 
-    /// Closes the connection to an endpoint, and begins another. Use it if the peer is silent: nothing else reveals a connection whose
-    /// other end is gone.
-    package borrowing func reconnect(to endpoint: Endpoint) throws(ZeroMQError) {
-        disconnect(from: endpoint)
-        try connect(to: endpoint)
-    }
+    /// Whether a message waits to be received.
+    var hasInput: Bool { get throws(ZeroMQError) { try value(of: .events) & ZMQ_POLLIN != 0 } }
 
     /// It is no error if libzmq has given the endpoint up already.
     borrowing func disconnect(from endpoint: Endpoint) {
@@ -62,15 +107,22 @@ package struct Socket: ~Copyable {
         return Endpoint(String(decoding: text.prefix { $0 != 0 }, as: UTF8.self))
     }
 
+    /// Checks an endpoint, and sets the options of its security.
+    borrowing func prepare(_ endpoint: Endpoint, for operation: ZeroMQError.Operation) throws(ZeroMQError) {
+        guard isReadAsWritten(endpoint.address) else {
+            throw ZeroMQError(code: EINVAL, operation: operation, subject: endpoint.address)
+        }
+        try applySecurity(of: endpoint, for: operation)
+    }
+
     private borrowing func call(
-        _ operation: ZeroMQError.Operation, _ endpoint: Endpoint,
+        _ operation: ZeroMQError.Operation, _ endpoint: Endpoint, usingIPv6: Bool = false,
         _ function: (UnsafeMutableRawPointer, UnsafePointer<CChar>) -> Int32
     ) throws(ZeroMQError) {
         let address = endpoint.address
-        guard isReadAsWritten(address) else {
-            throw ZeroMQError(code: EINVAL, operation: operation, subject: address)
-        }
-        try applySecurity(of: endpoint, for: operation)
+        try prepare(endpoint, for: operation)
+        // Only where it is needed: with this option, libzmq reaches IPv4 through mapped addresses, which some systems forbid.
+        if endpoint.host != nil { try set(.ipv6, to: usingIPv6 || endpoint.isIPv6 ? 1 : 0) }
         let result = address.withCString { text in uninterrupted { function(handle.pointer, text) } }
         if result < 0 { throw ZeroMQError(code: -result, operation: operation, subject: address) }
     }

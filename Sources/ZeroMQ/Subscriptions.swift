@@ -5,6 +5,10 @@ package struct Subscriptions: ~Copyable {
     /// Number of further prefixes that exceeded the limit. With `xpublishVerbose` it is meaningless: each repetition
     /// counts.
     package private(set) var excess = 0
+    /// The connections through which subscriptions ever came, up to the limit.
+    private var descriptors: Set<Int32> = []
+    /// Subscriptions through transports that do not reveal their connection.
+    private var anonymous = 0
     private let limit: Int
     private var message = Message()
 
@@ -12,6 +16,8 @@ package struct Subscriptions: ~Copyable {
     package init(limit: Int) { self.limit = limit }
 
     package var isEmpty: Bool { prefixes.isEmpty }
+    /// About how many peers have subscribed so far, including those that are gone.
+    package var peerCount: Int { descriptors.count + anonymous }
 
     /// Reads the subscriptions and cancellations since the last call. It reads at most a thousand, so that a peer that
     /// floods the socket with them delays nothing else.
@@ -29,6 +35,7 @@ package struct Subscriptions: ~Copyable {
             case 1:
                 added += 1
                 add(prefix)
+                if peerCount < limit { notePeer() }
             // Sent when the last subscriber of the prefix is gone, also because a connection was lost.
             case 0:
                 removed += 1
@@ -39,6 +46,9 @@ package struct Subscriptions: ~Copyable {
         return (added, removed)
     }
 
+    private mutating func notePeer() {
+        if let descriptor = message.sourceFileDescriptor { descriptors.insert(descriptor) } else { anonymous += 1 }
+    }
     private mutating func add(_ prefix: [UInt8]) {
         if prefixes.count < limit { prefixes.insert(prefix) } else if !prefixes.contains(prefix) { excess += 1 }
     }
