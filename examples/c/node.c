@@ -41,7 +41,7 @@ static uint8_t *put_name(uint8_t *end, const char *name) {
 
 /* Sends one frame as in docs/reference/protocol.md. The long form has the node's name every time. */
 static void send_heartbeat(void *socket, const char *group, const char *name, float interval, uint32_t incarnation,
-                           uint32_t sequence, int flags) {
+                           uint32_t sequence, int64_t sent, int flags) {
     char path[130];
     uint8_t frame[256], hash[crypto_hash_sha256_BYTES];
     uint32_t interval_bits;
@@ -56,11 +56,20 @@ static void send_heartbeat(void *socket, const char *group, const char *name, fl
     end = put(end, interval_bits, 4);
     end = put(end, incarnation, 4);
     end = put(end, sequence, 4);
-    end = put(end, (uint64_t)now(), 8);
+    end = put(end, (uint64_t)sent, 8);
     end = put_name(end, group);
     end = put_name(end, name);
     end = put(end, 0, 2);  /* no labels */
     zmq_send(socket, frame, (size_t)(end - frame), 0);
+}
+
+/* Reads the messages of the socket. Those that begin with 1 are subscriptions. A flood must not delay the heartbeats. */
+static bool has_new_subscriber(void *socket) {
+    bool found = false;
+    uint8_t first;
+    for (int count = 0, size; count < 1000 && (size = zmq_recv(socket, &first, 1, ZMQ_DONTWAIT)) >= 0; count++)
+        found |= size > 0 && first == 1;
+    return found;
 }
 
 /* Sleeps until a time of the monotonic clock. Returns whether one of the signals arrived. */
@@ -89,10 +98,12 @@ int main(int count, char **arguments) {
     sigaddset(&signals, SIGINT);
     sigprocmask(SIG_BLOCK, &signals, NULL);
 
-    void *context = zmq_ctx_new(), *socket = zmq_socket(context, ZMQ_PUB);
+    void *context = zmq_ctx_new(), *socket = zmq_socket(context, ZMQ_XPUB);
     const struct { int name, value; } options[] = {
         {ZMQ_IMMEDIATE, 1},           /* without a connection, nothing is queued: a late heartbeat is worthless */
         {ZMQ_SNDHWM, 16},
+        {ZMQ_XPUB_VERBOSE, 1},        /* reports each detector that subscribes, also behind a relay */
+        {ZMQ_IPV6, strchr(arguments[1], '[') != NULL},
         {ZMQ_CONNECT_TIMEOUT, 2000},  /* ms; by default, an attempt can take minutes */
         {ZMQ_HEARTBEAT_IVL, 7000},    /* ms; replaces a connection whose other end is gone */
         {ZMQ_HEARTBEAT_TIMEOUT, 7000},
@@ -107,14 +118,23 @@ int main(int count, char **arguments) {
     }
 
     uint32_t incarnation = (uint32_t)time(NULL);
-    int64_t interval = milliseconds * 1000000, start = now(), sequence = 0;
+    float seconds = (float)milliseconds / 1000;
+    int64_t interval = milliseconds * 1000000, start = now(), next = 0, sequence = -1, sent = 0, wake_up;
     do {
-        send_heartbeat(socket, group, name, (float)milliseconds / 1000, incarnation, (uint32_t)sequence, 0);
-        /* Numbers follow the schedule. If this program was paused, the heartbeats of that time count as missing. */
-        int64_t slot = (now() - start) / interval;
-        sequence = slot > sequence ? slot : sequence + 1;
-    } while (!is_stopped_before(start + sequence * interval, &signals));
-    send_heartbeat(socket, group, name, (float)milliseconds / 1000, incarnation, (uint32_t)sequence, LEAVING);
+        bool is_new = has_new_subscriber(socket), is_due = now() >= start + next * interval;
+        if (is_due) {
+            sequence = next;
+            sent = now();
+            /* Numbers follow the schedule. If this program was paused, the heartbeats of that time count as missing. */
+            int64_t slot = (sent - start) / interval;
+            next = slot > sequence ? slot : sequence + 1;
+        }
+        /* A new subscriber has missed the last heartbeat. Other detectors recognise the copy. */
+        if (is_due || is_new) send_heartbeat(socket, group, name, seconds, incarnation, (uint32_t)sequence, sent, 0);
+        wake_up = now() + 100000000;
+        if (wake_up > start + next * interval) wake_up = start + next * interval;
+    } while (!is_stopped_before(wake_up, &signals));
+    send_heartbeat(socket, group, name, seconds, incarnation, (uint32_t)next, now(), LEAVING);
     zmq_close(socket);
     zmq_ctx_term(context);
 }

@@ -27,7 +27,7 @@ public class Node {
     private final long interval; // ns
     private final int incarnation = (int) (System.currentTimeMillis() / 1000);
     private final ZMQ.Context context = ZMQ.context(1);
-    private final ZMQ.Socket socket = context.socket(ZMQ.PUB);
+    private final ZMQ.Socket socket = context.socket(ZMQ.XPUB);
 
     private Node(String endpoint, String group, String name, long milliseconds) {
         this.group = group;
@@ -35,6 +35,8 @@ public class Node {
         interval = TimeUnit.MILLISECONDS.toNanos(milliseconds);
         socket.setDelayAttachOnConnect(true); // without a connection, nothing is queued: a late heartbeat is worthless
         socket.setSndHWM(16);
+        socket.setXpubVerbose(true); // reports each detector that subscribes, also behind a relay
+        socket.setIPv4Only(!endpoint.contains("["));
         socket.setLinger(500); // ms for the goodbye to leave
         useKeys(socket);
         socket.connect(endpoint);
@@ -81,15 +83,32 @@ public class Node {
 
     private void run(CountDownLatch stopping) throws Exception {
         long start = System.nanoTime(), sequence = 0, left;
+        byte[] frame = null;
         do {
-            socket.send(heartbeat((int) sequence, 0), 0);
-            // Numbers follow the schedule. If this program was paused, the heartbeats of that time count as missing.
-            sequence = Math.max(sequence + 1, (System.nanoTime() - start) / interval);
+            boolean isNew = hasNewSubscriber();
+            if (System.nanoTime() - start >= sequence * interval) {
+                frame = heartbeat((int) sequence, 0);
+                socket.send(frame, 0);
+                // Numbers follow the schedule. If this program was paused, the heartbeats of that time count as missing.
+                sequence = Math.max(sequence + 1, (System.nanoTime() - start) / interval);
+            } else if (isNew) {
+                socket.send(frame, 0); // the subscriber has missed it; other detectors recognise the copy
+            }
             left = start + sequence * interval - System.nanoTime();
-        } while (!stopping.await(left, TimeUnit.NANOSECONDS));
+        } while (!stopping.await(Math.min(left, TimeUnit.MILLISECONDS.toNanos(100)), TimeUnit.NANOSECONDS));
         socket.send(heartbeat((int) sequence, LEAVING), 0);
         socket.close();
         context.term();
+    }
+
+    /** Reads the messages of the socket. Those that begin with 1 are subscriptions. A flood must not delay the heartbeats. */
+    private boolean hasNewSubscriber() {
+        boolean found = false;
+        byte[] message;
+        for (int count = 0; count < 1000 && (message = socket.recv(ZMQ.DONTWAIT)) != null; count++) {
+            found |= message.length > 0 && message[0] == 1;
+        }
+        return found;
     }
 
     /** One frame as in docs/reference/protocol.md. The long form has the node's name every time. */

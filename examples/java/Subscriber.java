@@ -71,6 +71,7 @@ public class Subscriber {
         socket.setReceiveTimeOut(1000); // ms
         socket.setSendTimeOut(1000);
         socket.setLinger(0);
+        socket.setIPv4Only(!endpoint.contains("["));
         socket.setDelayAttachOnConnect(type == ZMQ.DEALER); // no request is queued for a detector that is gone
         if (type == ZMQ.SUB) {
             socket.subscribe(prefix.getBytes(StandardCharsets.UTF_8));

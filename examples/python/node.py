@@ -39,9 +39,21 @@ def use_keys(socket):
         socket.curve_serverkey = read("PHI_SERVER_KEY")
 
 
+def has_new_subscriber(socket: zmq.Socket) -> bool:
+    """Reads the messages of the socket. Those that begin with 1 are subscriptions."""
+    found = False
+    for _ in range(1000):  # a flood must not delay the heartbeats
+        if not socket.poll(0):
+            break
+        found |= socket.recv().startswith(b"\x01")
+    return found
+
+
 def main(endpoint, group, name, interval):
     context = zmq.Context()
-    socket = context.socket(zmq.PUB)
+    socket = context.socket(zmq.XPUB)
+    socket.xpub_verbose = True  # reports each detector that subscribes, also behind a relay
+    socket.ipv6 = "[" in endpoint
     socket.immediate = True  # without a connection, nothing is queued: a late heartbeat is worthless
     socket.sndhwm = 16
     socket.connect_timeout = 2000  # ms; by default, an attempt can take minutes
@@ -56,13 +68,16 @@ def main(endpoint, group, name, interval):
 
     incarnation = int(time.time())
     start = time.monotonic()
-    sequence = 0
-    while True:
-        socket.send(heartbeat(group, name, interval, incarnation, sequence, time.monotonic_ns()))
-        # Numbers follow the schedule. If this program was paused, the heartbeats of that time count as missing.
-        sequence = max(sequence + 1, int((time.monotonic() - start) / interval))
-        if stopped.wait(max(0, start + sequence * interval - time.monotonic())):
-            break
+    sequence, frame = 0, b""
+    while not stopped.wait(min(0.1, max(0, start + sequence * interval - time.monotonic()))):
+        is_new = has_new_subscriber(socket)
+        if time.monotonic() >= start + sequence * interval:
+            frame = heartbeat(group, name, interval, incarnation, sequence, time.monotonic_ns())
+            socket.send(frame)
+            # Numbers follow the schedule. If this program was paused, the heartbeats of that time count as missing.
+            sequence = max(sequence + 1, int((time.monotonic() - start) / interval))
+        elif is_new:
+            socket.send(frame)  # the subscriber has missed it; other detectors recognise the copy
     socket.send(heartbeat(group, name, interval, incarnation, sequence, time.monotonic_ns(), leaving=True))
     socket.close()
     context.term()

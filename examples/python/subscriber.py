@@ -37,6 +37,7 @@ def use_keys(socket):
 def connect(context, kind, endpoint):
     socket = context.socket(kind)
     socket.linger = 0
+    socket.ipv6 = "[" in endpoint
     socket.connect_timeout = 2000  # ms; by default, an attempt can take minutes
     if kind == zmq.DEALER:
         socket.immediate = True  # no request is queued for a detector that is gone
