@@ -44,8 +44,8 @@ extension SystemTests {
                     if tick >= 100 { heartbeats[0].incarnation = 1 }
                     if tick == 200 { heartbeats[1].report = .leaving }
                     if tick == 300 { heartbeats[0].report = .failed }
-                    if tick == 400 {
-                        records.append(.pause(nodes[1].key, until: instant(490), reason: "", at: instant(400)))
+                    if tick == 401 {
+                        records.append(.pause(nodes[1].key, until: instant(485), reason: "", at: instant(401)))
                     }
                     let silences = [[20..<100, 301..<380], [201..<280, 401..<490], [300..<379]]
                     heartbeats.removeAll { silences[Int($0.key.rawValue)].contains { $0.contains(tick) } }
