@@ -189,10 +189,11 @@ extension ConfigurationKey {
         options: [
             .text(
                 "--join-within",
-                help: "Time within which an expected node must send its first heartbeat (default 1m).", example: "60s")
+                help: "Time within which an expected node must be heard, at first and after a goodbye (default 1m).",
+                example: "60s")
         ],
         reload: .applied(\.joinWithin) { new, _ in "join_within is now \(new.notation)" },
-        meaning: "Time within which an expected node must send its first heartbeat.")
+        meaning: "Time within which an expected node must send its first heartbeat, and be back after a goodbye.")
 
     private static let interval = ConfigurationKey(
         "interval",
@@ -237,6 +238,13 @@ extension ConfigurationKey {
                             \.hold[or: HoldRule()].maxDuration.asDuration, upTo: HoldRule.maxDurationLimit.asDuration),
                         meaning:
                             "Maximum duration of a hold: up to 1h. Nodes that are still silent after it are suspected."),
+                    .init(
+                        "hold.reconnection_time",
+                        .duration(
+                            \.hold[or: HoldRule()].reconnectionTime.asDuration,
+                            upTo: HoldRule.maxDurationLimit.asDuration),
+                        meaning:
+                            "Duration of a hold if the silent nodes closed their connections; at most `max_duration`."),
                 ]),
             options: [
                 .text(
@@ -381,7 +389,8 @@ extension ConfigurationKey {
 
 extension HoldRule {
     fileprivate var notation: String {
-        "share \(share), min_excess \(minExcess), max_duration \(maxDuration.asDuration.notation)"
+        "share \(share), min_excess \(minExcess), max_duration \(maxDuration.asDuration.notation), "
+            + "reconnection_time \(reconnectionTime.asDuration.notation)"
     }
 }
 

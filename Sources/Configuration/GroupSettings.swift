@@ -27,27 +27,19 @@ package struct GroupSettings: Hashable, Sendable {
     }
 }
 
-/// How long an expected node may take until its first heartbeat.
-package struct JoinTimes: Hashable, Sendable {
-    fileprivate var all: Duration
-    fileprivate var groups: [String: Duration]
-    package subscript(group: String) -> Duration { groups[group] ?? all }
-}
-
 extension ServiceConfiguration {
-    package var joinTimes: JoinTimes { JoinTimes(all: joinWithin, groups: groups.compactMapValues(\.joinWithin)) }
-
     /// The rules of all nodes, and of the groups that have their own.
     package var rules: RuleTable {
         var all = NodeRules()
         (all.retention, all.interval) = (retention.nanoseconds, interval?.nanoseconds)
         (all.recovery, all.hold, all.onClose) = (recovery, hold, onClose)
-        all.confirmations = confirmations
+        (all.confirmations, all.joinWithin) = (confirmations, joinWithin.nanoseconds)
         return RuleTable(
             all,
             groups: groups.mapValues { group in
                 var own = all
                 if let retention = group.retention { own.retention = retention.nanoseconds }
+                if let joinWithin = group.joinWithin { own.joinWithin = joinWithin.nanoseconds }
                 if let hold = group.hold { own.hold = hold }
                 if let interval = group.interval { own.interval = interval?.nanoseconds }
                 if let count = group.trustAgainAfter { own.recovery.minConsecutive = count }

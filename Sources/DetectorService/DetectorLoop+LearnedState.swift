@@ -10,8 +10,9 @@ struct LearnedStateSchedule {
     /// Interval between pages of a pass, which is not urgent. It is shorter with many nodes, to bound the pass.
     static let passPageInterval: Duration = .milliseconds(50)
     static let maxPassDuration: Duration = .seconds(600)
-    /// Minimum time from the beginning of one pass to the next.
-    static let passInterval: Duration = .seconds(10)
+    /// Minimum time from the beginning of one pass to the next: an eighth of the time since the start, within these bounds. A service
+    /// that is killed again and again then keeps most of the silence that it has observed.
+    static let passIntervals: ClosedRange<Duration> = .seconds(1)...(.seconds(10))
     /// Maximum duration of the last pass, when the service stops.
     static let lastPass: Duration = .seconds(1)
     /// Encoding and storing a page keeps two threads busy. So a page keeps this far from deadlines and transitions, and waits for that
@@ -41,6 +42,7 @@ struct LearnedStateSchedule {
     private var pagesLeft = 0
     private var nextPage: Instant
     private var nextPass: Instant
+    private let start: Instant
     private var lastTransition: Instant?
     /// Groups whose learned state is in the store.
     private var groups: Set<String> = []
@@ -53,7 +55,7 @@ struct LearnedStateSchedule {
 
     init(unpersisted: [NodeKey], nodes: Int, at now: Instant) {
         cursor = Int.random(in: 0...nodes)
-        (nextPage, nextPass) = (now + Self.pageInterval, now)
+        (nextPage, nextPass, start) = (now + Self.pageInterval, now, now)
         for key in unpersisted { note(key) }
     }
 
@@ -98,7 +100,7 @@ struct LearnedStateSchedule {
             return .pass(cursor)
         }
         guard isPassDue else { return nil }
-        nextPass = now + Self.passInterval
+        nextPass = now + min(max((now - start) / 8, Self.passIntervals.lowerBound), Self.passIntervals.upperBound)
         pagesLeft = pages
         return .groups
     }
@@ -109,7 +111,8 @@ extension DetectorLoop {
         guard learnedStateSchedule?.isDue(at: now) == true else { return }
         let (pages, nextDeadline) = (pagesOfAll, detector.nextDeadline)
         switch learnedStateSchedule?.next(ofPassWith: pages, at: now, nextDeadline: nextDeadline) {
-        case .unpersisted(let keys): persist(keys.compactMap { detector.detector.persistedNode(of: $0) })
+        case .unpersisted(let keys):
+            persist(keys.compactMap { detector.detector.persistedNode(of: $0, at: selfObservation.receivedUntil) })
         case .pass(let cursor):
             let next = persistPage(from: cursor)
             learnedStateSchedule?.cursor = next
@@ -131,7 +134,8 @@ extension DetectorLoop {
 
     /// - Returns: The cursor of the next page.
     private func persistPage(from cursor: Int) -> Int {
-        let (page, next) = detector.detector.persistedNodes(from: cursor, limit: LearnedStateSchedule.pageSize)
+        let (page, next) = detector.detector.persistedNodes(
+            from: cursor, limit: LearnedStateSchedule.pageSize, at: selfObservation.receivedUntil)
         persist(page)
         return next ?? 0
     }

@@ -27,7 +27,9 @@ extension DetectorLoop {
         if name == nil, publishers?.hasAdmitted(peer, for: node) == true { return true }
         let (known, address) = (detector.detector.identity(of: node), message.property("Peer-Address"))
         let name = name ?? known ?? announced.last { $0.key == node }?.identity
-        return publishers?.admits(peer, for: node, known: known, announced: name, address: address) == true
+        if publishers?.admits(peer, for: node, known: known, announced: name, address: address) == true { return true }
+        if known != nil { refused.add(node, publishers?.hasLapsed(peer) == true ? .keyNotValid : .keyNotAllowed) }
+        return false
     }
 
     /// Removes heartbeats of new nodes from the batch if there are too many of them.

@@ -209,12 +209,12 @@ extension DetectorLoop {
             detector.apply(.noExpectation(NodeKey(of: identity), at: now), into: &events)
         }
         expected.formIntersection(wanted)
-        for identity in wanted where expected.insert(identity).inserted {
-            expect(identity, within: joinWithin[identity.group], at: now)
-        }
+        for identity in wanted where expected.insert(identity).inserted { expect(identity, at: now) }
     }
 
-    mutating func expect(_ identity: NodeIdentity, within time: Duration, at now: Instant) {
+    /// - Parameter time: Nil for the `join_within` of its group.
+    mutating func expect(_ identity: NodeIdentity, within time: Duration? = nil, at now: Instant) {
+        let time = time ?? .nanoseconds(detector.detector.configuration.rules[identity.group].joinWithin ?? .max)
         let key = NodeKey(of: identity)
         let wasNamed = detector.detector.hasName(key)
         detector.apply(.expectation(identity, key, until: now + time, at: now), into: &events)
@@ -223,9 +223,9 @@ extension DetectorLoop {
 
     private mutating func apply(_ reload: Reload, at now: Instant) {
         let configuration = reload.configuration
-        (joinWithin, configured) = (configuration.joinTimes, configuration.expected)
-        updateExpectations(at: now)
         detector.apply(.rules(configuration.rules, at: now), into: &events)
+        configured = configuration.expected
+        updateExpectations(at: now)
         if configuration.maintenance != maintenance.windows { maintenance = MaintenancePlan(configuration.maintenance) }
         // Tuned policies are not in the configuration. They stay.
         var policies = configuration.policies
@@ -251,7 +251,7 @@ extension DetectorLoop {
 extension NodeStatus.AtLevel {
     /// Nil if the node cannot be suspected now.
     fileprivate func secondsLeft(at now: Instant) -> Double? {
-        guard [.trusted, .learning, .new].contains(state) else { return nil }
+        guard [.trusted, .learning, .new, .left].contains(state) else { return nil }
         return deadline.map { ($0 - now).nanoseconds.seconds }
     }
 }

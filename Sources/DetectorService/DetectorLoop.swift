@@ -45,6 +45,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private(set) var message = Message()
     /// Nil without keys.
     var publishers: PublisherGate?
+    var refused = RefusedHeartbeats()
     let audit: AuditTrail
     var heartbeats: [Heartbeat] = []
     /// Announcements in the present batch.
@@ -71,10 +72,9 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private(set) var wallOffset: Int64
     private var lastFlush = MonotonicClock.now
     let whatIfThread = BackgroundThread(), arrivalsThread = BackgroundThread()
-    /// Nodes that should be heard: all that are configured, those in its shards, and how long each may take to join.
+    /// Nodes that should be heard: all that are configured, and those in its shards.
     var configured: [NodeIdentity]
     var expected: Set<NodeIdentity> = []
-    var joinWithin: JoinTimes
     var selfObservation = SelfObservation(at: MonotonicClock.now)
     /// Everything that arrived until this instant was received, and its deadlines are still to be handled.
     private var pendingAdvance: Instant?
@@ -105,7 +105,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
 
     init(
         sockets: consuming HeartbeatSockets, detector: Detector<Model>, shards: Set<UInt8>, expected: [NodeIdentity],
-        joinWithin: JoinTimes, learnedStateSchedule: LearnedStateSchedule?, recording: RecordingSession,
+        learnedStateSchedule: LearnedStateSchedule?, recording: RecordingSession,
         requests: Mailbox<DetectorLoopInput>,
         publisher: Mailbox<EventPublisherInput>, report: LoopReport, limits: LimitLedger,
         newNodes: ServiceConfiguration.NewNodeRate?, delivered: DeliveredBytes,
@@ -127,7 +127,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         wallOffset = clocks.civilOffset
         (self.requests, self.publisher, self.report) = (requests, publisher, report)
         (self.limits, self.delivered, self.newNodes) = (limits, delivered, NewNodeGate(newNodes, at: now))
-        (self.clocks, self.queueReader, self.logger, self.joinWithin) = (clocks, queueReader, logger, joinWithin)
+        (self.clocks, self.queueReader, self.logger) = (clocks, queueReader, logger)
         heartbeats.reserveCapacity(Self.batch)
         self.learnedStateSchedule = learnedStateSchedule
         updateExpectations(at: now)
@@ -218,6 +218,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         let unread = unreadBytes
         let isEmpty = try drain(since: start)
         if let received { delivered.add(received) }
+        for input in refused.dequeue(at: start) { detector.apply(input, into: &events) }
         selfObservation.drained(completely: isEmpty, since: start, unread: unread, into: &conclusions)
         detector.setBacklog(selfObservation.hasBacklog(at: start))
         applyConclusions()
@@ -337,12 +338,15 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         if newNodes.isChecking { refuseNewNodes(at: now) }
         let nodesBefore = detector.detector.nodeCount
         for announcement in announced {
-            let wasNamed = selectionPauses.isEmpty || detector.detector.hasName(announcement.key)
+            let wasNamed = selectionPauses.isEmpty && expected.isEmpty || detector.detector.hasName(announcement.key)
             let isKept = detector.announce(announcement.identity, key: announcement.key, at: now, into: &events)
             guard isKept else { continue }
             announcements.keep(announcement)
             labels.apply(announcement)
-            if !wasNamed { pauseIfSelected(announcement.identity, announcement.key, at: now) }
+            guard !wasNamed else { continue }
+            // It was forgotten on request, and is back.
+            if expected.contains(announcement.identity) { expect(announcement.identity, at: now) }
+            pauseIfSelected(announcement.identity, announcement.key, at: now)
         }
         // Swapped out, since a span of a property would block changes to the loop. Nothing is copied.
         var batch: [Heartbeat] = []

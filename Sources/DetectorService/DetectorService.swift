@@ -166,8 +166,7 @@ private struct DetectorLoopStart: ModelVisitor {
         let bound = sockets.bound
         var detector = Detector<Model>(detectorConfiguration)
         let (unpersisted, away, events) = recovered.restore(
-            into: &detector, of: configuration.shard, joinWithin: configuration.joinWithin,
-            reconnection: SelfObservation.reconnectionTime, clocks: clocks, logger: logger)
+            into: &detector, of: configuration, clocks: clocks, logger: logger)
         publisher.put(.notice(.started(away: away), at: MonotonicClock.now))
         if !events.isEmpty {
             publisher.put(.events(events, wallOffset: clocks.civilOffset, decided: MonotonicClock.now))
@@ -180,7 +179,7 @@ private struct DetectorLoopStart: ModelVisitor {
         var detectorLoop = try DetectorLoop(
             sockets: sockets, detector: detector, shards: shard.map { Set($0.firstBytes) } ?? [],
             expected: configuration.expected,
-            joinWithin: configuration.joinTimes, learnedStateSchedule: learnedStateSchedule,
+            learnedStateSchedule: learnedStateSchedule,
             recording: recording, requests: requests, publisher: publisher, report: report, limits: limits,
             newNodes: configuration.limits.newNodes, delivered: delivered, labels: labels,
             selectionPauses: recovered.selectionPauses(civilOffset: clocks.civilOffset),

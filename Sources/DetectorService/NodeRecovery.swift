@@ -19,10 +19,11 @@ struct NodeRecovery {
     }
     private let found: StoreContents
     private let levels: [Level]
+    private let expected: Set<NodeIdentity>
     private var published: [NodeKey: PublishedState] = [:]
 
-    init(_ found: StoreContents, levels: [Level]) {
-        (self.found, self.levels) = (found, levels)
+    init(_ found: StoreContents, levels: [Level], expected: Set<NodeIdentity> = []) {
+        (self.found, self.levels, self.expected) = (found, levels, expected)
         for event in found.state {
             let names = event.topic.names
             guard let level = names.level, let verdict = event.verdict, let group = names.group, let name = names.node,
@@ -75,7 +76,8 @@ struct NodeRecovery {
         logger: Logger
     ) -> Result {
         var (result, published) = (Result(), published)
-        let (lives, found) = (self.found.lives, self.found)
+        let (lives, found, expected) = (self.found.lives, self.found, self.expected)
+        func instant(_ time: Int64) -> Instant { Instant(nanoseconds: time.subtractingSaturated(civilOffset)) }
         var groups: [String: StoredGroup] = [:]
         for group in found.groups { groups[group.group] = group }
         func restore(group name: String) {
@@ -89,12 +91,11 @@ struct NodeRecovery {
         func restore(_ node: PublishedState, learned: StoredNode?) -> Bool {
             let key = NodeKey(of: node.identity)
             let life = lives[key]
+            let wasRoom = detector.nodeCount < detector.configuration.capacity || !shard.contains(key)
             defer {
                 // At once, so that the node takes up no capacity.
-                if !shard.contains(key) {
-                    detector.apply(.forgetting(key, at: deadlines.now), into: &result.events)
-                    result.obsoleteChanges.append(.forgetting(key))
-                }
+                if !shard.contains(key) { detector.apply(.forgetting(key, at: deadlines.now), into: &result.events) }
+                if wasRoom, !detector.knows(key) { result.obsoleteChanges.append(.forgetting(key)) }
             }
             restore(group: node.identity.group)
             let lastHeard = found.lastHeard(learned, node.lastEvent)
@@ -102,7 +103,9 @@ struct NodeRecovery {
                 node.identity, key: key, bytes: learned?.state, version: learned?.model ?? "", verdicts: node.verdicts,
                 last: node.lastEvent?.verdict, incarnation: life?.incarnation ?? node.incarnation,
                 life: (life?.life ?? 0, life?.restarts ?? 0),
-                lastHeard: lastHeard.map { Instant(nanoseconds: $0.subtractingSaturated(civilOffset)) },
+                lastHeard: lastHeard.map(instant),
+                persistedArrival: learned.flatMap { $0.lastArrival > 0 ? instant($0.lastArrival) : nil },
+                isExpected: expected.contains(node.identity),
                 soonest: deadlines.soonest, latest: deadlines.latest, at: deadlines.now, into: &result.events)
         }
         detector.restoreFormerLife(found.formerLife)
@@ -143,8 +146,7 @@ struct NodeRecovery {
                 result.obsoleteChanges.append(.resumption(pause.key))
                 continue
             }
-            let until = Instant(nanoseconds: pause.until.subtractingSaturated(civilOffset))
-            let began = pause.began > 0 ? Instant(nanoseconds: pause.began.subtractingSaturated(civilOffset)) : nil
+            let (until, began) = (instant(pause.until), pause.began > 0 ? instant(pause.began) : nil)
             detector.restore(
                 Pause(began: began, until: until, reason: pause.reason, endsWhenHeard: pause.endsWhenHeard),
                 of: pause.key)

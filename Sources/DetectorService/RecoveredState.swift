@@ -105,16 +105,17 @@ struct RecoveredState {
     ///
     /// - Returns: Nodes without learned state, how long no detector ran, and the events to publish.
     func restore<Model: ArrivalModel>(
-        into detector: inout Detector<Model>, of shard: Shard, joinWithin: Duration, reconnection: Duration,
+        into detector: inout Detector<Model>, of configuration: ServiceConfiguration,
         clocks: ServiceClocks, logger: Logger
     ) -> (unpersisted: [NodeKey], away: Duration?, events: [Event]) {
         guard let kept else { return ([], nil, []) }
-        let now = MonotonicClock.now
+        let (now, reconnection) = (MonotonicClock.now, SelfObservation.reconnectionTime)
         let deadlines = NodeRecovery.RejoinDeadlines(
-            now: now, soonest: now + reconnection, latest: now + max(reconnection, joinWithin))
-        let nodes = NodeRecovery(kept.found, levels: detector.levels)
+            now: now, soonest: now + reconnection, latest: now + max(reconnection, configuration.joinWithin))
+        let nodes = NodeRecovery(kept.found, levels: detector.levels, expected: Set(configuration.expected))
         let result = nodes.restore(
-            into: &detector, of: shard, from: kept.store, deadlines, civilOffset: clocks.civilOffset, logger: logger)
+            into: &detector, of: configuration.shard, from: kept.store, deadlines, civilOffset: clocks.civilOffset,
+            logger: logger)
         forget(result.obsoleteChanges)
         if detector.nodeCount == 0, kept.found.lastSequence == 0 {
             logger.info("state store created")

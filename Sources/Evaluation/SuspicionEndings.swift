@@ -25,6 +25,8 @@ package struct SuspicionEndings<Subject: Hashable & Sendable>: Sendable {
         _ verdict: Verdict, of subject: Subject, incarnation: UInt32, cause: Evidence.Cause? = nil
     ) {
         if verdict == .suspected {
+            // A node that said goodbye was away, whichever incarnation returns.
+            guard cause != .notBack else { return }
             suspected[subject] = Suspicion(incarnation: incarnation, isByClosing: cause == .connectionClosed)
         } else if let before = suspected.removeValue(forKey: subject), verdict != .forgotten {
             guard before.incarnation == incarnation else { return restarts += 1 }

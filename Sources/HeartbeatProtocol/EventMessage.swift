@@ -354,6 +354,8 @@ extension NoticeMessage {
             "seconds": (hold.at - hold.began).nanoseconds.seconds,
             "silence_seconds": (hold.at - hold.silentSince).nanoseconds.seconds,
         ]
+        if hold.closed > 0 { numbers["closed"] = Double(hold.closed) }
+        if hold.restarted > 0 { numbers["restarted"] = Double(hold.restarted) }
         explanation = Explanation.of(hold)
     }
 }

@@ -133,6 +133,10 @@ extension ExplainAnswer {
             state +=
                 " for \(max(0, at.unixNanoseconds.subtractingSaturated(since.unixNanoseconds)).seconds.formattedDuration)"
         }
+        if level.state == NodeStatus.State.left.rawValue, let left = level.secondsLeft {
+            return "Level \(name): \(state). The node is expected, and is suspected in "
+                + "\(max(0, left).formattedDuration) unless a heartbeat arrives."
+        }
         guard let timeout = level.thresholdSeconds?.formattedDuration else {
             return "Level \(name): \(state). Policy \(policy) (\(origin)) has no timeout for the node yet."
         }

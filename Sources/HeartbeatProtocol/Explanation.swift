@@ -26,11 +26,12 @@ enum Explanation {
         // The reason may be a request, also for a live node. After a restart the silence starts at the restart.
         case .forgotten: return "Node removed. No heartbeat arrived in the last \(silence)."
         case .suspected where evidence.cause == .failureReported:
-            return transition.from == .new
-                ? "A prober reported that the node failed. The node was never heard."
-                : "A prober reported that the node failed. Last heartbeat \(silence) ago."
+            return joined("The node was reported as failed.", lastMessage(transition, silence))
+        case .suspected where evidence.cause == .notBack:
+            return joined(
+                "The node is expected, but is not back \(silence) after its goodbye.", discarded(evidence))
         case .suspected where transition.from == .new && evidence.expected == nil:
-            return "No heartbeat received within \(silence); the node was expected."
+            return joined("No heartbeat received within \(silence); the node was expected.", discarded(evidence))
         case .suspected where evidence.cause == .connectionClosed:
             return joined(closing(evidence), missing(evidence), discarded(evidence))
         case .suspected:
@@ -39,6 +40,14 @@ enum Explanation {
                 evidence.hold.map(held), evidence.peers.map(answers), evidence.peers.flatMap(confirmation),
                 evidence.provisionalBudget.flatMap { transition.effectivePolicy.policy.schedule(of: $0) },
                 evidence.disconnected.map { "The node's connection closed \(formatted($0)) earlier." })
+        }
+    }
+
+    private static func lastMessage(_ transition: Transition, _ silence: String) -> String {
+        switch transition.from {
+        case .new: "The node was never heard."
+        case .left: "It said goodbye \(silence) ago."
+        default: "Last heartbeat \(silence) ago."
         }
     }
 
@@ -85,6 +94,9 @@ enum Explanation {
         case .implausibleJump:
             return
                 "Discarded since its last accepted heartbeat: \(heartbeats), with far higher sequence numbers than expected."
+        case .keyNotValid:
+            return "The detector refused \(heartbeats) of the node: its key has expired, or is not valid yet."
+        case .keyNotAllowed: return "The detector refused \(heartbeats) of the node: its key may not publish for it."
         default: return "Discarded since its last accepted heartbeat: \(heartbeats) (\(reason))."
         }
     }
@@ -146,6 +158,9 @@ enum Explanation {
         let scope = hold.group.map { "group \($0)" } ?? "all groups"
         let held = formatted((hold.at - hold.began).nanoseconds)
         switch hold.phase {
+        case .begins where hold.closed > 0:
+            return "Mass silence: \(counted(hold.closed, "connection")) closed in \(scope). "
+                + "The network works; suspicions are held only while the nodes may reconnect."
         case .begins:
             return "Mass silence: \(hold.overdue) of \(counted(hold.overdue + hold.heard, "sampled node")) in \(scope) "
                 + "fell silent at once. The network is the likely cause; suspicions are held."
@@ -155,6 +170,9 @@ enum Explanation {
         case .expired:
             return "Hold expired after \(held): only \(hold.heard) of \(counted(hold.overdue, "silent node")) "
                 + "in \(scope) are heard again. The other nodes are suspected."
+        case .omitted where 2 * hold.restarted >= hold.overdue:
+            return "Mass silence: \(hold.overdue) of \(counted(hold.overdue + hold.heard, "sampled node")) in \(scope) "
+                + "fell silent at once. Their last mass silence ended with restarts, so they are suspected."
         case .omitted:
             return "Mass silence: \(hold.overdue) of \(counted(hold.overdue + hold.heard, "sampled node")) in \(scope) "
                 + "fell silent at once. Most of them have sent too few heartbeats for a hold, so they are suspected."

@@ -13,6 +13,8 @@ extension HeartbeatOutcome {
         case .unknownGoodbye: "unknown-goodbye"
         case .tooManyNodes: "too-many-nodes"
         case .failureReport: "failure-report"
+        case .keyNotValid: "key-not-valid"
+        case .keyNotAllowed: "key-not-allowed"
         }
     }
 }

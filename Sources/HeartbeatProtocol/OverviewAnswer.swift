@@ -133,21 +133,26 @@ extension Listening {
             heldGroups.contains(nil)
             ? "all groups"
             : heldGroups.count > 1 ? "\(heldGroups.count) groups" : "group \(first?.escapingControls ?? "")"
-        return own + ["Suspicions in \(scope) are held: many nodes fell silent at once. Check the network."]
+        return own + ["Suspicions in \(scope) are held: many nodes fell silent at once."]
     }
 }
 
 extension NodesAnswer.Node {
+    /// Whether the node is suspected unless it is heard in time.
+    package var isAwaited: Bool { levels.values.contains { $0.secondsLeft != nil } }
+
     /// Why the node needs attention, in words; nil if it does not.
     package var reason: String? {
         let absence = missing > 0 ? "\(counted(missing, "heartbeat")) missing" : nil
         switch (state.flatMap(NodeStatus.State.init), cause.flatMap(Evidence.Cause.init)) {
         case (.suspected, .connectionClosed): return "its connection closed without a goodbye"
-        case (.suspected, .failureReported): return "its probe failed"
+        case (.suspected, .failureReported): return "reported as failed"
+        case (.suspected, .notBack): return "expected, and not back after its goodbye"
         case (.suspected, .joinTimeout): return "expected, and not heard in time"
         case (.suspected, _): return ["timeout exceeded", absence].compactMap(\.self).joined(separator: ", ")
         case (.held, _): return "fell silent together with many others"
         case (.new, _): return "expected, and not heard yet"
+        case (.left, _): return isAwaited ? "said goodbye, and is expected back" : nil
         case (.paused, _):
             return pause.map {
                 "planned absence for another \($0.secondsLeft.formattedDuration)"

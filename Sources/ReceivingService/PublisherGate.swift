@@ -66,6 +66,9 @@ package struct PublisherGate: Sendable {
         return true
     }
 
+    /// Whether a line of the peer's key has expired, or is not valid yet.
+    package func hasLapsed(_ peer: Peer) -> Bool { rules[peer.key]?.lapse != nil }
+
     package mutating func forget(_ node: NodeKey) {
         checked.remove(node.rawValue)
         reported[node] = nil

@@ -47,6 +47,9 @@ extension BinaryWriter {
             write(answer.incarnation)
             write(answer.sequence)
             write(answer.silence)
+        case .refusal(let heartbeats, let key, let now):
+            begin(.refusal, now, key)
+            write(heartbeats)
         case .rules(let rules, let now):
             begin(.rules, now)
             write(rules)
@@ -125,6 +128,10 @@ extension DetectorInput {
                 peer: try reader.state(), node: try reader.state(), incarnation: try reader.integer(),
                 sequence: try reader.integer(), silence: try reader.integer(in: 0...(.max)))
             self = .peerAnswer(answer, at: now)
+        case .refusal:
+            let now = try reader.instant()
+            let key: NodeKey = try reader.state()
+            self = .refusal(try reader.state(), of: key, at: now)
         case .rules:
             let now = try reader.instant()
             self = .rules(try reader.state(), at: now)

@@ -9,12 +9,14 @@ enum RecordingFormat {
     static let magic: [UInt8] = [0x89] + Array("PHIREC\n".utf8)
     /// Format 4 has the records of format 3. Its checkpoints store notice codes by name, which programs that write
     /// format 3 cannot read. Format 5 has closed connections as evidence instead of `disconnection`, and bounds of
-    /// timeouts in policies.
-    static let version: UInt32 = 5
+    /// timeouts in policies. Format 6 has refusals, and rules for goodbyes and for holds after closed connections.
+    static let version: UInt32 = 6
     /// A checkpoint names its own layout, and records of earlier formats are read as well, so one reader is enough.
     static let readableVersions: ClosedRange<UInt32> = 3...version
     /// The first format whose closed connections can be evidence.
     static let closings: UInt32 = 5
+    /// The layout of the rules in the records of a format.
+    static func layout(of version: UInt32) -> UInt32 { version < 6 ? StateLayout.lives : StateLayout.current }
     /// The first bytes of a file, before its first record.
     static let prefix = prefix(of: version)
     static func prefix(of version: UInt32) -> [UInt8] {
@@ -61,6 +63,7 @@ enum RecordKind: UInt8, CaseIterable {
     case pauseUntilHeard = 32
     case gradualPolicies = 33
     case peerAnswer = 34
+    case refusal = 35
 
     case clock = 64
 }

@@ -135,6 +135,7 @@ package struct RecordingReader: ~Copyable {
     /// - Returns: Nil for a record that is only part of an item.
     private mutating func part(of record: RecordFile.Record) throws(RecordFile.Discontinuity) -> RecordingItem? {
         var reader = BinaryReader(record.body)
+        reader.layout = RecordingFormat.layout(of: file?.format ?? RecordingFormat.version)
         do throws(CorruptData) {
             switch record.kind {
             case .header where pendingStart == nil && !hasStarted: pendingStart = (try reader.state(), [])

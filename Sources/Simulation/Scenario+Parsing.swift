@@ -102,6 +102,8 @@ extension Scenario {
             detectorFaults.append(DetectorFault(at: start, duration: try line.length(), kind: .pause))
         case "suspend-detector":
             detectorFaults.append(DetectorFault(at: start, duration: try line.length(), kind: .suspension))
+        case "restart-detector":
+            detectorFaults.append(DetectorFault(at: start, duration: try line.length(), kind: .restart))
         case "overload-detector":
             let rate = try line.rate("rate")
             detectorFaults.append(DetectorFault(at: start, duration: try line.length(), kind: .overload(rate)))
@@ -145,7 +147,9 @@ extension Scenario.Fleet {
         interval = try line.duration("every") ?? interval
         guard interval >= 1_000_000 else { throw InvalidLine("'every' must be at least 1ms") }
         announcesInterval = try line.choice("announced", or: Answer.yes) == .yes
-        relay = line.text("relay")
+        isProbed = try line.choice("probed", or: Answer.no) == .yes
+        relay = line.text("relay") ?? (isProbed ? "prober" : nil)
+        joinWithin = try line.duration("expect")
         if start != nil { apart = try line.spacing("apart") }
     }
 }
@@ -191,7 +195,12 @@ extension Fault {
             let (up, down) = (try line.duration("up") ?? 2_000_000_000, try line.duration("down") ?? 18_000_000_000)
             guard min(up, down) >= 100_000_000 else { throw InvalidLine("'up' and 'down' must each be at least 100ms") }
             kind = .crashLoop(up: up, down: down, try line.duration("for"))
-        case "leave": kind = .leave
+        case "leave": kind = .leave(try line.duration("for"))
+        case "fail": kind = .fail(try line.duration("for"))
+        case "restart-prober": kind = .proberRestart(try line.length())
+        case "pause":
+            kind = .pause(try line.length(), endsWhenHeard: try line.choice("until-heard", or: Answer.no) == .yes)
+        case "refuse": kind = .refusal(try line.length())
         case "disconnect": kind = .disconnect
         case "cut": kind = .cut(try line.length(), try line.choice("direction", or: .both))
         case "duplicate":
@@ -202,8 +211,9 @@ extension Fault {
             kind = .duplicate(senders: senders)
         default:
             throw InvalidLine(
-                "unknown fault \"\(word)\": expected crash, power-loss, freeze, restart, crash-loop, leave, disconnect, "
-                    + "store, cut, duplicate, nodes, network, forge, pause-detector, suspend-detector, or overload-detector"
+                "unknown fault \"\(word)\": expected crash, power-loss, freeze, restart, crash-loop, leave, fail, "
+                    + "disconnect, store, cut, duplicate, refuse, pause, restart-prober, nodes, network, forge, "
+                    + "pause-detector, suspend-detector, restart-detector, or overload-detector"
             )
         }
         at = start
@@ -233,8 +243,9 @@ extension Fault.Kind {
     /// Whether no node can be hit by it twice.
     fileprivate var isFinal: Bool {
         switch self {
-        case .crash, .powerLoss, .freeze(nil), .leave, .crashLoop: true
-        case .freeze, .restart, .disconnect, .store, .cut, .duplicate: false
+        case .crash, .powerLoss, .freeze(nil), .leave(nil), .fail(nil), .crashLoop: true
+        case .freeze, .leave, .fail, .restart, .proberRestart, .pause, .refusal, .disconnect, .store, .cut, .duplicate:
+            false
         }
     }
 }

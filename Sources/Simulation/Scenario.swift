@@ -18,6 +18,10 @@ package struct Scenario: Hashable, Sendable {
         package var apart: Int64 = 0
         /// The relay whose connection they share; nil: each node has its own connection.
         package var relay: String?
+        /// If the detector expects them: the `join_within` of their group.
+        package var joinWithin: Int64?
+        /// Whether a prober sends their heartbeats. They then have no incarnations, and are numbered by the clock.
+        package var isProbed = false
 
         package init(count: Int = 1, interval: Int64 = 1_000_000_000) {
             (self.count, self.interval) = (count, interval)
@@ -96,8 +100,16 @@ package struct Fault: Hashable, Sendable {
         case restart(after: Int64, Clock)
         /// The process is killed and started again for this time; nil: until the simulation ends.
         case crashLoop(up: Int64, down: Int64, Int64?)
-        /// The node says goodbye.
-        case leave
+        /// The node says goodbye, and is started again after this time; nil: never.
+        case leave(Int64?)
+        /// The process ends with a report of its failure, and is started again after this time; nil: never.
+        case fail(Int64?)
+        /// The node's prober says goodbye, and is started again after this time.
+        case proberRestart(Int64)
+        /// An operator pauses the node for this time.
+        case pause(Int64, endsWhenHeard: Bool)
+        /// The node's key is not valid for this time.
+        case refusal(Int64)
         /// The connection closes while the process lives, as when a proxy restarts.
         case disconnect
         /// A gateway keeps all heartbeats for this time, and then delivers them together.
@@ -158,6 +170,8 @@ package struct DetectorFault: Hashable, Sendable {
         case suspension
         /// It receives no more than this number of heartbeats per second.
         case overload(Double)
+        /// It is shut down, and started again with its state store.
+        case restart
     }
     package var at: Int64
     package var duration: Int64

@@ -12,7 +12,7 @@ struct SimulatedConnection {
     private static let maxRetransmission: Int64 = 10_000_000_000  // ns
     /// Heartbeats that wait for a connection; the newest beyond them are dropped.
     private static let queueLength = 16
-    private static let reconnection: ClosedRange<Int64> = 100_000_000...2_000_000_000  // ns
+    static let reconnection: ClosedRange<Int64> = 100_000_000...2_000_000_000  // ns
     /// How long after a cut a node may take to be heard again.
     static let longestAbsence = maxRetransmission + reconnection.upperBound
 

@@ -17,6 +17,10 @@ struct SimulatedDetector<Model: ArrivalModel> {
     private(set) var position = 0
     private let faults: [DetectorFault]
     private let onEvent: (Event, _ at: Int64) -> Void
+    private let onInput: ((DetectorInput, _ at: Int64) -> Void)?
+    private let expected: [NodeKey: NodeIdentity]
+    /// When the detector was last started again.
+    private var restartedAt: Int64?
 
     private var selfObservation: SelfObservation
     private var conclusions: [SelfObservation.Conclusion] = []
@@ -34,13 +38,23 @@ struct SimulatedDetector<Model: ArrivalModel> {
 
     /// - Parameters:
     ///   - onEvent: Called for each event, with its real time.
+    ///   - onInput: The same for what it receives from nodes and operators.
     init(
         _ detector: Detector<Model>, reading stream: DeliveryStream, faults: [DetectorFault], until end: Int64,
-        onEvent: @escaping (Event, _ at: Int64) -> Void
+        onEvent: @escaping (Event, _ at: Int64) -> Void, onInput: ((DetectorInput, _ at: Int64) -> Void)?
     ) {
         (self.detector, self.stream, self.end, self.onEvent) = (detector, stream, end, onEvent)
-        self.faults = faults
+        (self.faults, self.onInput, expected) = (faults, onInput, stream.world.expected)
         selfObservation = SelfObservation(at: Instant(nanoseconds: 0))
+        for (key, node) in expected.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
+            let until = Instant(nanoseconds: detector.configuration.rules[node.group].joinWithin ?? .max)
+            apply(.expectation(node, key, until: until, at: Instant(nanoseconds: 0)))
+        }
+    }
+
+    private mutating func apply(_ input: DetectorInput) {
+        onInput?(input, awake)
+        detector.apply(input, into: &events)
     }
 
     /// Runs until the end, or until the stream must be refilled. Returns whether it is at the end.
@@ -52,6 +66,11 @@ struct SimulatedDetector<Model: ArrivalModel> {
             let wakeUp = clock.time(
                 of: selfObservation.nextWakeUp(after: clock.instant(at: asleep), deadline: detector.nextDeadline))
             awake = max(asleep, min(wakeUp, next?.at ?? .max))
+            if let restart = faults.first(where: { $0.kind == .restart && asleep <= $0.at && $0.at <= awake }) {
+                guard restart.time.upperBound <= end else { return true }
+                startAgain(after: restart)
+                continue
+            }
             // Read before a suspension, in which the clock stands still.
             let (start, latest) = (clock.instant(at: asleep), clock.instant(at: wakeUp))
             for fault in faults where fault.time.contains(awake) {
@@ -72,12 +91,35 @@ struct SimulatedDetector<Model: ArrivalModel> {
     /// Returns when the detector goes on, if a pause or a suspension begins or lasts.
     private mutating func sleep(through fault: DetectorFault, since now: Int64) -> Int64 {
         switch fault.kind {
-        case .overload: return now
+        case .overload, .restart: return now
         case .pause: break
         case .suspension:
             clock.suspend(at: fault.at, for: fault.duration)
         }
         return fault.time.upperBound
+    }
+
+    private mutating func startAgain(after restart: DetectorFault) {
+        awake = restart.time.upperBound
+        let now = clock.instant(at: awake)
+        detector = detector.restarted(
+            after: clock.instant(at: restart.at), at: now, expecting: Set(expected.keys), into: &events)
+        (selfObservation, restartedAt, known, closed) = (SelfObservation(at: now), awake, [], [])
+        report()
+    }
+
+    /// Whether a delivery arrives while the detector is down, or before its node has connected again.
+    private func isLost(_ delivery: SimulatedWorld.Delivery) -> Bool {
+        guard let restartedAt else { return false }
+        let key: NodeKey?
+        switch delivery.content {
+        case .heartbeat(let heartbeat, _): key = heartbeat.key
+        case .refusal(let node): key = node
+        case .closing(let connection): key = connection.nodes.first
+        case .pause: key = nil
+        }
+        let longest = UInt64(SimulatedConnection.reconnection.upperBound)
+        return delivery.at < restartedAt + Int64((key?.rawValue ?? 0) % longest)
     }
 
     // MARK: A turn
@@ -93,7 +135,7 @@ struct SimulatedDetector<Model: ArrivalModel> {
         let limit = max(1, Int(min(Double(Self.messagesPerTurn), rate * Self.timePerTurn)))
         var count = 0
         while let delivery = next, delivery.at <= start, count < limit {
-            receive(delivery, at: now)
+            if !isLost(delivery) { receive(delivery, at: now) }
             count += 1
             fetch()
         }
@@ -109,7 +151,7 @@ struct SimulatedDetector<Model: ArrivalModel> {
             let isReliable = selfObservation.listening(at: now) == .yes
             for var connection in closed {
                 connection.isReliable = isReliable
-                detector.close(connection, at: now)
+                apply(.closing(connection, at: now))
             }
             closed = []
         }
@@ -130,9 +172,15 @@ struct SimulatedDetector<Model: ArrivalModel> {
     private mutating func receive(_ delivery: SimulatedWorld.Delivery, at now: Instant) {
         switch delivery.content {
         case .closing(let connection): closed.append(connection)
+        case .refusal(let key):
+            applyBatch(at: now)
+            apply(.refusal(DiscardedHeartbeats(count: 1, outcome: .keyNotValid), of: key, at: now))
+        case .pause(let key, let time, let endsWhenHeard):
+            applyBatch(at: now)
+            apply(.pause(key, until: now + .nanoseconds(time), reason: "", endsWhenHeard: endsWhenHeard, at: now))
         case .heartbeat(let heartbeat, let node):
             if let node, known.insert(node).inserted {
-                detector.announce(stream.world.identities[Int(node)], key: heartbeat.key, at: now, into: &events)
+                apply(.announcement(stream.world.identities[Int(node)], heartbeat.key, at: now))
             }
             batch.append(heartbeat)
         }
@@ -145,6 +193,7 @@ struct SimulatedDetector<Model: ArrivalModel> {
         // Swapped out, since a span of a property would block changes to the detector.
         var batch: [Heartbeat] = []
         swap(&batch, &self.batch)
+        onInput?(.heartbeats(batch, at: now), awake)
         detector.receive(batch.span, at: now, into: &events)
         batch.removeAll(keepingCapacity: true)
         swap(&batch, &self.batch)
@@ -183,7 +232,7 @@ extension DetectorFault {
     fileprivate var isStop: Bool {
         switch kind {
         case .pause, .suspension: true
-        case .overload: false
+        case .overload, .restart: false
         }
     }
 }

@@ -45,6 +45,12 @@ package struct Simulation: Sendable {
     package let scenario: Scenario
     package let seed: UInt64
 
+    /// What a detector received from nodes and operators, or what it emitted.
+    package enum Step: Sendable {
+        case input(DetectorInput)
+        case event(Event)
+    }
+
     package init(_ scenario: Scenario, seed: UInt64) { (self.scenario, self.seed) = (scenario, seed) }
 
     /// - Parameters:
@@ -59,14 +65,16 @@ package struct Simulation: Sendable {
 
     /// Runs several detectors in the same world. Each decides as it would alone.
     /// - Parameter onEvent: Called for the events of the first one.
+    /// - Parameter onStep: Called for all its steps, with nanoseconds since the start of the simulation.
     package func run(
-        _ settings: [Settings], lateness: [Int64] = [],
-        onEvent: @escaping (Event, _ at: Int64) -> Void = { _, _ in }
+        _ settings: [Settings], lateness: [Int64] = [], onEvent: @escaping (Event, _ at: Int64) -> Void = { _, _ in },
+        onStep: ((Step, _ at: Int64) -> Void)? = nil
     ) throws -> [SimulationOutcome] {
         let stream = DeliveryStream(try SimulatedWorld(scenario, seed: seed), until: end, lateness: lateness)
         let runs = try settings.enumerated().map { index, settings in
             var start = Start(
-                simulation: self, settings: settings, stream: stream, onEvent: index == 0 ? onEvent : { _, _ in })
+                simulation: self, settings: settings, stream: stream, onEvent: index == 0 ? onEvent : { _, _ in },
+                onStep: index == 0 ? onStep : nil)
             return try settings.detector.open(&start)
         }
         var unfinished = runs
@@ -95,6 +103,7 @@ package struct Simulation: Sendable {
         let settings: Settings
         let stream: DeliveryStream
         let onEvent: (Event, Int64) -> Void
+        let onStep: ((Step, Int64) -> Void)?
 
         func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> Run {
             var configuration = Detector<Model>.Configuration(
@@ -103,6 +112,10 @@ package struct Simulation: Sendable {
             configuration.rules.all.onClose = settings.onClose
             if let refusal = configuration.refusal { throw refusal }
             let scenario = simulation.scenario
+            for fleet in scenario.fleets where fleet.joinWithin != nil {
+                configuration.rules.groups[fleet.group] = configuration.rules.all
+                configuration.rules.groups[fleet.group]?.joinWithin = fleet.joinWithin
+            }
             let faults = scenario.detectorFaults.map { fault in
                 var fault = fault
                 fault.at += scenario.learning
@@ -111,7 +124,10 @@ package struct Simulation: Sendable {
             let recorder = EventRecorder(from: scenario.learning, onEvent)
             var detector = SimulatedDetector(
                 Detector<Model>(configuration), reading: stream, faults: faults, until: simulation.end,
-                onEvent: recorder.record)
+                onEvent: { [onStep] event, time in
+                    recorder.record(event, at: time)
+                    onStep?(.event(event), time)
+                }, onInput: onStep.map { onStep in { onStep(.input($0), $1) } })
             return Run(
                 proceed: { detector.run() }, position: { detector.position },
                 outcome: { [settings, stream] in

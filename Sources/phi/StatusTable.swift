@@ -82,7 +82,8 @@ extension NodesAnswer.Node {
         case .held: .held
         case .paused: .paused
         case .new: .new
-        case .trusted, .learning, .left, nil: isLate ? .late : .none
+        case .left: isAwaited ? .new : .none
+        case .trusted, .learning, nil: isLate ? .late : .none
         }
     }
     /// For people: `edge/edge-1`, or the key of a node whose name is unknown.

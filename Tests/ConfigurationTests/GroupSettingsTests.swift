@@ -31,7 +31,8 @@ private func seconds(_ count: Int64) -> Int64 { count * 1_000_000_000 }
         #expect(edge.recovery == RecoveryRule(minConsecutive: 3))
         #expect(rules["lab"].hold == nil && rules["lab"].retention == seconds(2 * 86_400))
         #expect(rules["other"] == rules.all && rules.all.interval == nil)
-        #expect(configuration.joinTimes["edge"] == .seconds(300) && configuration.joinTimes["lab"] == .seconds(60))
+        #expect(configuration.rules["edge"].joinWithin == 300_000_000_000)
+        #expect(configuration.rules["lab"].joinWithin == 60_000_000_000)
     }
 
     @Test func `are printed with their origins, as a file that has the same effect`() throws {

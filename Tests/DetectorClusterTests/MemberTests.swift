@@ -93,6 +93,24 @@ import Testing
         #expect(feed.count == 1)
     }
 
+    @Test(arguments: ["not-back", "failure-reported"])
+    mutating func `suspect it if it is missed after its goodbye`(cause: String) throws {
+        try cluster.publish(.left, by: "a", "b")
+        try cluster.publish(.suspected, by: "a", cause: cause)
+        #expect(feed == ["left 1, life 1, 2 votes"])
+        try cluster.publish(.suspected, by: "b", cause: cause)
+        #expect(feed == ["left 1, life 1, 2 votes", "suspected 1, life 1, 2 votes"])
+    }
+
+    @Test mutating func `are replaced by one that expects it, and misses it after its goodbye`() throws {
+        try cluster.publish(.left, by: "a", "b")
+        #expect(feed == ["left 1, life 1, 2 votes"])
+        for name in ["a", "b"] { cluster.kill(name) }
+        cluster.start("c")
+        try cluster.publish(.suspected, start: 0, by: "c", isHeard: false, cause: "join-timeout")
+        #expect(feed.dropFirst() == ["suspected 1, life 1, 1 vote"])
+    }
+
     @Test mutating func `are replaced by two that find its death, though they never heard it`() throws {
         for name in ["a", "b"] { cluster.kill(name) }
         for name in ["c", "d"] { cluster.start(name) }

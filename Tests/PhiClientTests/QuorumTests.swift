@@ -169,6 +169,27 @@ struct QuorumReader {
         try reader.expect("left 1", "vote-lost", within: 100)
     }
 
+    @Test(arguments: ["not-back", "failure-reported", "join-timeout"])
+    func `suspects a node that is missed after its goodbye, though one detector is not`(cause: String) throws {
+        var reader = try trusting()
+        reader.say(.left, by: 0, 1, 2)
+        reader.say(.suspected, by: 0, cause: cause)
+        try reader.expect("left 1", within: 100)
+        reader.say(.suspected, by: 1, cause: cause)
+        try reader.expect("suspected 1", within: 100)
+        reader.say(.left, by: 0, 1)
+        try reader.expect("left 1")
+    }
+
+    @Test func `suspects a node that is not back, together with those that missed its goodbye`() throws {
+        var reader = try trusting()
+        reader.say(.left, by: 0)
+        reader.say(.suspected, by: 1, 2, cause: "timeout")
+        try reader.expect("left 1")
+        reader.say(.suspected, by: 0, cause: "not-back")
+        try reader.expect("suspected 1")
+    }
+
     @Test func `may wait for the timeout after closed connections`() throws {
         var reader = try trusting(requiresTimeout: true)
         reader.say(.suspected, by: 0, 1, cause: "connection-closed")

@@ -48,6 +48,7 @@ extension DetectorInput {
         case .rules: .rules
         case .peerAnswer: .peerAnswer
         case .formerRules: .formerRules
+        case .refusal: .refusal
         }
     }
 }

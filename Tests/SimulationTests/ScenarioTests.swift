@@ -37,7 +37,10 @@ import Testing
         ),
         ("nodes 3\n\nnodes x", "test.txt, line 3: the number of nodes must be from 1 to 100000, found \"x\""),
         ("nodes", "test.txt, line 1: the number of nodes is missing"),
-        ("nodes 3 evry=1s", "test.txt, line 1: unknown key \"evry\": expected group, every, announced, relay"),
+        (
+            "nodes 3 evry=1s",
+            "test.txt, line 1: unknown key \"evry\": expected group, every, announced, probed, relay, expect"
+        ),
         (
             "nodes 3 every=1",
             "test.txt, line 1: every: \"1\" is not a duration: write a number with its unit, such as 250ms, 1s, 2m, 24h, or 7d"
@@ -46,7 +49,7 @@ import Testing
         ("nodes 3 every=1s web", "test.txt, line 1: \"web\" must stand before the options, or have the form KEY=VALUE"),
         (
             "nodes 3 four",
-            "test.txt, line 1: unexpected \"four\": expected only KEY=VALUE here, with group, every, announced, relay"
+            "test.txt, line 1: unexpected \"four\": expected only KEY=VALUE here, with group, every, announced, probed, relay, expect"
         ),
         ("nodes 3 group=a/b", "test.txt, line 1: group \"a/b\": '/' separates group and node"),
         ("network loss=100%", "test.txt, line 1: loss must be a percentage from 0% to 95%, found \"100%\""),

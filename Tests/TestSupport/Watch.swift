@@ -14,11 +14,13 @@ package struct Watch: Sendable {
 
     package init(
         levels: [Level] = [.suspect()], model: NormalModel.Parameters = .init(), retention: Int64? = nil,
-        capacity: Int = 1_000_000, recovery: RecoveryRule = .init(), hold: HoldRule? = nil
+        capacity: Int = 1_000_000, recovery: RecoveryRule = .init(), hold: HoldRule? = nil,
+        joinWithin: Int64? = nil
     ) {
         var configuration = Detector<NormalModel>.Configuration(
             levels: levels, model: model, retention: retention, capacity: capacity)
         (configuration.rules.all.recovery, configuration.rules.all.hold) = (recovery, hold)
+        configuration.rules.all.joinWithin = joinWithin
         detector = Detector(configuration)
     }
 

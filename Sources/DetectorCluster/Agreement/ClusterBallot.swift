@@ -66,6 +66,10 @@ struct ClusterBallot {
             guard let opinion, opinion.isEstablished else { return false }
             return opinion.incarnation == incarnation || opinion[0].verdict == .trusted
         }
+        let missed = count(.suspected, level: level, hasVote: hasVote) {
+            $0.incarnation == incarnation && $0[level].verdict == .suspected
+        }
+        if missed.votes.agreeing.count(where: \.outweighsGoodbye) >= missed.votes.required { return missed }
         return [Verdict.left, .suspected, .trusted].lazy.map { verdict in
             count(verdict, level: level, hasVote: hasVote) {
                 // One that suspects a node that left has missed its goodbye.

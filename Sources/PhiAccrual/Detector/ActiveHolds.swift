@@ -24,6 +24,8 @@ struct ActiveHolds: Sendable {
         var recoveredAt: Int64?  // ns
         /// By which it began, which may be that of a group.
         var rule = HoldRule()
+        /// As `HoldChange.closed`.
+        var closed = 0
 
         var reason: HeldSilence.Reason { candidate != nil ? .undecided : scope == nil ? .all : .group }
     }
@@ -135,6 +137,7 @@ extension ActiveHolds: BinaryCodable {
             writer.write(hold.candidate) { $0.write($1) }
             writer.write(hold.recoveredAt)
             writer.write(hold.rule)
+            writer.write(Int64(hold.closed))
         }
         writer.write(spans) { writer, span in
             writer.write(span.began)
@@ -164,6 +167,7 @@ extension ActiveHolds: BinaryCodable {
                 hold.recoveredAt = try reader.optional { reader throws(CorruptData) in try reader.integer() }
             }
             if reader.layout >= StateLayout.lives { hold.rule = try reader.state() }
+            if reader.layout >= StateLayout.countdowns { hold.closed = try reader.tally() }
             active.append(hold)
         }
         for _ in 0..<(try reader.count(ofBytes: 18)) {

@@ -19,6 +19,9 @@ extension Detector {
             guard let slot = nodes.slot(of: key) else { continue }
             let last = nodes.coldStates[slot].disconnectedAt
             nodes.coldStates[slot].disconnectedAt = now
+            nodes.coldStates[slot].hasClosedOwnConnection =
+                last ?? .min >= nodes[slot].lastArrival
+                ? nodes.coldStates[slot].hasClosedOwnConnection : !connection.isShared && isClosedByPeer(slot, at: now)
             // Of two closings without a heartbeat between them, the first one counts.
             guard rules(slot).onClose != .never, isConnected(slot) else { continue }
             if connection.isReliable { nodes[slot].flags.insert(.closed) }
@@ -34,6 +37,19 @@ extension Detector {
         guard let candidate, let length = graceLength(candidate, at: now) else { return }
         schedule.setGrace(candidate, to: DeadlineSchedule.Grace(start: now, length: length))
         rearm(candidate)
+    }
+
+    /// Whether a closing at this instant came over a path that worked. The detector's own system gives a connection up only after a
+    /// long silence, and so does a node whose detector was stopped.
+    private func isClosedByPeer(_ slot: Int, at now: Int64) -> Bool {
+        guard rules(slot).onClose != .never, now >= suspendedUntil, let interval = nodes.models[slot].expectedGap
+        else { return false }
+        return nodes[slot].silence(at: now) <= interval.addingSaturated(Self.minGrace)
+    }
+
+    /// Whether the node closed its own connection after its last heartbeat.
+    func hasClosedOwnConnection(_ slot: Int) -> Bool {
+        disconnectedAt(slot) != nil && nodes.coldStates[slot].hasClosedOwnConnection
     }
 
     /// Whether the node is heard, and would be missed.

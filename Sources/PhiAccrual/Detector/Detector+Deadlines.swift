@@ -61,7 +61,7 @@ extension Detector {
         return nodes[slot].flags.contains(.held) ? max(instant, holds.heldUntil(nodes[slot])) : instant
     }
 
-    @inline(__always) private func endOfRetention(_ slot: Int) -> Int64 {
+    @inline(__always) func endOfRetention(_ slot: Int) -> Int64 {
         // A node that is only expected, and not overdue, has not become silent.
         guard let retention = rules(slot).retention, !nodes[slot].flags.contains(.kept),
             nodes[slot].state != NodeState()
@@ -109,68 +109,5 @@ extension Detector {
         }
         schedule.postponeGrace(slot, from: start, by: time)
         rearm(slot)
-    }
-
-    // MARK: Planned absence
-
-    /// Pauses a node: it is not suspected before `pause.until`. Emits a notice, and replaces an earlier pause.
-    /// - Returns: False if the node is unknown.
-    @discardableResult
-    package mutating func pause(_ key: NodeKey, _ pause: Pause, at now: Instant, into events: inout [Event]) -> Bool {
-        guard let slot = nodes.slot(of: key) else { return false }
-        var pause = pause
-        (pause.began, pause.life, pause.heartbeats) = (pause.began ?? now, nodes.coldStates[slot].life, 0)
-        nodes.coldStates[slot].pause = pause
-        nodes[slot].flags.formUnion([.paused, .exempt])
-        schedule.setGrace(slot, to: nil)
-        emit(.paused, pause, slot, at: now, into: &events)
-        rearm(slot)
-        return true
-    }
-
-    /// Ends a node's pause early.
-    /// - Returns: False if the node is unknown or not paused.
-    @discardableResult
-    package mutating func resume(_ key: NodeKey, at now: Instant, into events: inout [Event]) -> Bool {
-        guard let slot = nodes.slot(of: key), let pause = nodes.coldStates[slot].pause else { return false }
-        end(pause, slot, at: now, into: &events)
-        if now.nanoseconds >= endOfRetention(slot) {
-            forget(slot, at: now, ownLate: 0, into: &events)
-        } else {
-            rearm(slot)
-        }
-        return true
-    }
-
-    /// Counts a heartbeat of a paused node. The third one of its next life may end the pause.
-    mutating func notePausedHeartbeat(_ slot: Int, at now: Instant, into events: inout [Event]) {
-        guard var pause = nodes.coldStates[slot].pause, pause.endsWhenHeard, nodes.coldStates[slot].life > pause.life
-        else {
-            return
-        }
-        pause.heartbeats += 1
-        nodes.coldStates[slot].pause = pause
-        guard pause.heartbeats >= WatchedNode.requiredConfirmations else { return }
-        end(pause, slot, at: now, into: &events)
-        rearm(slot)
-    }
-
-    /// A node that stays silent now gets its full timeout, as after a heartbeat.
-    private mutating func end(_ pause: Pause, _ slot: Int, at now: Instant, into events: inout [Event]) {
-        let silence = max(0, now.nanoseconds.subtractingSaturated(lastHeard(slot)))
-        nodes.coldStates[slot].pause = nil
-        nodes[slot].flags.remove(.paused)
-        nodes[slot].flags.insert(.exempt)
-        nodes.coldStates[slot].silentSince = now.nanoseconds
-        for level in 0..<levelCount {
-            let deadline = schedule[slot, level]
-            guard deadline != DeadlineSchedule.none, deadline <= now.nanoseconds else { continue }
-            // A node that was never heard has no timeout. It gets the time that it was given at first.
-            let given = deadline.subtractingSaturated(nodes[slot].lastArrival)
-            schedule.set(slot, level, max(0, timeout(slot, level) ?? given), after: now.nanoseconds)
-        }
-        var notice = notice(.resumed, slot, at: now)
-        (notice.pause, notice.silence) = (pause, nodes[slot].state.phase != .new ? silence : nil)
-        events.append(.notice(notice))
     }
 }

@@ -1,23 +1,32 @@
-// Failures that a prober reports.
+// Messages that are no arrivals: reports of failures, and heartbeats that were refused.
 
 extension Detector {
-    /// Applies that a prober found the node failed. The first level suspects it at once, and all levels do if it was never heard.
+    /// Applies a report that the node failed. The first level suspects it at once, and all levels do if it was never heard or has left.
     ///
     /// The report is evidence of its own and no arrival: the deadlines of the other levels stay, and nothing is learned from it. Holds
-    /// do not delay the suspicion, since they explain silence. Reports of paused nodes, and of nodes that left, change nothing.
+    /// do not delay the suspicion, since they explain silence. A report of a paused node changes no verdict.
     mutating func applyFailure(_ report: Heartbeat, at now: Instant, into events: inout [Event]) -> HeartbeatOutcome {
         guard let slot = nodes.slot(of: report.key) ?? addNode(report.key, at: now, into: &events) else {
             return .tooManyNodes
         }
         let interval = nodes.models[slot].expectedGap ?? report.announcedInterval
         let order = nodes[slot].order(report, expectedInterval: interval)
-        guard order == .fresh else { return order }
         let before = nodes[slot].state
-        guard !nodes[slot].flags.contains(.paused), before.phase != .left else { return .failureReport }
-        let wasHeard = before.phase != .new
-        // A node that was not expected is missed from now on.
-        if !wasHeard, schedule[slot, 0] == DeadlineSchedule.none { nodes[slot].lastArrival = now.nanoseconds }
-        for level in 0..<(wasHeard ? 1 : levelCount) where !before.isSuspected(atLevel: level) {
+        // A prober numbers by the clock, and may have been away for days.
+        guard order == .fresh || order == .implausibleJump && before.phase == .left else { return order }
+        guard !nodes[slot].flags.contains(.paused) else {
+            nodes.coldStates[slot].wasAwayInPause = true
+            return .failureReport
+        }
+        // A node that was not expected is missed from now on, and its retention begins now.
+        if before.phase == .new, schedule[slot, 0] == DeadlineSchedule.none {
+            nodes[slot].lastArrival = now.nanoseconds
+        }
+        if before.phase == .left, !before.isSuspectedAnywhere {
+            nodes[slot].flags.insert(.exempt)
+            nodes.coldStates[slot].silentSince = now.nanoseconds
+        }
+        for level in 0..<(before.isWatched ? 1 : levelCount) where !before.isSuspected(atLevel: level) {
             nodes[slot].state.suspect(atLevel: level)
             if !rules(slot).recovery.isImmediate { noteSuspicion(slot, level, at: now, into: &events) }
         }
@@ -28,5 +37,14 @@ extension Detector {
         evidence.cause = .failureReported
         emitTransitions(slot, at: now, from: before, evidence: evidence, into: &events)
         return .failureReport
+    }
+
+    /// Notes heartbeats that the caller refused, so that a suspicion of their node can name the cause. They change no deadline.
+    package mutating func refuse(_ heartbeats: DiscardedHeartbeats, of key: NodeKey) {
+        guard let slot = nodes.slot(of: key) else { return }
+        nodes[slot].flags.insert(.contended)
+        nodes.coldStates[slot].discarded += Int64(heartbeats.count)
+        nodes.coldStates[slot].others.add(heartbeats)
+        heartbeatCounts[heartbeats.outcome] += Int64(heartbeats.count)
     }
 }

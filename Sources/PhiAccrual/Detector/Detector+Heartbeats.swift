@@ -136,16 +136,19 @@ extension Detector {
         // Computed before the model learns the gap. Most heartbeats change no verdict and emit nothing.
         // At most one. In an array, because an optional value of this size would be copied for each heartbeat.
         var evidence = before.isTrusted && !heartbeat.isLeaving ? [] : [evidence(slot, silence: silence, ownLate: 0)]
+        if node.flags.contains(.paused) { noteAbsence(before: heartbeat, slot, at: now.nanoseconds) }
         if isFirst || isTakeover || heartbeat.incarnation != node.incarnation || before.phase == .left {
             if isFirst {
                 nodes.coldStates[slot].beginLife(above: highestFormerLife)
             } else if heartbeat.incarnation != node.incarnation
-                || node.sequence.distance(toNewer: heartbeat.sequence) <= 0
+                || node.sequence.distance(toNewer: heartbeat.sequence) < 0
             {
                 noteRestart(heartbeat, slot, silence: silence, at: now, into: &events)
             }
             begin(heartbeat, slot, &node)
         } else {
+            // The node was up in this silence, so its next one may be the network's, too.
+            if before.isSuspectedAnywhere { nodes.coldStates[slot].unheldUntil = nil }
             learn(heartbeat, slot, &node, silence: silence)
             emitBudgetChanges(slot, &node, at: now, into: &events)
         }
@@ -166,6 +169,7 @@ extension Detector {
         _ heartbeat: Heartbeat, _ slot: Int, silence: Int64, at now: Instant, into events: inout [Event]
     ) {
         nodes.coldStates[slot].restart()
+        noteRestartForHolds(slot, at: now.nanoseconds)
         if silence > nodes.models[slot].expectedGap ?? .max, !rules(slot).recovery.isImmediate,
             nodes[slot].state.phase != .left, !isExempt(slot, nodes[slot], silence: silence)
         {
@@ -244,7 +248,10 @@ extension Detector {
         node.lastSent = heartbeat.sent
         node.incarnation = heartbeat.incarnation
         node.sequence = heartbeat.sequence
-        if node.flags.contains(.exempt) { nodes.coldStates[slot].silentSince = nil }
+        if node.flags.contains(.exempt) {
+            nodes.coldStates[slot].silentSince = nil
+            nodes.coldStates[slot].spared = SparedSilence()
+        }
         if !node.flags.isEmpty {
             if node.flags.contains(.closed) { endClosing(slot, at: now.nanoseconds) }
             node.flags.subtract([.exempt, .wasHeld, .coalesced, .closed, .held])
@@ -265,8 +272,9 @@ extension Detector {
     @inline(__always) private mutating func renewDeadlines(
         _ slot: Int, _ node: inout WatchedNode, isLeaving: Bool, at now: Instant, _ evidence: inout [Evidence]
     ) {
+        let timeToReturn = isLeaving && node.flags.contains(.kept) ? rules(slot).joinWithin : nil
         for level in 0..<levelCount {
-            let timeout = isLeaving ? nil : timeout(slot, level) ?? Self.timeoutWithoutInterval << Int64(level)
+            let timeout = isLeaving ? timeToReturn : timeout(slot, level) ?? Self.timeoutWithoutInterval << Int64(level)
             let isInTime = now.nanoseconds <= schedule[slot, level]
             schedule.set(slot, level, timeout, after: now.nanoseconds)
             guard node.state.isSuspected(atLevel: level) else { continue }

@@ -1,4 +1,4 @@
-// Mass silence: sampling of nodes, and holds on suspicions.
+// Mass silence: holds on suspicions.
 
 extension Detector {
     /// Groups whose suspicions are held at present; nil stands for all nodes.
@@ -14,6 +14,14 @@ extension Detector {
         guard let rule = rules(slot).hold, node.state.isWatched, node.flags.isDisjoint(with: [.held, .wasHeld]),
             !isClosingDecisive(slot, at: due), isComparable(slot, under: rule)
         else { return }
+        guard !isUnheld(slot, at: due) else {
+            if !node.state.isSuspectedAnywhere,
+                case .young(let scope, let found) = classify(slot, at: due, mayWait: false, under: rule)
+            {
+                emitOmission(scope, found, slot, at: due, under: rule, into: &events)
+            }
+            return
+        }
         guard !node.state.isSuspectedAnywhere else {
             // The first nodes of a mass silence may be suspected before it shows. Their later levels are held with the others.
             let time = timeout(slot, 0) ?? 0
@@ -26,11 +34,7 @@ extension Detector {
         }
         switch classify(slot, at: due, under: rule) {
         case .single: return
-        case .young(let scope, let found):
-            if holds.mayReportOmission(in: scope, at: due, under: rule) {
-                emitOmission(scope, found, slot, at: due, into: &events)
-            }
-            return
+        case .young(let scope, let found): return emitOmission(scope, found, slot, at: due, under: rule, into: &events)
         case .massSilence(let scope, let found): begin(scope, found, slot, at: due, under: rule, into: &events)
         case .undecided(let scope):
             let time = undecidedTime(slot, under: rule)
@@ -85,7 +89,7 @@ extension Detector {
             isAnyHeard: isAnyHeard, mayWait: mayWait, under: rule)
     }
 
-    private func expectedArrival(of slot: Int) -> Int64 {
+    func expectedArrival(of slot: Int) -> Int64 {
         nodes[slot].lastArrival.addingSaturated(nodes.models[slot].expectedGap ?? 0)
     }
 
@@ -95,13 +99,54 @@ extension Detector {
     ) {
         // Two samples may disagree. A hold that is active covers the node.
         guard !holds.isActive(scope) else { return }
-        let until = (start ?? now).addingSaturated(rule.maxDuration)
+        let closed = countClosings(in: scope, explaining: found, under: rule)
+        let duration = closed > 0 ? rule.reconnectionTime : rule.maxDuration
+        let until = max(now, (start ?? now).addingSaturated(duration))
         let hold = ActiveHolds.Hold(
             scope: scope, began: now, silentSince: max(found.silentSince, nodes[slot].lastArrival), until: until,
             nextCheck: min(now.addingSaturated(ActiveHolds.checkInterval), until), heard: found.heard,
-            sampledNodes: found.overdue, rule: rule)
+            sampledNodes: found.overdue, rule: rule, closed: closed)
         holds.begin(hold)
         emit(.begins, of: hold, at: now, into: &events)
+    }
+
+    // MARK: Silences that are not the network's
+
+    /// Number of the nodes of a scope that closed their own connections, if that explains a mass silence: the path works, and the
+    /// nodes only need time to reconnect. 0 if the other silent nodes are enough for a hold.
+    private mutating func countClosings(
+        in scope: ActiveHolds.Scope, explaining found: SilenceSample, under rule: HoldRule
+    ) -> Int {
+        let open = found.overdue.count { !hasClosedOwnConnection(Int($0.slot)) }
+        guard rule.reconnectionTime < rule.maxDuration, open < rule.minExcess, 2 * open < found.overdue.count else {
+            return 0
+        }
+        var count = 0
+        forEachMember(of: scope) { detector, slot in
+            let state = detector.nodes[slot].state
+            if state.isWatched, !state.isSuspectedAnywhere, detector.hasClosedOwnConnection(slot) { count += 1 }
+        }
+        return count
+    }
+
+    /// For how long a restart after a held silence counts against further holds. Later, a cut cable is the likelier cause again.
+    private static var unheldTime: Int64 { 86_400_000_000_000 }  // ns
+
+    /// Whether the node's last held silence was its own, so that it is neither held nor evidence for a hold.
+    func isUnheld(_ slot: Int, at now: Int64) -> Bool { now < nodes.coldStates[slot].unheldUntil ?? .min }
+
+    /// A node that ends a held silence with a restart was down. So was one that is suspected instead of being held again.
+    /// - Precondition: The heartbeat of the new start is not applied yet.
+    mutating func noteRestartForHolds(_ slot: Int, at now: Int64) {
+        let node = nodes[slot]
+        guard node.state.isWatched, !node.flags.contains(.paused) else { return }
+        let isHeld =
+            holds.publishedSince(for: node).map { isOverdue(slot, at: $0) || node.flags.contains(.held) } ?? false
+        let wasHeld = nodes.coldStates[slot].heldSilence.map {
+            $0.silentSince.nanoseconds == node.lastArrival && $0.reason != .undecided
+        }
+        guard isHeld || wasHeld == true || node.state.isSuspectedAnywhere && isUnheld(slot, at: now) else { return }
+        nodes.coldStates[slot].unheldUntil = now.addingSaturated(Self.unheldTime)
     }
 
     // MARK: Checks
@@ -198,6 +243,7 @@ extension Detector {
             let isSilent =
                 !node.flags.contains(.wasHeld) && node.lastArrival < hold.began && node.state.isTrusted
                 && detector.rules(slot).hold != nil && detector.isOverdue(slot, at: now)
+                && !detector.isUnheld(slot, at: now)
             guard isSilent || node.flags.contains(.held) else { return }
             // Another hold may still cover the node, but no silence is held for longer than one hold may last.
             guard phase == .expired || detector.holds.heldUntil(node) <= now else { return }
@@ -247,102 +293,7 @@ extension Detector {
         return nodes.slots.contains(slot) && nodes[slot].key == sampled.key && nodes.isInUse(slot)
     }
 
-    // MARK: Sampling
-
-    /// Samples nodes of a scope at the deadline of a candidate.
-    private mutating func sample(_ scope: ActiveHolds.Scope, for slot: Int, at due: Int64) -> SilenceSample {
-        // After a period in which the detector received nothing, every node is overdue.
-        let lastHeard = nodes[slot].lastArrival < suspendedUntil ? .min : nodes[slot].lastArrival
-        return sample(scope, since: lastHeard, expectedArrival(of: slot), at: due, inGroup: nodes[slot].group)
-    }
-
-    /// Samples established nodes of a scope in random order, until enough of them are overdue or heard.
-    /// - Parameters:
-    ///   - lastHeard: When the candidate was last heard. A node that was overdue by then fell silent for a reason of
-    ///     its own and is no evidence of what happened since, unless its silence is exempt. `.min`: every node counts.
-    ///   - expectedAt: When the candidate's heartbeat was expected. A node that arrived then or later counts as heard.
-    private mutating func sample(
-        _ scope: ActiveHolds.Scope, since lastHeard: Int64, _ expectedAt: Int64, at now: Int64,
-        inGroup group: UInt16 = 0
-    ) -> SilenceSample {
-        var found = SilenceSample()
-        let size = scope.map { nodes.groups.memberCount(of: $0) } ?? nodes.slots.count
-        var indices = ShuffledIndices(past: size, using: &random)
-        var slots = InlineArray<16, Int>(repeating: 0)
-        // Bounded: of nodes that send every ten seconds, few are evidence for the last second.
-        var left = HoldRule.maxSampled
-        while left > 0, !found.isComplete {
-            // Nodes lie far apart in memory: prefetching several overlaps their cache misses.
-            var count = 0
-            while count < slots.count, let index = indices.next() {
-                let slot = scope.map { nodes.groups.member(index, of: $0) } ?? index
-                nodes.prefetch(slot)
-                slots[count] = slot
-                count += 1
-            }
-            for index in 0..<count where !found.isComplete {
-                let (overdue, heard) = (found.overdue.count, found.heard)
-                sample(slots[index], since: lastHeard, expectedAt, at: now, into: &found)
-                guard nodes[slots[index]].group != group else { continue }
-                found.overdueElsewhere += found.overdue.count - overdue
-                found.heardElsewhere += found.heard - heard
-            }
-            left = count < slots.count ? 0 : left - count
-        }
-        return found
-    }
-
-    @inline(__always) private func sample(
-        _ slot: Int, since lastHeard: Int64, _ expectedAt: Int64, at now: Int64, into found: inout SilenceSample
-    ) {
-        let node = nodes[slot]
-        guard isEstablished(slot) else {
-            guard found.youngOverdue + found.youngHeard < HoldRule.sampleSize, node.state.isWatched,
-                !node.state.isSuspectedAnywhere, !node.flags.contains(.paused),
-                nodes.coldStates[slot].identity != nil
-            else { return }
-            if isOverdue(slot, at: now) {
-                found.youngOverdue += 1
-            } else if node.lastArrival >= expectedAt {
-                found.youngHeard += 1
-            }
-            return
-        }
-        if isOverdue(slot, at: now) {
-            guard node.flags.contains(.exempt) || !isOverdue(slot, at: lastHeard), !isExplainedByClosing(slot, at: now)
-            else { return }
-            found.overdue.append(.init(slot: Int32(slot), key: node.key))
-            found.silentSince = max(found.silentSince, node.lastArrival)
-        } else if node.lastArrival >= expectedAt {
-            found.heard += 1
-        } else {
-            found.waiting += 1
-        }
-    }
-
-    /// Whether the node was heard long enough that its silence says something about the network.
-    @inline(__always) private func isEstablished(_ slot: Int) -> Bool {
-        let node = nodes[slot]
-        guard node.confirmations >= WatchedNode.establishedHeartbeats, node.state.isTrusted,
-            !node.flags.contains(.paused)
-        else { return false }
-        // Nodes whose own suspicions are never held are evidence as well.
-        return isComparable(slot, under: rules(slot).hold ?? HoldRule())
-            && (node.group > 0 || nodes.coldStates[slot].identity != nil)
-    }
-
-    /// Whether a silence of the node can begin and end within a hold.
-    @inline(__always) private func isComparable(_ slot: Int, under rule: HoldRule) -> Bool {
-        nodes.models[slot].expectedGap ?? 0 <= rule.maxDuration
-    }
-
-    /// Whether its silence is longer than the expected gap and than two in three of its gaps. Without φ, the expected
-    /// gap decides.
-    @inline(__always) private func isOverdue(_ slot: Int, at now: Int64) -> Bool {
-        let silence = nodes[slot].silence(at: now)
-        guard let expected = nodes.models[slot].expectedGap, silence > expected else { return false }
-        return nodes.models[slot].phi(after: silence).map { $0 >= 0.5 } ?? true
-    }
+    // MARK: Members and events
 
     private mutating func forEachMember(of scope: ActiveHolds.Scope, _ body: (inout Self, Int) -> Void) {
         if let scope {
@@ -353,9 +304,11 @@ extension Detector {
     }
 
     /// Reports a mass silence that is not held.
-    private func emitOmission(
-        _ scope: ActiveHolds.Scope, _ found: SilenceSample, _ slot: Int, at now: Int64, into events: inout [Event]
+    private mutating func emitOmission(
+        _ scope: ActiveHolds.Scope, _ found: SilenceSample, _ slot: Int, at now: Int64, under rule: HoldRule,
+        into events: inout [Event]
     ) {
+        guard holds.mayReportOmission(in: scope, at: now, under: rule) else { return }
         events.append(
             .hold(
                 HoldChange(
@@ -363,7 +316,7 @@ extension Detector {
                     began: Instant(nanoseconds: now),
                     silentSince: Instant(nanoseconds: max(found.silentSince, nodes[slot].lastArrival)),
                     overdue: found.overdue.count + found.youngOverdue, heard: found.heard + found.youngHeard,
-                    nodes: scope.map { nodes.groups.memberCount(of: $0) } ?? nodeCount)))
+                    nodes: scope.map { nodes.groups.memberCount(of: $0) } ?? nodeCount, restarted: found.restarted)))
     }
 
     private func emit(_ phase: HoldChange.Phase, of hold: ActiveHolds.Hold, at now: Int64, into events: inout [Event]) {
@@ -374,38 +327,6 @@ extension Detector {
                     began: Instant(nanoseconds: hold.began), silentSince: Instant(nanoseconds: hold.silentSince),
                     overdue: hold.sampledNodes.count,
                     heard: phase == .begins ? hold.heard : hold.sampledNodes.count { isHeardSince(hold.began, $0) },
-                    nodes: hold.scope.map { nodes.groups.memberCount(of: $0) } ?? nodeCount)))
-    }
-}
-
-/// Visits each index once, in an order that senders cannot predict.
-private struct ShuffledIndices: Sequence, IteratorProtocol {
-    private var place: Int
-    private var left: Int
-    private let step: Int
-    private let count: Int
-
-    init(past count: Int, using random: inout SplitMix64) {
-        (self.count, left) = (count, count)
-        place = count > 0 ? Int.random(in: 0..<count, using: &random) : 0
-        // A step that has no common divisor with the count reaches every index.
-        var step = 1
-        if count > 2 {
-            repeat { step = Int.random(in: 1..<count, using: &random) } while !Self.isPrime(step, to: count)
-        }
-        self.step = step
-    }
-
-    mutating func next() -> Int? {
-        guard left > 0 else { return nil }
-        left -= 1
-        defer { place = (place + step) % count }
-        return place
-    }
-
-    private static func isPrime(_ step: Int, to count: Int) -> Bool {
-        var (greater, less) = (count, step)
-        while less > 0 { (greater, less) = (less, greater % less) }
-        return greater == 1
+                    nodes: hold.scope.map { nodes.groups.memberCount(of: $0) } ?? nodeCount, closed: hold.closed)))
     }
 }

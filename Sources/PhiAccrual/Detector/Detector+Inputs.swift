@@ -31,6 +31,7 @@ extension Detector {
         case .forgetting(let key, let now): forget(key, at: now, into: &events)
         case .closing(let connection, let now): close(connection, at: now)
         case .peerAnswer(let answer, let now): apply(answer, at: now)
+        case .refusal(let heartbeats, let key, _): refuse(heartbeats, of: key)
         }
     }
 

@@ -22,31 +22,40 @@ extension Detector {
     }
 
     /// Expects a node by some instant, and keeps it regardless of silence. A node that is not heard by then is
-    /// suspected. For a node that is already known, only retention changes.
+    /// suspected, and so is one that has left. After a later goodbye it has the time that its rules give it.
     ///
     /// - Returns: False if the detector has reached its capacity.
     @discardableResult
     package mutating func expect(
         _ identity: NodeIdentity, key: NodeKey, until: Instant, at now: Instant, into events: inout [Event]
     ) -> Bool {
-        let isNew = !knows(key)
         guard announce(identity, key: key, at: now, into: &events), let slot = nodes.slot(of: key) else {
             return false
         }
         nodes[slot].flags.insert(.kept)
-        if isNew {
-            nodes[slot].lastArrival = now.nanoseconds
+        let state = nodes[slot].state
+        let isMissed = state.phase == .new || state.phase == .left && allowance(slot, 0) != nil
+        if isMissed, !state.isSuspectedAnywhere, schedule[slot, 0] == DeadlineSchedule.none {
+            if state.phase == .new { nodes[slot].lastArrival = now.nanoseconds }
             for level in 0..<levelCount { schedule.set(slot, level, to: until.nanoseconds) }
         }
         rearm(slot)
         return true
     }
 
-    /// Ends the expectation of a node, so that it may be forgotten. A node that was never heard is forgotten at once.
+    /// Ends the expectation of a node, so that it may be forgotten. A node that was never heard is forgotten at once, and
+    /// one that said goodbye has left for good.
     package mutating func expectNoLonger(_ key: NodeKey, at now: Instant, into events: inout [Event]) {
         guard let slot = nodes.slot(of: key) else { return }
+        let (before, wasExpected) = (nodes[slot].state, nodes[slot].flags.contains(.kept))
         nodes[slot].flags.remove(.kept)
-        if nodes[slot].state.phase == .new { forget(key, at: now, into: &events) } else { rearm(slot) }
+        guard before.phase != .new else { return forget(slot, at: now, ownLate: 0, into: &events) }
+        if before.phase == .left, wasExpected {
+            nodes[slot].state.leave()
+            for level in 0..<levelCount { schedule.set(slot, level, to: DeadlineSchedule.none) }
+            emitTransitions(slot, at: now, from: before, into: &events)
+        }
+        rearm(slot)
     }
 
     /// Forgets a node. If it is heard again, it is a new node.

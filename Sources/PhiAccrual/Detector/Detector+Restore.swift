@@ -20,19 +20,20 @@ extension Detector {
     /// last slot.
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
-    package func persistedNodes(from cursor: Int, limit: Int) -> (page: [PersistedNode], next: Int?) {
+    package func persistedNodes(from cursor: Int, limit: Int, at now: Instant) -> (page: [PersistedNode], next: Int?) {
         let (slots, next) = nodes.page(from: cursor, limit: max(1, limit))
-        return (slots.compactMap { persistedNode(ofSlot: $0) }, next)
+        return (slots.compactMap { persistedNode(ofSlot: $0, at: now) }, next)
     }
 
     /// Persisted state of one node; nil if the node or its name is unknown.
-    package func persistedNode(of key: NodeKey) -> PersistedNode? {
-        nodes.slot(of: key).flatMap { persistedNode(ofSlot: $0) }
+    package func persistedNode(of key: NodeKey, at now: Instant) -> PersistedNode? {
+        nodes.slot(of: key).flatMap { persistedNode(ofSlot: $0, at: now) }
     }
 
-    private func persistedNode(ofSlot slot: Int) -> PersistedNode? {
+    private func persistedNode(ofSlot slot: Int, at now: Instant) -> PersistedNode? {
         guard let identity = nodes.coldStates[slot].identity else { return nil }
         var writer = BinaryWriter()
+        writer.write(countdown(slot, at: now.nanoseconds))
         write(slot, to: &writer)
         let isHeard = nodes[slot].state.phase != .new
         return PersistedNode(
@@ -66,7 +67,7 @@ extension Detector {
 
     /// Restores a node that was watched in an earlier run.
     ///
-    /// The time between the runs is not silence. The node gets its normal timeout from `soonest` on, the instant by
+    /// The time between the runs is not silence. The node has the time that it had left from `soonest` on, the instant by
     /// which it can have reconnected, and the present silence is not learned. The verdict has not changed, so events
     /// are emitted only for levels that have not published it yet, such as levels that the earlier run did not have.
     ///
@@ -80,6 +81,8 @@ extension Detector {
     ///   - life: The node's last published life, and how often it had been started again; 0 if it was not.
     ///   - lastHeard: When an earlier run last heard the node. Nil if unknown: its silence then counts from `now`, as a
     ///     minimum.
+    ///   - persistedArrival: The last arrival that was persisted with `bytes`, on the present clock.
+    ///   - isExpected: Whether this run expects the node.
     /// - Returns: False if `bytes` could not be read, so that the node starts without learned state.
     @discardableResult
     @specialized(where Model == AdaptiveModel)
@@ -88,22 +91,21 @@ extension Detector {
         _ identity: NodeIdentity, key: NodeKey, bytes: [UInt8]?, version: String = Self.persistedVersion,
         verdicts: [Verdict?],
         last: Verdict? = nil, incarnation: UInt32, life: (number: UInt32, restarts: UInt32) = (0, 0),
-        lastHeard: Instant? = nil, soonest: Instant,
+        lastHeard: Instant? = nil, persistedArrival: Instant? = nil, isExpected: Bool = false, soonest: Instant,
         latest: Instant,
         at now: Instant,
         into events: inout [Event]
     ) -> Bool {
         guard !knows(key), let slot = addNode(key, at: now, into: &events) else { return true }
         name(slot, identity)
-        let wasRead = bytes.map { restore($0, of: version, slot) }
+        let stored = bytes.flatMap { restore($0, of: version, slot) }
         nodes[slot].lastArrival = now.nanoseconds
         nodes[slot].lastSent = nil
         nodes[slot].senderLate = nil
-        nodes[slot].flags = .exempt
+        nodes[slot].flags = isExpected || stored?.node.flags.contains(.kept) == true ? [.exempt, .kept] : .exempt
         // A node that was started again after its state was persisted has begun its numbers anew.
-        if wasRead != true || life.number > nodes.coldStates[slot].life {
-            (nodes[slot].incarnation, nodes[slot].sequence) = (incarnation, 0)
-        }
+        let isSameLife = stored != nil && life.number <= nodes.coldStates[slot].life
+        if !isSameLife { (nodes[slot].incarnation, nodes[slot].sequence) = (incarnation, 0) }
         nodes.coldStates[slot].restoreLife(life.number, restarts: life.restarts)
         // A node whose retention time is over is forgotten now, and not in the past.
         let earliest = now.nanoseconds.subtractingSaturated(rules(slot).retention ?? .max)
@@ -111,19 +113,37 @@ extension Detector {
         let wasHeard = nodes[slot].confirmations > 0 || nodes[slot].incarnation > 0
         nodes[slot].state = Self.state(
             emitted: Array(verdicts.prefix(levelCount)), last: last, wasHeard: wasHeard,
+            hadLeft: isSameLife && stored?.node.state.phase == .left, levels: levelCount,
             heard: &nodes[slot].confirmations)
         if nodes[slot].state.phase != .new, nodes.coldStates[slot].life == 0 {
             nodes.coldStates[slot].beginLife(above: highestFormerLife)
         }
-        let hasLeft = nodes[slot].state.phase == .left
-        for level in 0..<levelCount {
-            let deadline =
-                timeout(slot, level).map { soonest.nanoseconds.addingSaturated(max(0, $0)) } ?? latest.nanoseconds
-            schedule.set(slot, level, to: hasLeft ? DeadlineSchedule.none : deadline)
+        restoreDeadlines(slot, soonest: soonest.nanoseconds, latest: latest.nanoseconds)
+        if let stored, let countdown = stored.countdown {
+            nodes.coldStates[slot].unheldUntil = countdown.unheldFor.map(now.nanoseconds.addingSaturated)
+            nodes.coldStates[slot].wasAwayInPause = countdown.wasAwayInPause
+            // After a kill, the events may show that the persisted silence has ended.
+            if isSameLife, nodes[slot].state.continues(stored.node.state) {
+                let stopped = persistedArrival?.nanoseconds.addingSaturated(countdown.silence) ?? .max
+                nodes.coldStates[slot].spared.wasRenewed = stored.wasRenewed
+                resume(countdown, slot, stopped: min(stopped, now.nanoseconds), soonest: soonest.nanoseconds)
+            }
         }
         rearm(slot)
         emitMissingVerdicts(slot, emitted: verdicts, at: now, into: &events)
-        return wasRead ?? true
+        if !isExpected, nodes[slot].flags.contains(.kept) { expectNoLonger(key, at: now, into: &events) }
+        return bytes == nil || stored != nil
+    }
+
+    /// Gives a restored node its full time.
+    private mutating func restoreDeadlines(_ slot: Int, soonest: Int64, latest: Int64) {
+        nodes.coldStates[slot].spared.countsFrom = soonest
+        let hasLeft = nodes[slot].state.phase == .left
+        for level in 0..<levelCount {
+            let time = hasLeft ? allowance(slot, level) : timeout(slot, level)
+            let deadline = time.map { soonest.addingSaturated(max(0, $0)) }
+            schedule.set(slot, level, to: deadline ?? (hasLeft ? DeadlineSchedule.none : latest))
+        }
     }
 
     /// Emits a restored node's verdict at levels that published none, or an earlier one.
@@ -140,16 +160,19 @@ extension Detector {
         }
     }
 
-    /// Restores a node with the same key from bytes. Returns whether they could be read.
-    private mutating func restore(_ bytes: [UInt8], of version: String, _ slot: Int) -> Bool {
-        guard let layout = Self.layout(of: version) else { return false }
+    /// Restores what was learned of a node with the same key. Returns what the bytes say of its silence; nil if they cannot be read.
+    private mutating func restore(
+        _ bytes: [UInt8], of version: String, _ slot: Int
+    ) -> (node: WatchedNode, countdown: Countdown?, wasRenewed: Bool)? {
+        guard let layout = Self.layout(of: version) else { return nil }
         var reader = BinaryReader(bytes)
         reader.layout = layout
         do throws(CorruptData) {
+            let countdown: Countdown? = try layout >= StateLayout.countdowns ? reader.state() as Countdown : nil
             let stored: WatchedNode = try reader.state()
             let storedDetails: NodeColdState = try reader.state()
             let model = try Model(configuration.model, from: &reader)
-            guard stored.key == nodes[slot].key else { return false }
+            guard stored.key == nodes[slot].key else { return nil }
             var (restored, isNew, infeasibleLevels): ([Model.LevelState], Bool, UInt8) = ([], false, 0)
             for level in 0..<levelCount {
                 if reader.isAtEnd {  // this level is new
@@ -174,14 +197,15 @@ extension Detector {
             countInfeasibleBudgets(of: slot)
             nodes.coldStates[slot].discarded = storedDetails.discarded
             nodes.coldStates[slot].restoreLife(storedDetails.life, restarts: storedDetails.restarts)
-            // With its time, which `lastSent` does not keep.
-            nodes.coldStates[slot].former = stored.newest
+            // With its time, which `lastSent` does not keep. A node that the earlier run did not hear has it there already.
+            let wasUnheard = storedDetails.spared.countsFrom != nil
+            nodes.coldStates[slot].former = wasUnheard ? storedDetails.former : stored.newest
             // Earlier layouts have timeouts without the present bounds.
             let isOutdated = isNew || layout < StateLayout.initialBudgets
             if isOutdated, stored.state.phase != .new { updateLevels(slot, after: nil) }
-            return true
+            return (stored, countdown, storedDetails.spared.wasRenewed)
         } catch {
-            return false
+            return nil
         }
     }
 
@@ -206,7 +230,7 @@ extension Detector {
     ///
     /// Static, because `self` is being changed in part, and access to it would copy the rest.
     private static func state(
-        emitted verdicts: [Verdict?], last: Verdict?, wasHeard: Bool, heard: inout UInt8
+        emitted verdicts: [Verdict?], last: Verdict?, wasHeard: Bool, hadLeft: Bool, levels: Int, heard: inout UInt8
     ) -> NodeState {
         var state = NodeState()
         for (level, verdict) in verdicts.enumerated() where verdict == .suspected {
@@ -215,6 +239,9 @@ extension Detector {
         let emitted = ([last] + verdicts).compactMap(\.self)
         if (last ?? emitted.first) == .left {
             state.leave()
+        } else if hadLeft, !emitted.isEmpty, emitted.allSatisfy({ $0 == .suspected }) {
+            state.phase = .left
+            for level in 0..<levels { state.suspect(atLevel: level) }
         } else if emitted.contains(.trusted) {
             state.phase = .trusted
         } else if emitted.contains(.learning) {

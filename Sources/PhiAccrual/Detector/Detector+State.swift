@@ -166,11 +166,15 @@ extension HoldRule: BinaryCodable {
         writer.write(share)
         writer.write(Int64(minExcess))
         writer.write(maxDuration)
+        writer.write(reconnectionTime)
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         self.init(
             share: try reader.double(in: .leastNonzeroMagnitude...1),
             minExcess: Int(try reader.integer(Int64.self, in: 2...Int64(HoldRule.sampleSize))),
             maxDuration: try reader.integer(in: 1...HoldRule.maxDurationLimit))
+        reconnectionTime =
+            try reader.layout >= StateLayout.countdowns
+            ? reader.integer(in: 1...HoldRule.maxDurationLimit) : maxDuration
     }
 }

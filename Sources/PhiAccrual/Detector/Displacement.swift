@@ -92,7 +92,7 @@ extension Detector {
         let rank: Displacement.Rank
         switch node.state.phase {
         case .new: return nil
-        case .left: rank = .left
+        case .left: rank = node.state.isSuspectedAnywhere ? .suspected : .left
         case .learning, .trusted:
             guard now.subtractingSaturated(node.lastArrival) >= shortestAbsence(slot) else { return nil }
             if node.state.phase == .learning {

@@ -8,7 +8,7 @@ public enum Verdict: String, Hashable, Sendable, CaseIterable {
     case trusted
     /// Silent for longer than its timeout, or its connection closed without a goodbye.
     case suspected
-    /// It said goodbye. Its silence is no failure.
+    /// It said goodbye. Its silence is no failure, unless it is expected and stays away.
     case left
     /// Silent for the retention time, or removed on request; no longer watched.
     case forgotten
@@ -80,14 +80,20 @@ package struct Evidence: Hashable, Sendable {
         case timeout
         /// The node's connection closed without a goodbye, and the node was not heard again in time.
         case connectionClosed = "connection-closed"
-        /// A prober reported that the node failed.
+        /// A prober, or the node itself, reported that the node failed.
         case failureReported = "failure-reported"
         /// The node was expected, or restored without what was learned of it, and was not heard in time.
         case joinTimeout = "join-timeout"
+        /// The node is expected, said goodbye, and was not heard again in time.
+        case notBack = "not-back"
         /// The verdict was restored from an earlier run, in which this level had not published it.
         case restored
         /// The node lost its place to a new one, because the detector had reached its limit of nodes.
         case displaced
+
+        /// Whether a suspicion with this cause stands although the node said goodbye. Any other may only mean that the detector missed
+        /// the goodbye.
+        package var outweighsGoodbye: Bool { self == .notBack || self == .failureReported || self == .joinTimeout }
     }
 }
 
@@ -165,8 +171,12 @@ package enum HeartbeatOutcome: Int, Hashable, Sendable, CaseIterable {
     case unknownGoodbye
     /// From a new node, when the detector had reached its capacity.
     case tooManyNodes
-    /// No heartbeat: a prober's report that the node failed.
+    /// No heartbeat: a report that the node failed.
     case failureReport
+    /// Refused by the service: the sender's key has expired, or is not valid yet.
+    case keyNotValid
+    /// Refused by the service: the sender's key may not publish for the node.
+    case keyNotAllowed
 
     /// Whether its sequence number is newer than all before it.
     package var isNew: Bool { self == .fresh || self == .coalesced }

@@ -1,7 +1,8 @@
 /// When silence counts as mass silence: many nodes fall silent at once, and few are heard.
 ///
 /// It is then more likely that a network path was cut than that all those nodes died. Suspicions are held until the
-/// nodes are heard again, or for the maximum duration.
+/// nodes are heard again, or for the maximum duration. Nodes that were restarted after such a silence had died after all, so
+/// their next one is not held.
 public struct HoldRule: Hashable, Sendable {
     /// Minimum share of overdue nodes among those that are overdue or heard: above 0, at most 1.
     package var share: Double
@@ -9,6 +10,8 @@ public struct HoldRule: Hashable, Sendable {
     package var minExcess: Int
     /// Duration after which suspicions are emitted nevertheless; above 0, at most `maxDurationLimit`.
     package var maxDuration: Int64  // ns
+    /// Duration of a hold if the silent nodes closed their connections; above 0. `maxDuration` limits it.
+    package var reconnectionTime = SelfObservation.reconnectionTime.nanoseconds  // ns
     /// One hour. A hold is checked every 250 ms, so to advance over the whole hold takes as many checks.
     package static let maxDurationLimit: Int64 = 3_600_000_000_000  // ns
 
@@ -59,7 +62,7 @@ package struct HoldChange: Hashable, Sendable {
         case released
         /// The hold reached its maximum duration. Nodes that are still silent are suspected.
         case expired
-        /// Many nodes fell silent at once, but too few of them are established for a hold. Nothing is held.
+        /// Many nodes fell silent at once, but too few of them are evidence for a hold. Nothing is held.
         case omitted = "mass-silence"
     }
     package var phase: Phase
@@ -77,4 +80,8 @@ package struct HoldChange: Hashable, Sendable {
     package var heard: Int
     /// Number of nodes in the hold's scope.
     package var nodes: Int
+    /// Number of the silent nodes that closed their connections, if that shortens the hold; otherwise 0.
+    package var closed = 0
+    /// Of a mass silence that is not held: number of the overdue nodes whose last held silence ended with a restart.
+    package var restarted = 0
 }

@@ -260,7 +260,7 @@ extension Detector {
         return NodeStatus.AtLevel(
             state: state, since: state == .paused ? pause?.began : state == .held ? heldSince : nil, verdict: verdict,
             effectivePolicy: effectivePolicy(slot, level),
-            deadline: isWatched ? deadline(ofSlot: slot, level: level) : nil, timeout: timeout,
+            deadline: node.state.phase == .new ? nil : deadline(ofSlot: slot, level: level), timeout: timeout,
             provisionalBudget: isWatched ? provisionalBudget(slot, level) : nil)
     }
 

@@ -10,9 +10,11 @@ struct SilenceSample: Hashable, Sendable {
     /// The overdue and the heard nodes that are in other groups than the candidate.
     var overdueElsewhere = 0
     var heardElsewhere = 0
-    /// Nodes that were heard too rarely to be evidence for a hold.
+    /// Nodes that are no evidence for a hold: they were heard too rarely, or their last held silence ended with a restart.
     var youngOverdue = 0
     var youngHeard = 0
+    /// The overdue nodes of the second kind.
+    var restarted = 0
 
     /// Whether enough nodes said something.
     var isComplete: Bool { overdue.count + heard >= HoldRule.sampleSize }

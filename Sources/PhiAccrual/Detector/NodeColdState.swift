@@ -30,8 +30,15 @@ struct NodeColdState: Sendable {
         var recoveries: [Recovery] = []
         var silentSince: Int64?
         var disconnectedAt: Int64?
+        var spared = SparedSilence()
+        var unheldUntil: Int64?
+        var hasClosedOwnConnection = false
+        var wasAwayInPause = false
 
-        var isEmpty: Bool { emitted.isEmpty && recoveries.isEmpty && silentSince == nil && disconnectedAt == nil }
+        var isEmpty: Bool {
+            emitted.isEmpty && recoveries.isEmpty && silentSince == nil && disconnectedAt == nil
+                && spared == SparedSilence() && unheldUntil == nil && !hasClosedOwnConnection && !wasAwayInPause
+        }
     }
     private var absence: Absence {
         _read { yield absences.first ?? Absence() }
@@ -61,6 +68,26 @@ struct NodeColdState: Sendable {
     var disconnectedAt: Int64? {
         get { absence.disconnectedAt }
         set { absence.disconnectedAt = newValue }
+    }
+    /// Whether that connection carried no other node, and closed while its heartbeats still arrived.
+    var hasClosedOwnConnection: Bool {
+        get { absence.hasClosedOwnConnection }
+        set { absence.hasClosedOwnConnection = newValue }
+    }
+    /// Empty unless the node is `exempt`.
+    var spared: SparedSilence {
+        get { absence.spared }
+        set { absence.spared = newValue }
+    }
+    /// Until when no hold covers the node, because its last held silence ended with a restart, in nanoseconds.
+    var unheldUntil: Int64? {
+        get { absence.unheldUntil }
+        set { absence.unheldUntil = newValue }
+    }
+    /// Whether the absence for which the node is paused has happened.
+    var wasAwayInPause: Bool {
+        get { absence.wasAwayInPause }
+        set { absence.wasAwayInPause = newValue }
     }
 
     private struct Exceptions {

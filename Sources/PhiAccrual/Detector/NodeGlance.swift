@@ -18,6 +18,8 @@ package struct NodeGlance: Sendable {
     /// False suspicions per second that the stated budget allows.
     package var budget: Double
     package var provisionalBudget: ProvisionalBudget?
+    /// Whether the configuration or a cluster expects the node.
+    package var isExpected = false
 
     /// How much of its timeout the silence has used up; above 1 after the deadline.
     package var share: Double? {
@@ -33,7 +35,7 @@ package struct NodeGlance: Sendable {
         case .trusted, .learning: missing > 0 ? 3 + min(1, share ?? 0) : 0
         case .new: 2
         case .paused: 1
-        case .left: -1
+        case .left: isExpected ? 2 : -1
         }
     }
 }
@@ -61,7 +63,8 @@ extension Detector {
                     missing: isWatched ? missing(slot, at: now) : 0,
                     loss: min(1, Double(node.missing) / (Double(node.sequence) + 1)), gaps: node.recentGaps,
                     budget: isWatched ? allowedMistakes(slot, 0, under: nil) : 0,
-                    provisionalBudget: isWatched ? provisionalBudget(slot, 0) : nil))
+                    provisionalBudget: isWatched ? provisionalBudget(slot, 0) : nil,
+                    isExpected: node.flags.contains(.kept)))
         }
         return (page, next)
     }

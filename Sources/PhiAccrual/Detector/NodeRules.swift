@@ -15,6 +15,8 @@ package struct NodeRules: Hashable, Sendable {
     package var interval: Int64?
     /// How many other observers must agree with a suspicion, up to `PeerEvidence.maxPeers`. It waits for them for at most one timeout.
     package var confirmations = 0
+    /// How long an expected node may be away after its goodbye, in nanoseconds; nil: for ever.
+    package var joinWithin: Int64?
 
     package init() {}
 }
@@ -27,6 +29,7 @@ extension NodeRules: BinaryCodable {
         writer.write(onClose)
         writer.write(interval)
         writer.write(UInt8(clamping: confirmations))
+        writer.write(joinWithin)
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         func time(_ reader: inout BinaryReader) throws(CorruptData) -> Int64? {
@@ -38,6 +41,7 @@ extension NodeRules: BinaryCodable {
         onClose = try reader.state()
         interval = try time(&reader)
         confirmations = Int(try reader.integer(in: 0...UInt8(PeerEvidence.maxPeers)))
+        if reader.layout >= StateLayout.countdowns { joinWithin = try time(&reader) }
     }
 }
 

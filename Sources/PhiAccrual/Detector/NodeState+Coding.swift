@@ -85,6 +85,10 @@ extension NodeColdState: BinaryCodable {
         writer.write(life)
         writer.write(restarts)
         writer.write(heldSilence) { $0.write($1) }
+        writer.write(spared)
+        writer.write(unheldUntil)
+        writer.write(hasClosedOwnConnection)
+        writer.write(wasAwayInPause)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         self.init()
@@ -103,6 +107,10 @@ extension NodeColdState: BinaryCodable {
         guard reader.layout >= StateLayout.lives else { return }
         restoreLife(try reader.integer(), restarts: try reader.integer())
         heldSilence = try reader.optional { reader throws(CorruptData) in try reader.state() }
+        guard reader.layout >= StateLayout.countdowns else { return }
+        spared = try reader.state()
+        unheldUntil = try reader.optional { reader throws(CorruptData) in try reader.integer() }
+        (hasClosedOwnConnection, wasAwayInPause) = (try reader.bool(), try reader.bool())
     }
 }
 

@@ -5,6 +5,28 @@ package struct DiscardedHeartbeats: Hashable, Sendable {
     package internal(set) var count: UInt32
     /// Why the last of them was discarded.
     package internal(set) var outcome: HeartbeatOutcome
+
+    /// - Parameter count: Above 0.
+    package init(count: UInt32, outcome: HeartbeatOutcome) { (self.count, self.outcome) = (count, outcome) }
+
+    /// These heartbeats together with earlier ones.
+    package func following(_ earlier: DiscardedHeartbeats?) -> DiscardedHeartbeats {
+        DiscardedHeartbeats(count: UInt32(clamping: Int64(count) + Int64(earlier?.count ?? 0)), outcome: outcome)
+    }
+}
+
+extension DiscardedHeartbeats: BinaryCodable {
+    package func write(to writer: inout BinaryWriter) {
+        writer.write(count)
+        writer.write(UInt8(outcome.rawValue))
+    }
+    package init(from reader: inout BinaryReader) throws(CorruptData) {
+        count = try reader.integer(in: 1...(.max))
+        guard let outcome = HeartbeatOutcome(rawValue: Int(try reader.integer(UInt8.self))) else {
+            throw CorruptData("the reason for discarding a heartbeat is invalid")
+        }
+        self.outcome = outcome
+    }
 }
 
 /// What the discarded heartbeats of a node say about their senders.
@@ -26,11 +48,13 @@ struct OtherSenders: Hashable, Sendable {
         accepted = accepted == .max ? .max : accepted + 1
     }
 
+    mutating func add(_ heartbeats: DiscardedHeartbeats) { discarded = heartbeats.following(discarded) }
+
     /// Returns the senders if there are several live ones: then about as many heartbeats are discarded as accepted, or more.
     ///
     /// - Parameter isCopy: Whether the heartbeat is one that was accepted, and arrived again.
     mutating func observeDiscarded(_ outcome: HeartbeatOutcome, isCopy: Bool) -> SharedName? {
-        discarded = DiscardedHeartbeats(count: min(.max - 1, discarded?.count ?? 0) + 1, outcome: outcome)
+        add(DiscardedHeartbeats(count: 1, outcome: outcome))
         // Delayed heartbeats of an earlier start arrive all at once, and not beside accepted ones.
         if !isCopy, Int(foreign) < 4 * (Int(accepted) + 1) { foreign = foreign == .max ? .max : foreign + 1 }
         guard accepted >= Self.window else { return nil }
@@ -59,23 +83,14 @@ package struct SharedName: Hashable, Sendable {
 extension OtherSenders: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.write(contender) { $0.write($1) }
-        writer.write(discarded) { writer, discarded in
-            writer.write(discarded.count)
-            writer.write(UInt8(discarded.outcome.rawValue))
-        }
+        writer.write(discarded) { $0.write($1) }
         writer.write(accepted)
         writer.write(foreign)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         contender = try reader.optional { reader throws(CorruptData) in try reader.state() }
         guard reader.layout >= StateLayout.lives else { return }
-        discarded = try reader.optional { reader throws(CorruptData) in
-            let count: UInt32 = try reader.integer(in: 1...(.max))
-            guard let outcome = HeartbeatOutcome(rawValue: Int(try reader.integer(UInt8.self))) else {
-                throw CorruptData("the reason for discarding a heartbeat is invalid")
-            }
-            return DiscardedHeartbeats(count: count, outcome: outcome)
-        }
+        discarded = try reader.optional { reader throws(CorruptData) in try reader.state() }
         (accepted, foreign) = (try reader.integer(), try reader.integer())
     }
 }

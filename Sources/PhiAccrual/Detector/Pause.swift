@@ -5,9 +5,9 @@ package struct Pause: Hashable, Sendable {
     package var until: Instant
     /// Free text for operators.
     package var reason: String
-    /// Whether it ends earlier, with the third heartbeat of the node's next life.
+    /// Whether it ends earlier, with the third heartbeat after the node was away or was restarted.
     package var endsWhenHeard: Bool
-    /// The node's life when it began, and heartbeats since the next one began.
+    /// The node's life when it began, and heartbeats since it is back.
     var life: UInt32 = 0
     var heartbeats: UInt8 = 0
 

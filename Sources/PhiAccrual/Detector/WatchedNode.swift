@@ -33,7 +33,7 @@ struct WatchedNode: Sendable {
         static var paused: Flags { Flags(rawValue: 2) }
         /// Part of the present silence has another cause than the node: the resulting gap is not learned.
         static var exempt: Flags { Flags(rawValue: 4) }
-        /// Retention does not apply: the node is kept regardless of silence.
+        /// The node is expected: retention does not apply, and it must return after a goodbye.
         static var kept: Flags { Flags(rawValue: 8) }
         /// Its present silence was held, and is not held again.
         static var wasHeld: Flags { Flags(rawValue: 16) }
@@ -65,7 +65,8 @@ struct WatchedNode: Sendable {
         guard state.phase != .new, heartbeat.incarnation <= incarnation else { return .fresh }
         guard heartbeat.incarnation == incarnation else { return .staleIncarnation }
         let ahead = sequence.distance(toNewer: heartbeat.sequence)
-        if ahead == 0 { return .duplicate }
+        // A goodbye takes the number of the next heartbeat, which a prober that is back at once uses again.
+        if ahead == 0 { return state.phase == .left && !heartbeat.isLeaving ? .fresh : .duplicate }
         if ahead < 0 { return .outOfOrder }
         return ahead > Self.plausibleJump(expectedInterval: expectedInterval) ? .implausibleJump : .fresh
     }
@@ -116,6 +117,11 @@ struct NodeState: Hashable, Sendable {
     mutating func clearSuspicion(atLevel level: Int) { suspectedLevels &= ~(1 << UInt8(level)) }
     var isSuspectedAnywhere: Bool { suspectedLevels != 0 }
     mutating func leave() { (phase, suspectedLevels) = (.left, 0) }
+
+    /// Whether silence alone can have led here from an earlier state.
+    func continues(_ earlier: NodeState) -> Bool {
+        phase == earlier.phase && earlier.suspectedLevels & ~suspectedLevels == 0
+    }
 
     /// Heard, and has not left: its silence is evidence.
     var isWatched: Bool { phase == .learning || phase == .trusted }

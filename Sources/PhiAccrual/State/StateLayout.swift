@@ -4,16 +4,18 @@ import BinaryCoding
 ///
 /// Checkpoints and persisted nodes name their layout, so that every later version can read them. A change of any byte,
 /// such as a new field, needs a new version here and a branch on `BinaryReader.layout` where the field is read.
-enum StateLayout {
+package enum StateLayout {
     /// Version 1, of program version 0.1.0: emitted notice codes as one flag per code, in the order of that program.
     static let codesByPosition: UInt32 = 1
     /// Version 2: emitted notice codes by name.
     static let codesByName: UInt32 = 2
     /// Version 3: budgets of young nodes, assumed intervals, and closed connections.
     static let initialBudgets: UInt32 = 3
-    /// Version 4, which may change until 0.2.0 is released: lives and restarts of nodes, and what is known of their discarded heartbeats and held silences.
-    static let lives: UInt32 = 4
-    static let current = lives
+    /// Version 4, of program version 0.2.0: lives and restarts of nodes, and what is known of their discarded heartbeats and held silences.
+    package static let lives: UInt32 = 4
+    /// Version 5: how much of its time a silent node has used, what has spared it, and the rules for goodbyes and closed connections.
+    static let countdowns: UInt32 = 5
+    package static let current = countdowns
 
     /// What a version says after the version of the model.
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }

@@ -212,7 +212,8 @@ struct Ballot: Sendable {
 
     private func isNew(_ motion: Motion, on index: Int) -> Bool {
         switch (starts[index].verdict?.to, motion.evidence.to) {
-        case (.left, .suspected): false  // the detector that received the goodbye lost its vote
+        // Otherwise the detector that received the goodbye lost its vote.
+        case (.left, .suspected): motion.votes.agreeing.contains(where: \.outweighsGoodbye)
         case (let before, let after): before != after
         }
     }
@@ -222,12 +223,16 @@ struct Ballot: Sendable {
         let cast = absences.indices.filter { absence(of: $0, on: index, absences) == nil }.compactMap {
             starts[index].opinions[$0]
         }
-        return [Verdict.left, .suspected, .trusted].compactMap { verdict in
-            guard var evidence = cast.first(where: { $0.transition.to == verdict && !$0.isCarriedOver })?.transition
-            else { return nil }
+        let motions: [Motion] = [Verdict.left, .suspected, .trusted].compactMap { verdict in
+            let said = cast.filter { $0.transition.to == verdict && !$0.isCarriedOver }.map(\.transition)
+            guard var evidence = said.first(where: { $0.from == .left && $0.to == .suspected }) ?? said.first else {
+                return nil
+            }
             (evidence.incarnation, evidence.life) = (starts[index].incarnation, nil)
             return Motion(evidence: evidence, votes: votes(for: verdict, on: index, quorum, absences))
         }
+        let isMissed = motions.contains { $0.votes.agreeing.count(where: \.outweighsGoodbye) >= quorum.required }
+        return motions.filter { !isMissed || $0.evidence.to != .left }
     }
 
     private func absence(of detector: Int, on index: Int, _ absences: Absences) -> Votes.Absence? {

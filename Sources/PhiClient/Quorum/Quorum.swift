@@ -154,3 +154,8 @@ public struct QuorumEvent: Sendable {
             + "}".utf8
     }
 }
+
+extension Votes.Opinion {
+    /// Whether this is a suspicion that stands although the node said goodbye.
+    package var outweighsGoodbye: Bool { cause.flatMap(Evidence.Cause.init)?.outweighsGoodbye == true }
+}

@@ -287,7 +287,8 @@ private struct ConnectedNodes {
     @Test func `keeps its timeout after a restart of the detector`() throws {
         var nodes = ConnectedNodes(1)
         nodes.close("0", at: nodes.now)
-        let persisted = try #require(nodes.watch.detector.persistedNode(of: .named("0")))
+        let persisted = try #require(
+            nodes.watch.detector.persistedNode(of: .named("0"), at: Instant(nanoseconds: nodes.watch.lastArrival)))
         var (later, events) = (ConnectedNodes([]), [Event]())
         let now = Instant(nanoseconds: later.now)
         later.watch.detector.restore(

@@ -38,7 +38,7 @@ struct `A report that a node failed` {
         #expect(watch.receive("a", 4, at: 9).first == .change("a", .suspected, .learning, at: 9))
     }
 
-    @Test func `is discarded if the node was heard since, and ignored if it left or is paused`() {
+    @Test func `is discarded if the node was heard since, and ignored if it is paused`() {
         var watch = Watch.trusting("a")
         let now = watch.lastArrival
         #expect(watch.receive(report("a", 99), at: now).isEmpty && watch.outcome == .duplicate)
@@ -50,9 +50,21 @@ struct `A report that a node failed` {
         let pause = Pause(until: Instant(nanoseconds: now + .hours(1)), reason: "")
         watch.detector.pause(.named("a"), pause, at: Instant(nanoseconds: now), into: &events)
         #expect(watch.receive(report("a", 100), at: now + 1).isEmpty)
-        watch.detector.resume(.named("a"), at: Instant(nanoseconds: now + 2), into: &events)
-        watch.receive("a", 101, isLeaving: true, at: now + 3)
-        #expect(watch.receive(report("a", 102), at: now + 4).isEmpty)
-        #expect(watch.verdict("a") == .left)
+    }
+
+    @Test(arguments: [100, 101, 10_000_000] as [UInt32])
+    func `makes all levels suspect a node that left, and begins its retention`(sequence: UInt32) {
+        var watch = Watch.trusting("a", levels: Self.levels, retention: .hours(1))
+        let goodbye = watch.lastArrival + 1
+        watch.receive("a", 100, isLeaving: true, at: goodbye)
+        #expect(watch.receive(report("a", 99), at: goodbye).isEmpty)
+        let now = goodbye + .hours(1) - 1
+        let expected: [Emitted] = [
+            .change("a", .left, .suspected, at: now), .change("a", level: 1, .left, .suspected, at: now),
+        ]
+        #expect(watch.receive(report("a", sequence), at: now) == expected)
+        #expect(watch.evidence?.cause == .failureReported)
+        #expect(watch.advance(to: now + .hours(1) - 1).isEmpty)
+        #expect(watch.advance(to: now + .hours(1)).first == .change("a", .suspected, .forgotten, at: now + .hours(1)))
     }
 }

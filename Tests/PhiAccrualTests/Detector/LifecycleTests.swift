@@ -29,9 +29,11 @@ import Testing
         var taken: Set<Change> = []
         for seed in 0..<30 as Range<UInt64> {
             let retention: Int64? = [.seconds(1), .seconds(20), .seconds(600)][Int(seed % 3)]
-            var watch = Watch(levels: .three, model: .init(window: 20), retention: retention)
+            var watch = Watch(levels: .three, model: .init(window: 20), retention: retention, joinWithin: .seconds(5))
             var events: [Event] = []
             var now = Instant(nanoseconds: 0)
+            let expected = try NodeIdentity(group: "lab", name: "0")
+            watch.detector.expect(expected, key: .named("0"), until: now + .seconds(5), at: now, into: &events)
             for step in RandomLife(seed: seed, nodes: 5, steps: 2000) {
                 events += watch.live(step)
                 now = Instant(nanoseconds: step.now)

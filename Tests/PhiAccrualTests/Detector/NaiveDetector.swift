@@ -108,7 +108,7 @@ struct NaiveDetector {
         let ahead = Int64(Int32(bitPattern: heartbeat.sequence &- node.sequence))
         let isSameStart = heartbeat.incarnation == node.incarnation
         if isSameStart, (1...farthest).contains(ahead) { return .next }
-        if isSameStart, ahead == 0 { return .discarded }
+        if isSameStart, ahead == 0 { return node.hasLeft && !heartbeat.isLeaving ? .next : .discarded }
 
         var contender = (last: heartbeat, inOrder: 1, isReplay: false)
         if let known = node.contender, known.last.incarnation == heartbeat.incarnation {

@@ -70,7 +70,10 @@ import Testing
                 == Set(Notice.Code.allCases).subtracting(
                     [.nameCollision, .budgetInfeasible, .budgetFeasible, .flapping, .paused, .resumed]))
         #expect(
-            heartbeatCounts == Set(HeartbeatOutcome.allCases).subtracting([.tooManyNodes, .coalesced, .failureReport]))
+            heartbeatCounts
+                == Set(HeartbeatOutcome.allCases).subtracting([
+                    .tooManyNodes, .coalesced, .failureReport, .keyNotValid, .keyNotAllowed,
+                ]))
     }
 
     @Test(arguments: 0..<5 as Range<UInt64>) func `equal inputs give equal events`(seed: UInt64) {

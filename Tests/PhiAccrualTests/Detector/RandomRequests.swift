@@ -17,7 +17,7 @@ struct RandomRequests {
     func watch() -> Watch {
         Watch(
             levels: .three, model: .init(window: 20), retention: .seconds(100), recovery: recovery,
-            hold: HoldRule(share: 0.5, minExcess: 2, maxDuration: .seconds(5)))
+            hold: HoldRule(share: 0.5, minExcess: 2, maxDuration: .seconds(5)), joinWithin: .seconds(10))
     }
 
     /// Applies a random request; most calls do nothing.
@@ -57,7 +57,7 @@ struct RandomRequests {
         let before = watch.detector
         var (after, nothing) = (self.watch(), [Event]())
         after.detector.apply(before.policies, at: now, into: &nothing)
-        for persisted in before.persistedNodes(from: 0, limit: 1000).page {
+        for persisted in before.persistedNodes(from: 0, limit: 1000, at: now).page {
             after.detector.restore(
                 persisted.identity, key: persisted.key, bytes: persisted.bytes,
                 verdicts: emitted[persisted.identity.name] ?? [], incarnation: 1000, soonest: now,

@@ -183,7 +183,7 @@ private struct GoldenLife: ModelVisitor {
         detector.apply(
             .pause(.named("b"), until: instant(.hours(2)), reason: "disk", at: instant(.seconds(5))), into: &events)
         detector.apply(.forgetting(.named("gone"), at: instant(.seconds(5))), into: &events)
-        let node = try #require(detector.persistedNode(of: .named("a")))
+        let node = try #require(detector.persistedNode(of: .named("a"), at: instant(.seconds(5))))
         var (groups, checkpoint) = (BinaryWriter(), BinaryWriter())
         for group in detector.persistedGroups { groups.write(bytes: group.bytes) }
         detector.write(to: &checkpoint)

@@ -1,0 +1,125 @@
+import BinaryCoding
+
+// The time that a silent node has, and what may add to it.
+//
+// A node that should be there has an allowance at each level, which runs from its last heartbeat. Pauses and the detector's downtime
+// stop that clock. Three things add to the allowance, each at most once in a silence: the end of a pause, a heartbeat that was due
+// while the detector was down, and a hold. So no sequence of them keeps a silent node from being suspected.
+
+/// What has spared a node in its present silence.
+struct SparedSilence: Hashable, Sendable {
+    /// After a restart of the detector: until when the node may reconnect, in nanoseconds. Its clock stands still until then.
+    var countsFrom: Int64?
+    /// After a restart of the detector: when the first heartbeat of the silence was due, in nanoseconds; `.min` once it was excused.
+    var heartbeatDue: Int64?
+    /// Whether the end of a pause has renewed the allowance.
+    var wasRenewed = false
+}
+
+/// How far the silence of a node had come when the node was persisted. It has no instants, since the next run has another clock.
+struct Countdown: Hashable, Sendable {
+    /// Per level, the used part of the allowance, in nanoseconds; negative if a hold added to it. Empty for a node that is not awaited.
+    var used: [Int64] = []
+    /// Time since the node was last heard, in nanoseconds.
+    var silence: Int64 = 0
+    /// Time until the first heartbeat of the silence was due, in nanoseconds; negative: since then. Nil if none is expected.
+    var untilDue: Int64?
+    var wasHeld = false
+    var wasAwayInPause = false
+    /// For how much longer no hold covers the node, in nanoseconds.
+    var unheldFor: Int64?
+}
+
+extension Detector {
+    /// The silence after which a level suspects the node, in nanoseconds; nil if it may stay away for ever.
+    func allowance(_ slot: Int, _ level: Int) -> Int64? {
+        switch nodes[slot].state.phase {
+        case .learning, .trusted: timeout(slot, level) ?? Self.timeoutWithoutInterval << Int64(level)
+        case .new: rules(slot).joinWithin
+        case .left: nodes[slot].flags.contains(.kept) ? rules(slot).joinWithin : nil
+        }
+    }
+
+    /// The instant from which the time until the node's deadlines counts: `now`, unless its clock stands still.
+    func startOfRemainingTime(_ slot: Int, at now: Int64) -> Int64 {
+        let paused = nodes.coldStates[slot].pause.map { max($0.began?.nanoseconds ?? .min, nodes[slot].lastArrival) }
+        return max(min(paused ?? now, now), nodes.coldStates[slot].spared.countsFrom ?? .min)
+    }
+
+    func countdown(_ slot: Int, at now: Int64) -> Countdown {
+        let (node, start) = (nodes[slot], startOfRemainingTime(slot, at: now))
+        var countdown = Countdown(silence: max(0, now.subtractingSaturated(lastHeard(slot))))
+        let isHeld = node.flags.contains(.held) && holds.publishedSince(for: node) != nil
+        for level in 0..<levelCount {
+            guard let allowance = allowance(slot, level), schedule[slot, level] != DeadlineSchedule.none else { break }
+            let deadline = max(schedule[slot, level], isHeld ? holds.heldUntil(node) : .min)
+            countdown.used.append(allowance.subtractingSaturated(deadline.subtractingSaturated(start)))
+        }
+        if node.state.isWatched, let interval = nodes.models[slot].expectedGap {
+            let due = nodes.coldStates[slot].spared.heartbeatDue ?? node.lastArrival.addingSaturated(interval)
+            countdown.untilDue = due.subtractingSaturated(now)
+        }
+        countdown.wasHeld = isHeld || node.flags.contains(.wasHeld)
+        countdown.wasAwayInPause =
+            node.flags.contains(.paused) && (nodes.coldStates[slot].wasAwayInPause || isAway(slot, at: now))
+        if isUnheld(slot, at: now) {
+            countdown.unheldFor = nodes.coldStates[slot].unheldUntil?.subtractingSaturated(now)
+        }
+        return countdown
+    }
+
+    /// Continues the silence of a restored node, which has the time that it had left from `soonest` on.
+    ///
+    /// - Parameter stopped: When the node was persisted.
+    mutating func resume(_ countdown: Countdown, _ slot: Int, stopped: Int64, soonest: Int64) {
+        var used = countdown.used
+        var due = countdown.untilDue.map(stopped.addingSaturated)
+        // A living node may have sent its heartbeat while no detector listened, and sends the next one an interval later.
+        let tolerance = (nodes.models[slot].expectedGap ?? 0) / 10
+        if let instant = due, instant.addingSaturated(tolerance) > stopped,
+            instant.subtractingSaturated(tolerance) < soonest
+        {
+            (used, due) = (used.map { min($0, 0) }, .min)
+        }
+        nodes.coldStates[slot].spared.heartbeatDue = due
+        if countdown.wasHeld { nodes[slot].flags.insert(.wasHeld) }
+        for level in 0..<levelCount where !nodes[slot].state.isSuspected(atLevel: level) {
+            // A level that the earlier run did not have follows the last one.
+            guard let allowance = allowance(slot, level), let used = level < used.count ? used[level] : used.last
+            else { continue }
+            schedule.set(slot, level, max(0, allowance.subtractingSaturated(used)), after: soonest)
+        }
+    }
+}
+
+extension SparedSilence: BinaryCodable {
+    func write(to writer: inout BinaryWriter) {
+        writer.write(countsFrom)
+        writer.write(heartbeatDue)
+        writer.write(wasRenewed)
+    }
+    init(from reader: inout BinaryReader) throws(CorruptData) {
+        countsFrom = try reader.optional { reader throws(CorruptData) in try reader.integer() }
+        heartbeatDue = try reader.optional { reader throws(CorruptData) in try reader.integer() }
+        wasRenewed = try reader.bool()
+    }
+}
+
+extension Countdown: BinaryCodable {
+    func write(to writer: inout BinaryWriter) {
+        writer.write(UInt8(used.count))
+        for time in used { writer.write(time) }
+        writer.write(silence)
+        writer.write(untilDue)
+        writer.write(wasHeld)
+        writer.write(wasAwayInPause)
+        writer.write(unheldFor)
+    }
+    init(from reader: inout BinaryReader) throws(CorruptData) {
+        for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) { used.append(try reader.integer()) }
+        silence = try reader.integer(in: 0...(.max))
+        untilDue = try reader.optional { reader throws(CorruptData) in try reader.integer() }
+        (wasHeld, wasAwayInPause) = (try reader.bool(), try reader.bool())
+        unheldFor = try reader.optional { reader throws(CorruptData) in try reader.integer(in: 0...(.max)) }
+    }
+}

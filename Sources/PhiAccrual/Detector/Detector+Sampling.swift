@@ -1,0 +1,136 @@
+// Samples of nodes, which show whether a silence is one of many.
+
+extension Detector {
+    /// Samples nodes of a scope at the deadline of a candidate.
+    mutating func sample(_ scope: ActiveHolds.Scope, for slot: Int, at due: Int64) -> SilenceSample {
+        // After a period in which the detector received nothing, every node is overdue.
+        let lastHeard = nodes[slot].lastArrival < suspendedUntil ? .min : nodes[slot].lastArrival
+        return sample(scope, since: lastHeard, expectedArrival(of: slot), at: due, inGroup: nodes[slot].group)
+    }
+
+    /// Samples established nodes of a scope in random order, until enough of them are overdue or heard.
+    /// - Parameters:
+    ///   - lastHeard: When the candidate was last heard. A node that was overdue by then fell silent for a reason of
+    ///     its own and is no evidence of what happened since, unless its silence is exempt. `.min`: every node counts.
+    ///   - expectedAt: When the candidate's heartbeat was expected. A node that arrived then or later counts as heard.
+    mutating func sample(
+        _ scope: ActiveHolds.Scope, since lastHeard: Int64, _ expectedAt: Int64, at now: Int64,
+        inGroup group: UInt16 = 0
+    ) -> SilenceSample {
+        var found = SilenceSample()
+        let size = scope.map { nodes.groups.memberCount(of: $0) } ?? nodes.slots.count
+        var indices = ShuffledIndices(past: size, using: &random)
+        var slots = InlineArray<16, Int>(repeating: 0)
+        // Bounded: of nodes that send every ten seconds, few are evidence for the last second.
+        var left = HoldRule.maxSampled
+        while left > 0, !found.isComplete {
+            // Nodes lie far apart in memory: prefetching several overlaps their cache misses.
+            var count = 0
+            while count < slots.count, let index = indices.next() {
+                let slot = scope.map { nodes.groups.member(index, of: $0) } ?? index
+                nodes.prefetch(slot)
+                slots[count] = slot
+                count += 1
+            }
+            for index in 0..<count where !found.isComplete {
+                let (overdue, heard) = (found.overdue.count, found.heard)
+                sample(slots[index], since: lastHeard, expectedAt, at: now, into: &found)
+                guard nodes[slots[index]].group != group else { continue }
+                found.overdueElsewhere += found.overdue.count - overdue
+                found.heardElsewhere += found.heard - heard
+            }
+            left = count < slots.count ? 0 : left - count
+        }
+        return found
+    }
+
+    @inline(__always) private func sample(
+        _ slot: Int, since lastHeard: Int64, _ expectedAt: Int64, at now: Int64, into found: inout SilenceSample
+    ) {
+        let node = nodes[slot]
+        guard isEstablished(slot) else {
+            guard found.youngOverdue + found.youngHeard < HoldRule.sampleSize, node.state.isWatched,
+                !node.state.isSuspectedAnywhere, !node.flags.contains(.paused),
+                nodes.coldStates[slot].identity != nil
+            else { return }
+            if isOverdue(slot, at: now) {
+                found.youngOverdue += 1
+                if isUnheld(slot, at: now) { found.restarted += 1 }
+            } else if node.lastArrival >= expectedAt {
+                found.youngHeard += 1
+            }
+            return
+        }
+        if isOverdue(slot, at: now) {
+            guard node.flags.contains(.exempt) || !isOverdue(slot, at: lastHeard), !isExplainedByClosing(slot, at: now)
+            else { return }
+            guard !isUnheld(slot, at: now) else {
+                found.youngOverdue += 1
+                found.restarted += 1
+                return
+            }
+            found.overdue.append(.init(slot: Int32(slot), key: node.key))
+            found.silentSince = max(found.silentSince, node.lastArrival)
+        } else if node.lastArrival >= expectedAt {
+            found.heard += 1
+        } else {
+            found.waiting += 1
+        }
+    }
+
+    /// Whether the node was heard long enough that its silence says something about the network.
+    @inline(__always) private func isEstablished(_ slot: Int) -> Bool {
+        let node = nodes[slot]
+        guard node.confirmations >= WatchedNode.establishedHeartbeats, node.state.isTrusted,
+            !node.flags.contains(.paused)
+        else { return false }
+        // Nodes whose own suspicions are never held are evidence as well.
+        return isComparable(slot, under: rules(slot).hold ?? HoldRule())
+            && (node.group > 0 || nodes.coldStates[slot].identity != nil)
+    }
+
+    /// Whether a silence of the node can begin and end within a hold.
+    @inline(__always) func isComparable(_ slot: Int, under rule: HoldRule) -> Bool {
+        nodes.models[slot].expectedGap ?? 0 <= rule.maxDuration
+    }
+
+    /// Whether its silence is longer than the expected gap and than two in three of its gaps. Without φ, the expected
+    /// gap decides.
+    @inline(__always) func isOverdue(_ slot: Int, at now: Int64) -> Bool {
+        let silence = nodes[slot].silence(at: now)
+        guard let expected = nodes.models[slot].expectedGap, silence > expected else { return false }
+        return nodes.models[slot].phi(after: silence).map { $0 >= 0.5 } ?? true
+    }
+}
+
+/// Visits each index once, in an order that senders cannot predict.
+private struct ShuffledIndices: Sequence, IteratorProtocol {
+    private var place: Int
+    private var left: Int
+    private let step: Int
+    private let count: Int
+
+    init(past count: Int, using random: inout SplitMix64) {
+        (self.count, left) = (count, count)
+        place = count > 0 ? Int.random(in: 0..<count, using: &random) : 0
+        // A step that has no common divisor with the count reaches every index.
+        var step = 1
+        if count > 2 {
+            repeat { step = Int.random(in: 1..<count, using: &random) } while !Self.isPrime(step, to: count)
+        }
+        self.step = step
+    }
+
+    mutating func next() -> Int? {
+        guard left > 0 else { return nil }
+        left -= 1
+        defer { place = (place + step) % count }
+        return place
+    }
+
+    private static func isPrime(_ step: Int, to count: Int) -> Bool {
+        var (greater, less) = (count, step)
+        while less > 0 { (greater, less) = (less, greater % less) }
+        return greater == 1
+    }
+}
