@@ -25,7 +25,7 @@ groups:
 nodes:
   edge/edge-2: {levels: {suspect: 'mistakes=1/30d,within=20x'}}
 
-# Nodes that restart with the power get some time to come up.
+# Expected nodes get some time to come up with the power, and to return after a goodbye.
 join_within: 5m
 retention: 24h
 

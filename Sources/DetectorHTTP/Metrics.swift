@@ -88,7 +88,7 @@ extension Exposition {
     fileprivate mutating func addReception(_ detector: ServiceMeasurements.OfDetector) {
         let status = detector.status
         counter("phi_heartbeats_total", "Heartbeats, by what the detector did with them.")
-        for outcome in HeartbeatOutcome.allCases {
+        for outcome in HeartbeatOutcome.ofReceived {
             add(status.heartbeats[outcome.name] ?? 0, ["outcome": outcome.name])
         }
         counter("phi_malformed_heartbeats_total", "Messages that were dropped because they are no heartbeats.")

@@ -118,7 +118,9 @@ extension DetectorLoop {
         DetectorStatus(
             nodes: detector.detector.nodeCount,
             heartbeats: Dictionary(
-                uniqueKeysWithValues: HeartbeatOutcome.allCases.map { ($0.name, detector.detector.heartbeatCounts[$0]) }
+                uniqueKeysWithValues: HeartbeatOutcome.ofReceived.map {
+                    ($0.name, detector.detector.heartbeatCounts[$0])
+                }
             ),
             malformed: Dictionary(uniqueKeysWithValues: malformed.counts.map { ($0.rawValue, $1) }),
             timestampUncertaintySeconds: detector.detector.timestampUncertainty.seconds,

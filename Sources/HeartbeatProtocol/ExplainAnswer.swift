@@ -138,6 +138,11 @@ extension ExplainAnswer {
                 + "\(max(0, left).formattedDuration) unless a heartbeat arrives."
         }
         guard let timeout = level.thresholdSeconds?.formattedDuration else {
+            // No timeout applies after a goodbye.
+            if level.state == NodeStatus.State.suspected.rawValue, node.silenceSeconds != nil, let reason = node.reason
+            {
+                return "Level \(name): \(state): \(reason)."
+            }
             return "Level \(name): \(state). Policy \(policy) (\(origin)) has no timeout for the node yet."
         }
         guard let left = level.secondsLeft else {

@@ -11,7 +11,7 @@ struct PauseCommand: ParsableCommand {
         abstract: "Pause nodes: announce that they will be absent, so that they are not suspected.",
         discussion: """
             The detector does not suspect paused nodes. A pause ends after the given time, or with 'phi resume'. With \
-            --until-heard, the pause of a node also ends when the node was started again and has sent three heartbeats. The \
+            --until-heard, the pause of a node also ends when the node was away and has sent three heartbeats since. The \
             detector publishes an event when the pause of a node begins, and when it ends. A pause of a pattern, a group, or \
             a label also applies to nodes that appear while it lasts.
 

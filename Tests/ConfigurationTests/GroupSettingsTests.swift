@@ -40,11 +40,11 @@ private func seconds(_ count: Int64) -> Int64 { count * 1_000_000_000 }
         let lines = effective.yaml
         let start = try #require(lines.firstIndex { $0 == "  edge:" })
         #expect(
-            lines[start...].prefix(11).map { $0.split(separator: "#")[0].split(separator: " ").joined(separator: " ") }
+            lines[start...].prefix(12).map { $0.split(separator: "#")[0].split(separator: " ").joined(separator: " ") }
                 == [
                     "edge:", "retention: 1h", "join_within: 5m", "interval: 10s", "hold:", "share: 0.25",
                     "min_excess: 4",
-                    "max_duration: 30s", "on_close: off", "trust_again_after: 3", "lab:",
+                    "max_duration: 30s", "reconnection_time: 5s", "on_close: off", "trust_again_after: 3", "lab:",
                 ])
         #expect(lines[start + 1].hasSuffix("# phi.yaml:5"))
         #expect(try read(lines.joined(separator: "\n")).configuration.rules == effective.configuration.rules)

@@ -99,11 +99,11 @@ import Testing
         ),
         Mistake(
             "hold: yes",
-            #"phi.yaml:1: hold must be off, a share such as 0.5, or a mapping with the keys share, min_excess, and max_duration, found "yes""#
+            #"phi.yaml:1: hold must be off, a share such as 0.5, or a mapping with the keys share, min_excess, max_duration, and reconnection_time, found "yes""#
         ),
         Mistake(
             "hold: [a]",
-            "phi.yaml:1: hold must be off, a share such as 0.5, or a mapping with the keys share, min_excess, and max_duration, found a list"
+            "phi.yaml:1: hold must be off, a share such as 0.5, or a mapping with the keys share, min_excess, max_duration, and reconnection_time, found a list"
         ),
         Mistake(
             "damping: on",

@@ -23,7 +23,7 @@ import Testing
         ("groups: {edge: {expect: a b}}", "expect now lists 2 nodes (before: 0)"),
         ("join_within: 5m", "join_within is now 5m"),
         ("hold: off", "hold is now off"),
-        ("hold: 0.7", "hold is now share 0.7, min_excess 3, max_duration 30s"),
+        ("hold: 0.7", "hold is now share 0.7, min_excess 3, max_duration 30s, reconnection_time 5s"),
         ("on_close: 5s", "on_close is now 5s"), ("on_close: off", "on_close is now off"),
         ("damping: {flaps: 3}", "damping is now flaps 3, within 10m, quiet_period 1m"),
         ("trust_again_after: 3", "trust_again_after is now 3"),

@@ -206,11 +206,11 @@ import Testing
             #expect(!RecordingReader.isRecording(file))
         }
         var bytes = SegmentStart(.specimen()).bytes
-        bytes[8] = 6
+        bytes[8] = 7
         let newer = try scratch.file(holding: bytes)
         #expect(
             throws: RecordingError(
-                path: newer, reason: "unsupported recording format 6: this program reads formats 3 to 5")
+                path: newer, reason: "unsupported recording format 7: this program reads formats 3 to 6")
         ) { try RecordingReader.parts([newer]) }
         #expect(RecordingReader.isRecording(newer) && RecordingReader.isRecording(scratch.folder))
         let other = Scratch()

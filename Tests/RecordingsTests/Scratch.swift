@@ -86,8 +86,8 @@ extension DetectorInput {
             .peerAnswer(
                 PeerAnswer(peer: NodeKey(rawValue: 7), node: key, incarnation: 2, sequence: 3, silence: 4),
                 at: instant(6_013)),
-            .backlog(false),
             .refusal(DiscardedHeartbeats(count: 3, outcome: .keyNotValid), of: key, at: instant(6_014)),
+            .backlog(false),
         ]
     }
 }

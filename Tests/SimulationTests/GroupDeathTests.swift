@@ -57,6 +57,13 @@ import Testing
         #expect(waves.filter { $0 >= 80 }.map { $0 < 86 } == [true])
     }
 
+    @Test func `is held after restarts if its relay restarts`() throws {
+        let faults =
+            "at 0s restart all group=web after=10s\nat 80s disconnect 1 group=web\nat 80001ms cut all group=web for=20s"
+        let (holds, waves) = try run(faults, web: "relay=r")
+        #expect(holds.count { $0.phase == .begins } == 2 && waves.isEmpty)
+    }
+
     @Test func `is found in each round of a crash loop`() throws {
         #expect(try run("at 0s crash-loop all group=web up=20s down=10s for=140s").waves.count == 6)
     }

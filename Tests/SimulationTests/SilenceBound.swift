@@ -12,8 +12,8 @@ struct SilenceBound {
 
     private static let interval = Int64.seconds(1)
     private static let rule = HoldRule()
-    /// An interval each for a decision on a hold, the level before, a contending sender, and a heartbeat that was due in a restart.
-    private var slack: Int64 { 4 * max(Self.interval, scenario.network.batch) + .milliseconds(200) }
+    /// An interval each for a decision on a hold, the level before, and a contending sender; one and a half for a restart.
+    private var slack: Int64 { 9 * max(Self.interval, scenario.network.batch) / 2 + .milliseconds(200) }
 
     private struct Message {
         var at: Int64
@@ -26,6 +26,7 @@ struct SilenceBound {
         var messages: [Message] = []
         var newest: (incarnation: UInt32, sequence: UInt32)?
         var ownClosings: [Int64] = []
+        var sharedClosings: [Int64] = []
         var refusals: [Int64] = []
         var pauses: [(time: Range<Int64>, endsWhenHeard: Bool)] = []
         var transitions: [(at: Int64, change: Transition)] = []
@@ -55,6 +56,7 @@ struct SilenceBound {
         case .input(.heartbeats(let batch, _)): for heartbeat in batch { note(heartbeat, at: now) }
         case .input(.closing(let connection, _)) where !connection.isShared:
             for key in connection.nodes { nodes[key]?.ownClosings.append(now) }
+        case .input(.closing(let connection, _)): for key in connection.nodes { nodes[key]?.sharedClosings.append(now) }
         case .input(.refusal(_, let key, _)): nodes[key]?.refusals.append(now)
         case .input(.pause(let key, let until, _, let endsWhenHeard, let at)):
             // A pause replaces the one before.
@@ -150,7 +152,8 @@ struct SilenceBound {
             let span = silence.lowerBound..<limit + 1
             let held = holds(of: node).filter { $0.time.overlaps(span) }.map(longestDuration).max() ?? 0
             var left = time + slack + (pauses.contains { $0.overlaps(span) } ? time : 0)
-            if held > 0, !wasRestartedAfterHold(node, before: silence.lowerBound) { left += held }
+            let mayBeRelay = node.sharedClosings.contains(where: span.contains)
+            if held > 0, mayBeRelay || !wasRestartedAfterHold(node, before: silence.lowerBound) { left += held }
             var now = silence.lowerBound
             for spared in (blindTimes() + pauses).sorted(by: { $0.lowerBound < $1.lowerBound })
             where spared.upperBound > now && spared.lowerBound <= now + left {

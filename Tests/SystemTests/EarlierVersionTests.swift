@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 extension SystemTests {
-    @Suite struct `Files of version 0.1.0` {
+    @Suite struct `Files of earlier versions` {
         /// Node, sequence, and arrival of each row of a file of deadlines.
         private func arrivals(_ rows: some Collection<UInt8>) -> [String] {
             String(decoding: rows, as: UTF8.self).split(separator: "\n").map { row in
@@ -50,6 +50,16 @@ extension SystemTests {
             }
         }
 
+        @Test func `a recording of version 0.2.0 replays with the same events and deadlines`() async throws {
+            try await TestBed.run { bed in
+                try Fixture.unpack("0.2.0/recording", to: bed.path("recording"))
+                let replay = try bed.phi("replay", "recording", "--events", "events", "--deadlines", "deadlines")
+                #expect(try await replay.exit() == 0 && replay.errors.isEmpty, "\(replay.errors)")
+                #expect(try Array(bed.contents("deadlines").utf8) == Fixture.bytes("0.2.0/recording.deadlines"))
+                #expect(try Array(bed.contents("events").utf8) == Fixture.bytes("0.2.0/recording.events"))
+            }
+        }
+
         /// A service with the levels of the earlier one. It keeps nodes for centuries, so that the fixture never becomes
         /// too old. What depends on the date, such as pauses, is tested with a set clock in `DetectorServiceTests`.
         private func service(_ state: String, in bed: TestBed) async throws -> RunningDetector {
@@ -68,13 +78,16 @@ extension SystemTests {
             }
         }
 
-        @Test func `a state folder that was closed continues with its events, learned states, and operator changes`()
+        @Test(arguments: ["0.1.0", "0.2.0"])
+        func `a state folder that was closed continues with its events, learned states, and operator changes`(
+            version: String
+        )
             async throws
         {
             try await TestBed.run { bed in
-                try Fixture.unpack("0.1.0/stopped", to: bed.path("state"))
+                try Fixture.unpack("\(version)/stopped", to: bed.path("state"))
                 let detector = try await service("state", in: bed)
-                let published = try Fixture.lines("0.1.0/stopped.events")
+                let published = try Fixture.lines("\(version)/stopped.events")
                 let watch = try await bed.watch(detector, from: "beginning")
                 #expect(Array(try await watch.lines(published.count).prefix(published.count)) == published)
                 // Other warnings are possible: a loaded machine may pause the detector.
@@ -85,7 +98,7 @@ extension SystemTests {
 
                 // Learned states were persisted at most a pass before the service stopped.
                 let before = try JSONDecoder().decode(
-                    Samples.self, from: Data(try Fixture.bytes("0.1.0/stopped.status")))
+                    Samples.self, from: Data(try Fixture.bytes("\(version)/stopped.status")))
                 let now = try await samples(of: detector, in: bed)
                 #expect(Set(now.nodes.map(\.node)) == Set(before.nodes.map(\.node)))
                 for node in before.nodes {

@@ -60,7 +60,8 @@ extension SystemTests {
 extension TestBed {
     /// Starts an agent and waits until it is ready.
     /// - Parameter other: The name of a running agent.
-    fileprivate func agent(_ name: String, named node: String? = nil, joining other: String? = nil) async throws
+    func agent(_ name: String, named node: String? = nil, joining other: String? = nil, options: [String] = [])
+        async throws
         -> RunningDetector
     {
         func endpoint(_ kind: String, of name: String = name) -> String { "ipc://\(path("\(name)-\(kind)"))" }
@@ -70,7 +71,7 @@ extension TestBed {
                 "--confirm", "1",
                 "--bind", endpoint("gossip"), "--heartbeats", endpoint("heartbeats"), "--events", endpoint("events"),
                 "--control", endpoint("control"), "--detector", Self.tolerantModel,
-            ] + (other.map { ["--join", endpoint("gossip", of: $0)] } ?? []))
+            ] + options + (other.map { ["--join", endpoint("gossip", of: $0)] } ?? []))
         _ = try await program.note("ready") { $0.contains("message=ready") }
         return RunningDetector(
             program: program, heartbeats: endpoint("heartbeats"), events: endpoint("events"),

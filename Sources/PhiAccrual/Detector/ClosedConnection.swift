@@ -17,3 +17,14 @@ package struct ClosedConnection: Hashable, Sendable {
         (self.nodes, self.isShared, self.peer, self.isReliable) = (nodes, isShared, peer, isReliable)
     }
 }
+
+/// What a closed connection says about the silence of one of its nodes.
+enum ClosingKind: UInt8, Sendable {
+    // Stored.
+    /// The node closed its own connection, over a path that worked.
+    case own = 0
+    /// It carried other nodes, too.
+    case shared = 1
+    /// The path may have failed before.
+    case late = 2
+}

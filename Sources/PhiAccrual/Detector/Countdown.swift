@@ -26,8 +26,8 @@ struct Countdown: Hashable, Sendable {
     var untilDue: Int64?
     var wasHeld = false
     var wasAwayInPause = false
-    /// For how much longer no hold covers the node, in nanoseconds.
-    var unheldFor: Int64?
+    /// Its `until` counts from the instant at which the node was persisted.
+    var disprovedHold: DisprovedHold?
 }
 
 extension Detector {
@@ -62,9 +62,7 @@ extension Detector {
         countdown.wasHeld = isHeld || node.flags.contains(.wasHeld)
         countdown.wasAwayInPause =
             node.flags.contains(.paused) && (nodes.coldStates[slot].wasAwayInPause || isAway(slot, at: now))
-        if isUnheld(slot, at: now) {
-            countdown.unheldFor = nodes.coldStates[slot].unheldUntil?.subtractingSaturated(now)
-        }
+        countdown.disprovedHold = nodes.coldStates[slot].disprovedHold?.shifted(by: Int64(0).subtractingSaturated(now))
         return countdown
     }
 
@@ -74,12 +72,14 @@ extension Detector {
     mutating func resume(_ countdown: Countdown, _ slot: Int, stopped: Int64, soonest: Int64) {
         var used = countdown.used
         var due = countdown.untilDue.map(stopped.addingSaturated)
-        // A living node may have sent its heartbeat while no detector listened, and sends the next one an interval later.
-        let tolerance = (nodes.models[slot].expectedGap ?? 0) / 10
-        if let instant = due, instant.addingSaturated(tolerance) > stopped,
-            instant.subtractingSaturated(tolerance) < soonest
-        {
-            (used, due) = (used.map { min($0, 0) }, .min)
+        // As in `NodeStatus.missing`, a heartbeat is missing when it is half an interval late.
+        let interval = nodes.models[slot].expectedGap ?? 0
+        if let instant = due, instant.addingSaturated(interval / 2) > stopped {
+            // A living node may have sent it while no detector listened, and sends the next one an interval later.
+            if instant.subtractingSaturated(interval / 10) < soonest { (used, due) = (used.map { min($0, 0) }, .min) }
+        } else if nodes.coldStates[slot].silentSince == nodes[slot].lastArrival {
+            // Also after a kill, this silence is known to have begun in the earlier run.
+            nodes.coldStates[slot].silentSince = startOfSilence(stopped.subtractingSaturated(countdown.silence), slot)
         }
         nodes.coldStates[slot].spared.heartbeatDue = due
         if countdown.wasHeld { nodes[slot].flags.insert(.wasHeld) }
@@ -113,13 +113,13 @@ extension Countdown: BinaryCodable {
         writer.write(untilDue)
         writer.write(wasHeld)
         writer.write(wasAwayInPause)
-        writer.write(unheldFor)
+        writer.write(disprovedHold) { $0.write($1) }
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) { used.append(try reader.integer()) }
         silence = try reader.integer(in: 0...(.max))
         untilDue = try reader.optional { reader throws(CorruptData) in try reader.integer() }
         (wasHeld, wasAwayInPause) = (try reader.bool(), try reader.bool())
-        unheldFor = try reader.optional { reader throws(CorruptData) in try reader.integer(in: 0...(.max)) }
+        disprovedHold = try reader.optional { reader throws(CorruptData) in try reader.state() }
     }
 }

@@ -17,11 +17,12 @@ extension Detector {
         var candidate: Int?
         for key in connection.nodes {
             guard let slot = nodes.slot(of: key) else { continue }
+            if disconnectedAt(slot) == nil {
+                nodes.coldStates[slot].closingKind =
+                    connection.isShared ? .shared : isClosedByPeer(slot, at: now) ? .own : .late
+            }
             let last = nodes.coldStates[slot].disconnectedAt
             nodes.coldStates[slot].disconnectedAt = now
-            nodes.coldStates[slot].hasClosedOwnConnection =
-                last ?? .min >= nodes[slot].lastArrival
-                ? nodes.coldStates[slot].hasClosedOwnConnection : !connection.isShared && isClosedByPeer(slot, at: now)
             // Of two closings without a heartbeat between them, the first one counts.
             guard rules(slot).onClose != .never, isConnected(slot) else { continue }
             if connection.isReliable { nodes[slot].flags.insert(.closed) }
@@ -47,9 +48,9 @@ extension Detector {
         return nodes[slot].silence(at: now) <= interval.addingSaturated(Self.minGrace)
     }
 
-    /// Whether the node closed its own connection after its last heartbeat.
-    func hasClosedOwnConnection(_ slot: Int) -> Bool {
-        disconnectedAt(slot) != nil && nodes.coldStates[slot].hasClosedOwnConnection
+    /// Nil if no connection of the node closed after its last heartbeat.
+    func closing(of slot: Int) -> ClosingKind? {
+        disconnectedAt(slot) == nil ? nil : nodes.coldStates[slot].closingKind
     }
 
     /// Whether the node is heard, and would be missed.

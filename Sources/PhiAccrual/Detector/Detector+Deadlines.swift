@@ -27,8 +27,9 @@ extension Detector {
         rearm(slot)
         let silence = due.nanoseconds.subtractingSaturated(nodes[slot].lastArrival)
         let ownLate = now.nanoseconds.subtractingSaturated(due.nanoseconds)
-        emitTransitions(
-            slot, at: due, from: before, evidence: evidence(slot, silence: silence, ownLate: ownLate), into: &events)
+        var evidence = evidence(slot, silence: silence, ownLate: ownLate)
+        evidence.silence = due.nanoseconds.subtractingSaturated(lastHeard(slot))  // it may have begun in an earlier run
+        emitTransitions(slot, at: due, from: before, evidence: evidence, into: &events)
     }
 
     mutating func noteSuspicion(_ slot: Int, _ level: Int, at now: Instant, into events: inout [Event]) {

@@ -45,6 +45,5 @@ extension Detector {
         nodes[slot].flags.insert(.contended)
         nodes.coldStates[slot].discarded += Int64(heartbeats.count)
         nodes.coldStates[slot].others.add(heartbeats)
-        heartbeatCounts[heartbeats.outcome] += Int64(heartbeats.count)
     }
 }

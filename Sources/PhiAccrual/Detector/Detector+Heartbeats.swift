@@ -52,6 +52,9 @@ extension Detector {
             ? heartbeat.announcedInterval
             : nodes.coldStates[slot].others.contender?.interval(until: heartbeat) ?? interval
         let isCopy = newest.isRepeated(by: heartbeat, interval: schedule)
+        let isOld = isCopy || nodes.coldStates[slot].former?.isRepeated(by: heartbeat, interval: schedule) == true
+        // A node repeats its newest heartbeat for each new subscriber.
+        if isOld, order == .duplicate { return false }
         nodes.coldStates[slot].discarded += 1
         nodes[slot].flags.insert(.contended)
         if let shared = nodes.coldStates[slot].others.observeDiscarded(order, isCopy: isCopy) {
@@ -62,9 +65,7 @@ extension Detector {
         if nodes.coldStates[slot].others.contender != nil {
             contender.observe(heartbeat, isForeign: newest.isForeign(heartbeat, interval: schedule))
         }
-        if isCopy || nodes.coldStates[slot].former?.isRepeated(by: heartbeat, interval: schedule) == true {
-            contender.isReplay = true
-        }
+        if isOld { contender.isReplay = true }
         nodes.coldStates[slot].others.contender = contender
         if contender.turns >= WatchedNode.requiredConfirmations {
             emitDuplicateNode(slot, nodes.coldStates[slot].others.sharedName, at: now, into: &events)
@@ -148,7 +149,7 @@ extension Detector {
             begin(heartbeat, slot, &node)
         } else {
             // The node was up in this silence, so its next one may be the network's, too.
-            if before.isSuspectedAnywhere { nodes.coldStates[slot].unheldUntil = nil }
+            if before.isSuspectedAnywhere { nodes.coldStates[slot].disprovedHold = nil }
             learn(heartbeat, slot, &node, silence: silence)
             emitBudgetChanges(slot, &node, at: now, into: &events)
         }

@@ -110,43 +110,21 @@ extension Detector {
         emit(.begins, of: hold, at: now, into: &events)
     }
 
-    // MARK: Silences that are not the network's
-
     /// Number of the nodes of a scope that closed their own connections, if that explains a mass silence: the path works, and the
     /// nodes only need time to reconnect. 0 if the other silent nodes are enough for a hold.
     private mutating func countClosings(
         in scope: ActiveHolds.Scope, explaining found: SilenceSample, under rule: HoldRule
     ) -> Int {
-        let open = found.overdue.count { !hasClosedOwnConnection(Int($0.slot)) }
+        let open = found.overdue.count { closing(of: Int($0.slot)) != .own }
         guard rule.reconnectionTime < rule.maxDuration, open < rule.minExcess, 2 * open < found.overdue.count else {
             return 0
         }
         var count = 0
         forEachMember(of: scope) { detector, slot in
             let state = detector.nodes[slot].state
-            if state.isWatched, !state.isSuspectedAnywhere, detector.hasClosedOwnConnection(slot) { count += 1 }
+            if state.isWatched, !state.isSuspectedAnywhere, detector.closing(of: slot) == .own { count += 1 }
         }
         return count
-    }
-
-    /// For how long a restart after a held silence counts against further holds. Later, a cut cable is the likelier cause again.
-    private static var unheldTime: Int64 { 86_400_000_000_000 }  // ns
-
-    /// Whether the node's last held silence was its own, so that it is neither held nor evidence for a hold.
-    func isUnheld(_ slot: Int, at now: Int64) -> Bool { now < nodes.coldStates[slot].unheldUntil ?? .min }
-
-    /// A node that ends a held silence with a restart was down. So was one that is suspected instead of being held again.
-    /// - Precondition: The heartbeat of the new start is not applied yet.
-    mutating func noteRestartForHolds(_ slot: Int, at now: Int64) {
-        let node = nodes[slot]
-        guard node.state.isWatched, !node.flags.contains(.paused) else { return }
-        let isHeld =
-            holds.publishedSince(for: node).map { isOverdue(slot, at: $0) || node.flags.contains(.held) } ?? false
-        let wasHeld = nodes.coldStates[slot].heldSilence.map {
-            $0.silentSince.nanoseconds == node.lastArrival && $0.reason != .undecided
-        }
-        guard isHeld || wasHeld == true || node.state.isSuspectedAnywhere && isUnheld(slot, at: now) else { return }
-        nodes.coldStates[slot].unheldUntil = now.addingSaturated(Self.unheldTime)
     }
 
     // MARK: Checks

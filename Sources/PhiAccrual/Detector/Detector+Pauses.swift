@@ -31,9 +31,11 @@ extension Detector {
         return true
     }
 
-    /// Whether the node said goodbye, or would be suspected at the first level without its pause.
+    /// Whether the node is silent for longer than the timeout of the first level. A goodbye alone may be that of its prober.
     func isAway(_ slot: Int, at now: Int64) -> Bool {
-        nodes[slot].state.phase == .left || nodes[slot].state.isSuspected(atLevel: 0) || now > schedule[slot, 0]
+        if nodes[slot].state.isSuspected(atLevel: 0) { return true }
+        guard nodes[slot].state.phase == .left else { return now > schedule[slot, 0] }
+        return nodes[slot].silence(at: now) > timeout(slot, 0) ?? 0
     }
 
     /// Notes whether a heartbeat of a paused node ends an absence.
@@ -41,7 +43,8 @@ extension Detector {
     mutating func noteAbsence(before heartbeat: Heartbeat, _ slot: Int, at now: Int64) {
         // A probed server may be back before its timeout. Then heartbeats are missing, which a slow network only delays.
         let wasListening = nodes[slot].lastArrival >= suspendedUntil && nodes.coldStates[slot].spared.countsFrom == nil
-        let areMissing = wasListening && nodes[slot].sequence.distance(toNewer: heartbeat.sequence) > 2
+        let wasConnected = wasListening && nodes[slot].state.isWatched && closing(of: slot) == nil
+        let areMissing = wasConnected && nodes[slot].sequence.distance(toNewer: heartbeat.sequence) > 2
         if areMissing || isAway(slot, at: now) { nodes.coldStates[slot].wasAwayInPause = true }
     }
 

@@ -94,7 +94,6 @@ extension Detector {
         guard before.isWatched else { return }
         let silence = max(0, now.nanoseconds.subtractingSaturated(nodes[slot].lastArrival))
         for change in changes {
-            let deadline = schedule[slot, change.level]
             guard let timeout = timeout(slot, change.level) else {
                 // If the node was not heard since it was restored or expected, its deadline does not come from the
                 // policy.
@@ -102,16 +101,12 @@ extension Detector {
                 continue
             }
             guard change.isPolicyNew || timeout != change.timeoutBefore else { continue }
-            // The new deadline keeps what exempt times added to the old one.
-            let grace = change.timeoutBefore.map {
-                max(0, deadline.subtractingSaturated(nodes[slot].lastArrival).subtractingSaturated($0))
-            }
-            let due = nodes[slot].lastArrival.addingSaturated(timeout)
-                .addingSaturated(deadline == DeadlineSchedule.none ? 0 : grace ?? 0)
+            let due = start(ofTimeout: change, slot).addingSaturated(timeout)
             // Retention counts from the suspicion, so that a new policy does not restart it.
             if due <= now.nanoseconds, before.isSuspected(atLevel: change.level) { continue }
             // A deadline in the past takes effect now: no event lies in the past.
-            schedule.set(slot, change.level, to: max(due, now.nanoseconds))
+            schedule.set(
+                slot, change.level, to: max(due, now.nanoseconds, nodes.coldStates[slot].spared.countsFrom ?? .min))
             let isByClosing = change.level == 0 && isClosingDecisive(slot, at: now.nanoseconds)
             if due > now.nanoseconds, !isByClosing { nodes[slot].state.clearSuspicion(atLevel: change.level) }
         }
@@ -119,6 +114,15 @@ extension Detector {
         var evidence = evidence(slot, silence: silence, ownLate: 0)
         evidence.isByPolicy = true
         emitTransitions(slot, at: now, from: before, evidence: evidence, into: &events)
+    }
+
+    /// From when on a new timeout counts. It keeps what exempt times added to the old deadline, and what an earlier run took from it.
+    private func start(ofTimeout change: PolicyChange, _ slot: Int) -> Int64 {
+        let (arrival, deadline) = (nodes[slot].lastArrival, schedule[slot, change.level])
+        let isRestored = nodes.coldStates[slot].spared.countsFrom != nil
+        if isRestored, nodes[slot].state.isSuspected(atLevel: change.level) { return lastHeard(slot) }
+        guard deadline != DeadlineSchedule.none, let before = change.timeoutBefore else { return arrival }
+        return max(isRestored ? .min : arrival, deadline.subtractingSaturated(before))
     }
 }
 

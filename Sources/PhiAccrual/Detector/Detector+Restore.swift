@@ -107,9 +107,7 @@ extension Detector {
         let isSameLife = stored != nil && life.number <= nodes.coldStates[slot].life
         if !isSameLife { (nodes[slot].incarnation, nodes[slot].sequence) = (incarnation, 0) }
         nodes.coldStates[slot].restoreLife(life.number, restarts: life.restarts)
-        // A node whose retention time is over is forgotten now, and not in the past.
-        let earliest = now.nanoseconds.subtractingSaturated(rules(slot).retention ?? .max)
-        nodes.coldStates[slot].silentSince = max((lastHeard ?? now).nanoseconds, earliest)
+        nodes.coldStates[slot].silentSince = startOfSilence((lastHeard ?? now).nanoseconds, slot)
         let wasHeard = nodes[slot].confirmations > 0 || nodes[slot].incarnation > 0
         nodes[slot].state = Self.state(
             emitted: Array(verdicts.prefix(levelCount)), last: last, wasHeard: wasHeard,
@@ -120,7 +118,7 @@ extension Detector {
         }
         restoreDeadlines(slot, soonest: soonest.nanoseconds, latest: latest.nanoseconds)
         if let stored, let countdown = stored.countdown {
-            nodes.coldStates[slot].unheldUntil = countdown.unheldFor.map(now.nanoseconds.addingSaturated)
+            nodes.coldStates[slot].disprovedHold = countdown.disprovedHold?.shifted(by: now.nanoseconds)
             nodes.coldStates[slot].wasAwayInPause = countdown.wasAwayInPause
             // After a kill, the events may show that the persisted silence has ended.
             if isSameLife, nodes[slot].state.continues(stored.node.state) {
@@ -133,6 +131,11 @@ extension Detector {
         emitMissingVerdicts(slot, emitted: verdicts, at: now, into: &events)
         if !isExpected, nodes[slot].flags.contains(.kept) { expectNoLonger(key, at: now, into: &events) }
         return bytes == nil || stored != nil
+    }
+
+    /// A restored node whose retention time is over is forgotten now, and not in the past.
+    func startOfSilence(_ lastHeard: Int64, _ slot: Int) -> Int64 {
+        max(lastHeard, nodes[slot].lastArrival.subtractingSaturated(rules(slot).retention ?? .max))
     }
 
     /// Gives a restored node its full time.

@@ -178,6 +178,9 @@ package enum HeartbeatOutcome: Int, Hashable, Sendable, CaseIterable {
     /// Refused by the service: the sender's key may not publish for the node.
     case keyNotAllowed
 
+    /// Those of heartbeats that reach the detector. The service counts refusals itself.
+    package static var ofReceived: [HeartbeatOutcome] { allCases.filter { $0 != .keyNotValid && $0 != .keyNotAllowed } }
+
     /// Whether its sequence number is newer than all before it.
     package var isNew: Bool { self == .fresh || self == .coalesced }
 }

@@ -31,13 +31,13 @@ struct NodeColdState: Sendable {
         var silentSince: Int64?
         var disconnectedAt: Int64?
         var spared = SparedSilence()
-        var unheldUntil: Int64?
-        var hasClosedOwnConnection = false
+        var disprovedHold: DisprovedHold?
+        var closingKind: ClosingKind?
         var wasAwayInPause = false
 
         var isEmpty: Bool {
             emitted.isEmpty && recoveries.isEmpty && silentSince == nil && disconnectedAt == nil
-                && spared == SparedSilence() && unheldUntil == nil && !hasClosedOwnConnection && !wasAwayInPause
+                && spared == SparedSilence() && disprovedHold == nil && closingKind == nil && !wasAwayInPause
         }
     }
     private var absence: Absence {
@@ -69,20 +69,20 @@ struct NodeColdState: Sendable {
         get { absence.disconnectedAt }
         set { absence.disconnectedAt = newValue }
     }
-    /// Whether that connection carried no other node, and closed while its heartbeats still arrived.
-    var hasClosedOwnConnection: Bool {
-        get { absence.hasClosedOwnConnection }
-        set { absence.hasClosedOwnConnection = newValue }
+    /// Of the first closing in that silence.
+    var closingKind: ClosingKind? {
+        get { absence.closingKind }
+        set { absence.closingKind = newValue }
     }
     /// Empty unless the node is `exempt`.
     var spared: SparedSilence {
         get { absence.spared }
         set { absence.spared = newValue }
     }
-    /// Until when no hold covers the node, because its last held silence ended with a restart, in nanoseconds.
-    var unheldUntil: Int64? {
-        get { absence.unheldUntil }
-        set { absence.unheldUntil = newValue }
+    /// Nil unless its last held silence ended with a restart.
+    var disprovedHold: DisprovedHold? {
+        get { absence.disprovedHold }
+        set { absence.disprovedHold = newValue }
     }
     /// Whether the absence for which the node is paused has happened.
     var wasAwayInPause: Bool {

@@ -86,8 +86,8 @@ extension NodeColdState: BinaryCodable {
         writer.write(restarts)
         writer.write(heldSilence) { $0.write($1) }
         writer.write(spared)
-        writer.write(unheldUntil)
-        writer.write(hasClosedOwnConnection)
+        writer.write(disprovedHold) { $0.write($1) }
+        writer.write(closingKind) { $0.write($1.rawValue) }
         writer.write(wasAwayInPause)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
@@ -109,8 +109,14 @@ extension NodeColdState: BinaryCodable {
         heldSilence = try reader.optional { reader throws(CorruptData) in try reader.state() }
         guard reader.layout >= StateLayout.countdowns else { return }
         spared = try reader.state()
-        unheldUntil = try reader.optional { reader throws(CorruptData) in try reader.integer() }
-        (hasClosedOwnConnection, wasAwayInPause) = (try reader.bool(), try reader.bool())
+        disprovedHold = try reader.optional { reader throws(CorruptData) in try reader.state() }
+        closingKind = try reader.optional { reader throws(CorruptData) in
+            guard let kind = ClosingKind(rawValue: try reader.integer()) else {
+                throw CorruptData("a closed connection has an unknown kind")
+            }
+            return kind
+        }
+        wasAwayInPause = try reader.bool()
     }
 }
 

@@ -3,10 +3,12 @@ import TestSupport
 import Testing
 
 extension Watch {
-    /// One level with a timeout of twelve seconds, whatever the interval is.
-    fileprivate static func patient(hold: HoldRule? = nil) throws -> Watch {
-        Watch(
-            levels: [.suspect(try Policy(parsing: "phi=8,after=12s,within=12s"))], hold: hold, joinWithin: .seconds(60))
+    /// One level with a timeout of twelve seconds, to the millisecond, for regular nodes with this interval in seconds.
+    fileprivate static func patient(every interval: Double = 1, hold: HoldRule? = nil) -> Watch {
+        // φ is 8 at 5.612 standard deviations.
+        var model = NormalModel.Parameters()
+        model.floor = (12 - interval) / interval / 5.612_001_244
+        return Watch(levels: [.suspect(.phi(8))], model: model, hold: hold, joinWithin: .seconds(60))
     }
 
     fileprivate mutating func apply(_ input: DetectorInput) -> [Emitted] {
@@ -44,7 +46,9 @@ extension Watch {
     /// When the node is suspected if it stays silent.
     fileprivate func suspicion(of name: String) -> Int64? {
         var copy = self
-        for case .change(name, 0, _, .suspected, let at) in copy.advanceIdeally(before: .days(10)) { return at }
+        for case .change(name, 0, _, .suspected, let at) in copy.advanceIdeally(before: .days(10)) {
+            return (at + .microseconds(500)) / .milliseconds(1) * .milliseconds(1)
+        }
         return nil
     }
 }
@@ -53,8 +57,8 @@ extension Watch {
     private var watch: Watch
     private let goodbye = Int64.seconds(20)
 
-    init() throws {
-        watch = try Watch.patient()
+    init() {
+        watch = Watch.patient()
         watch.trust("a", afterHeartbeats: 20, every: .seconds(1))
     }
 
@@ -97,7 +101,7 @@ extension Watch {
 @Suite struct `A restart of the detector` {
     @Test(arguments: [1, 2, 5])
     func `excuses only its downtime and the time to reconnect`(restarts: Int64) throws {
-        var watch = try Watch.patient()
+        var watch = Watch.patient()
         watch.trust("a", afterHeartbeats: 20, every: .seconds(1))
         let last = watch.lastArrival
         // Each run observes two seconds.
@@ -106,7 +110,7 @@ extension Watch {
     }
 
     @Test func `loses no silence if it comes before the nodes have reconnected`() throws {
-        var watch = try Watch.patient()
+        var watch = Watch.patient()
         watch.trust("a", afterHeartbeats: 20, every: .seconds(1))
         let last = watch.lastArrival
         for stop in [10, 12, 14] as [Int64] { watch.restart(at: last + .seconds(stop)) }
@@ -114,7 +118,7 @@ extension Watch {
     }
 
     @Test func `excuses a heartbeat that was due while it was down, once`() throws {
-        var watch = try Watch.patient()
+        var watch = Watch.patient(every: 10)
         watch.trust("a", afterHeartbeats: 20, every: .seconds(10))
         let last = watch.lastArrival
         var early = watch
@@ -126,8 +130,31 @@ extension Watch {
         #expect(watch.suspicion(of: "a") == last + .seconds(14 + 12 + 6))
     }
 
+    @Test func `excuses a heartbeat that was late, and not missing yet`() {
+        var watch = Watch.patient(every: 10)
+        watch.trust("a", afterHeartbeats: 20, every: .seconds(10))
+        let stop = watch.lastArrival + .milliseconds(11_500)
+        watch.restart(at: stop)
+        #expect(watch.suspicion(of: "a") == stop + .seconds(6 + 12))
+    }
+
+    @Test(arguments: [8, 20] as [Int64])
+    func `and a new policy keep the observed silence`(silence: Int64) throws {
+        var watch = Watch.patient()
+        watch.trust("a", afterHeartbeats: 20, every: .seconds(1))
+        let stop = watch.lastArrival + .seconds(silence)
+        watch.restart(at: stop)
+        var policies = watch.detector.policies
+        policies.set(.phi(8.000_001), level: 0, from: Origin(.tune))
+        #expect(watch.apply(.policies(policies, at: Instant(nanoseconds: stop + .seconds(2)))).isEmpty)
+        guard silence < 12 else { return #expect(watch.verdict("a") == .suspected) }
+        #expect(watch.suspicion(of: "a") == stop + .seconds(6 + 4))
+        watch.advance(to: .hours(1))
+        #expect(try #require(watch.evidence).silence / .seconds(1) == 18)
+    }
+
     @Test func `does not begin a hold anew`() throws {
-        var watch = try Watch.patient(hold: HoldRule())
+        var watch = Watch.patient(hold: HoldRule())
         let names = ["a", "b", "c", "d"]
         for name in names { watch.announce(name, at: 0) }
         for second in 0..<20 as Range<UInt32> {
@@ -141,7 +168,7 @@ extension Watch {
     }
 
     @Test func `does not give a node that was never heard its time anew`() throws {
-        var watch = try Watch.patient()
+        var watch = Watch.patient()
         try watch.expect("a", until: .seconds(60), at: 0)
         watch.restart(at: .seconds(50), expects: true)
         #expect(watch.suspicion(of: "a") == .seconds(66))
@@ -150,7 +177,7 @@ extension Watch {
     }
 
     @Test func `keeps old heartbeats from reviving a node, also if it comes twice`() throws {
-        var watch = try Watch.patient()
+        var watch = Watch.patient()
         watch.announce("a", at: 0)
         func send(from start: Int64) {
             for second in 0..<20 as Range<Int64> {
@@ -169,8 +196,8 @@ extension Watch {
     private var watch: Watch
     private let last = Int64.seconds(19)
 
-    init() throws {
-        watch = try Watch.patient()
+    init() {
+        watch = Watch.patient()
         watch.trust("a", afterHeartbeats: 20, every: .seconds(1))
     }
 
@@ -180,6 +207,13 @@ extension Watch {
         #expect(watch.suspicion(of: "a") == last + .seconds(27))
         watch.pause("a", from: last + .seconds(25), until: last + .seconds(30))
         #expect(watch.suspicion(of: "a") == last + .seconds(32))
+    }
+
+    @Test mutating func `do not end because its prober is restarted`() {
+        watch.pause("a", from: last, until: .days(1), endsWhenHeard: true)
+        watch.receive("a", 20, isLeaving: true, at: last + 1)
+        for second in 24...30 as ClosedRange<UInt32> { watch.receive("a", second, at: .seconds(Int64(second))) }
+        #expect(watch.status("a")?.pause != nil)
     }
 
     @Test(arguments: [(20, 1), (4, 4)] as [(Int64, UInt32)])
@@ -198,7 +232,7 @@ extension Watch {
 
 @Suite struct `Heartbeats that were refused` {
     @Test func `are named by the suspicion, and delay nothing`() throws {
-        var watch = try Watch.patient()
+        var watch = Watch.patient()
         watch.trust("a", afterHeartbeats: 20, every: .seconds(1))
         func refuse(_ count: UInt32, at now: Int64) {
             let refused = DiscardedHeartbeats(count: count, outcome: .keyNotValid)
@@ -208,7 +242,19 @@ extension Watch {
         watch.receive("a", 20, announcing: .seconds(1), at: .seconds(20))
         refuse(1, at: .seconds(21))
         refuse(2, at: .seconds(23))
-        #expect(watch.advance(to: .seconds(32)) == [.change("a", .trusted, .suspected, at: .seconds(32))])
+        #expect(watch.suspicion(of: "a") == .seconds(32))
+        watch.advance(to: .seconds(33))
         #expect(watch.evidence?.discarded == DiscardedHeartbeats(count: 3, outcome: .keyNotValid))
+    }
+}
+
+@Suite struct `A copy of the newest heartbeat` {
+    @Test(arguments: [false, true]) func `is no sign of another sender`(isRestarted: Bool) {
+        var watch = Watch.patient()
+        watch.announce("a", at: 0)
+        watch.receive("a", 7, sent: 5, announcing: .seconds(1), at: 0)
+        if isRestarted { watch.restart(at: 1) }
+        watch.receive("a", 7, sent: 5, announcing: .seconds(1), at: .seconds(2))
+        #expect(watch.outcome == .duplicate && watch.status("a")?.discardedSinceArrival == nil)
     }
 }

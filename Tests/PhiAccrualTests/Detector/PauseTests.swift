@@ -77,7 +77,7 @@ import Testing
         watch.detector.pause(.named("a"), pause, at: Instant(nanoseconds: start), into: &events)
         // It is heard until it stops. This ends nothing.
         for count in 1...5 {
-            #expect(watch.receive("a", 100 + UInt32(count), at: start + .seconds(Int64(count))).isEmpty)
+            #expect(watch.receive("a", 99 + UInt32(count), at: start + .milliseconds(100 * Int64(count))).isEmpty)
         }
         let back = start + .hours(1)
         for count in 0...1 {

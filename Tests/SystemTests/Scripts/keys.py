@@ -151,6 +151,11 @@ def publishers(run):
     detector.until("both refusals", lambda: detector.refused("heartbeat") == 9)
     assert detector.received() == 5
 
+    def refusal(node):
+        return ask(detector.admin, "explain", node=node)["ok"].get("discarded", {}).get("reason")
+
+    detector.until("the reasons", lambda: (refusal("edge/e"), refusal("db/db-1")) == ("key-not-valid", "key-not-allowed"))
+
 
 def operators(run):
     """requests need their right, and changes name their key"""
