@@ -38,7 +38,9 @@ extension SystemTests {
         @Test(.tags(.slow), arguments: [false, true])
         func `is suspected although the detector restarts more often than its timeout`(isKilled: Bool) async throws {
             try await TestBed.run { bed in
-                let options = ["--state", "state", "--on-close", "off", "--policy", "phi=8,after=7s,within=7s"]
+                let options = [
+                    "--state", "state", "--on-close", "off", "--level", "suspect=mistakes=1/1d,after=7s,within=7s",
+                ]
                 var detector = try await bed.detector(options, model: nil)
                 let node = try bed.beat("a", to: detector)
                 try await bed.watch(detector).transition(of: "a", to: .trusted)

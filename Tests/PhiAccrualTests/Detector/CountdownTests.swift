@@ -6,7 +6,7 @@ extension Watch {
     /// One level with a timeout of twelve seconds, to the millisecond, for regular nodes with this interval in seconds.
     fileprivate static func patient(every interval: Double = 1, hold: HoldRule? = nil) -> Watch {
         // φ is 8 at 5.612 standard deviations.
-        var model = NormalModel.Parameters()
+        var model = NormalModel.Parameters(window: 5)
         model.floor = (12 - interval) / interval / 5.612_001_244
         return Watch(levels: [.suspect(.phi(8))], model: model, hold: hold, joinWithin: .seconds(60))
     }

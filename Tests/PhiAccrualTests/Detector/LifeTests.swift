@@ -49,7 +49,8 @@ import Testing
     @Test func `is never older than the last published one after the detector was killed`() throws {
         var before = Watch.trusting("a", every: .seconds(1))
         let learned = try #require(
-            before.detector.persistedNode(of: .named("a"), at: Instant(nanoseconds: before.lastArrival)))  // restarts after this are not in it
+            // Restarts after this are not in it.
+            before.detector.persistedNode(of: .named("a"), at: Instant(nanoseconds: before.lastArrival)))
         before.receive("a", 500, incarnation: 9, at: .seconds(101))
         var after = Watch()
         var events: [Event] = []
