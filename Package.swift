@@ -431,7 +431,8 @@ let package = Package(
         .testTarget(
             name: "SystemTests",
             dependencies: [
-                "phi", "BinaryCoding", "Comparison", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "PhiClient",
+                "phi", "BinaryCoding", "ChildProcesses", "Comparison", "HeartbeatProtocol", "NetworkProfiles",
+                "PhiAccrual", "PhiClient",
                 "Recordings", "Simulation", "StateStore",
                 "PhiConfiguration", "TestSupport", "ZeroMQ",
             ],

@@ -24,6 +24,8 @@ struct SupervisorRun {
     private static let signalSkew: Duration = .milliseconds(100)
     /// Time after which a process that should be gone is unusual.
     private static let usualExitTime: Duration = .seconds(1)
+    /// The time that systemd gives a service to stop.
+    private static let usualStopTime: Duration = .seconds(90)
 
     init(
         _ program: Program, in group: ProcessGroup, signals: SignalQueue, stopTimeout: Duration?,
@@ -45,26 +47,36 @@ struct SupervisorRun {
         if stopSignals.isEmpty { jobControl?.reclaimTerminal() }
         stopStart = stopStart ?? .now
 
-        // A process that is left over must not make the node look healthy, so the outcome does not wait for the group.
-        let isRequested = !stopSignals.isEmpty && !isCrash(status)
-        if !isRequested { emit(status.code == 0 ? .finished : .failed) }
+        // A process that is left over must not make the node look healthy, so the outcome does not wait for the group. But a shell ends
+        // at once in a stop, and leaves us the command that shuts down.
+        let isRequested = !stopSignals.isEmpty && isClean(status)
+        let isDraining = isRequested && program.isBehindShell
+        if !isDraining { emit(isRequested || status.code == 0 ? .finished : .failed) }
         // SIGINT is not enough: a shell lets the commands that it starts with `&` ignore it.
         if isRequested || status.code != 0, !stopSignals.contains(SIGTERM) { group.stop(with: SIGTERM) }
-        waitForGroup(isExpected: isRequested)
+        waitForGroup(isExpected: isDraining)
         let lastOrphan = ChildTable.stopTracking(group: group.leader)
         guard isRequested else { return status.code }
 
-        // The shell ends at once, and leaves us the command that shuts down.
-        if program.isBehindShell, status.isCaused(by: stopSignals), let lastOrphan { status = lastOrphan }
-        emit(isCrash(status) ? .failed : .finished)
+        if isDraining {
+            if status.isCaused(by: stopSignals), let lastOrphan { status = lastOrphan }
+            emit(isClean(status) ? .finished : .failed)
+        }
         if killTime != nil { return 128 + SIGKILL }
         return status.isCaused(by: Self.signalsOfStop) ? 0 : status.code
     }
 
-    /// Whether a signal killed the process that is no part of a stop.
-    private func isCrash(_ status: ExitStatus) -> Bool {
-        guard case .killed(let number) = status else { return false }
-        return !Self.signalsOfStop.contains(number) && !(number == SIGKILL && killTime != nil)
+    private func isClean(_ status: ExitStatus) -> Bool {
+        if status == .killed(signal: SIGKILL), killTime != nil { return true }
+        return Self.isPartOfStop(status, after: stopStart.map { .now - $0 } ?? .zero)
+    }
+
+    /// Whether a process that ends this long after a stop was requested has not failed. Many programs exit with an error at SIGTERM.
+    /// One that does so much later has gone on with its work.
+    static func isPartOfStop(_ status: ExitStatus, after time: Duration) -> Bool {
+        if status.code == 0 || status.isCaused(by: signalsOfStop) { return true }
+        if case .killed = status { return false }
+        return time <= usualStopTime
     }
 
     private mutating func waitForProgram() -> ExitStatus {

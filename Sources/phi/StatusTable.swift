@@ -40,7 +40,9 @@ struct StatusTable {
         guard let level, let state = NodeStatus.State(rawValue: level.state) else { return "-".padded(to: 34) }
         let isLate = node.late == true && (state == .trusted || state == .learning)
         let time =
-            level.secondsLeft.map { "\(max(0, $0).formattedDuration) left" }
+            level.secondsLeft.map { max(0, $0).formattedDuration }.map {
+                state == .left ? "due back in \($0)" : "\($0) left"
+            }
             ?? level.since.map { "since \(times.format($0))" }
         let colour: Colour =
             switch state {

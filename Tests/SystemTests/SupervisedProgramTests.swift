@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ChildProcesses
+
 extension SystemTests {
     @Suite struct `A program under phi beat` {
         /// Prints "up", and after SIGTERM "draining". It then ends with status 7 when the file `drained` exists.
@@ -149,6 +151,27 @@ extension SystemTests {
                 #expect(try await beat.exit() == 0)
                 #expect(beat.output == ["done"])
             }
+        }
+
+        @Test func `leaves when a stop has ended it, although another process ignores the stop`() async throws {
+            try await TestBed.run { bed in
+                let detector = try await bed.detector()
+                let watch = try await bed.watch(detector)
+                let program = "(trap '' TERM; echo up; until [ -e done ]; do sleep 0.05; done) & exec sleep 600"
+                let beat = try bed.hourlyBeat("n", to: detector, ["--", "sh", "-c", program])
+                try await watch.events("its first heartbeat") { $0.transition?.node == "n" }
+                _ = try await beat.line("its start")
+                beat.terminate()
+                try await watch.transition(of: "n", to: .left)
+                try bed.write("", to: "done")
+                #expect(try await beat.exit() == 0)
+            }
+        }
+
+        @Test func `has failed if it exits with an error long after a stop`() {
+            #expect(SupervisorRun.isPartOfStop(.exited(1), after: .seconds(8)))
+            #expect(!SupervisorRun.isPartOfStop(.exited(1), after: .seconds(3600)))
+            #expect(SupervisorRun.isPartOfStop(.exited(143), after: .seconds(3600)))
         }
 
         @Test func `ends when phi beat is killed, even if it ignores SIGTERM`() async throws {

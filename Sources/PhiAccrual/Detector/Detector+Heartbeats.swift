@@ -216,8 +216,13 @@ extension Detector {
         let step = node.sequence.distance(toNewer: heartbeat.sequence)
         node.missing += step - 1
         let expected = nodes.models[slot].expectedGap
+        let followsRepetition = node.mayFollowRepetition(heartbeat, silence: silence)
         node.senderLate = Self.senderLateness(heartbeat, after: node, step: step, expected: expected)
-        if isExempt(slot, node, silence: silence) {
+        if followsRepetition {
+            nodes.models[slot].begin(announcedInterval: heartbeat.announcedInterval)
+            noteAnnouncement(heartbeat.announcedInterval, slot, &node)
+            updateLevels(slot, after: nil)
+        } else if isExempt(slot, node, silence: silence) {
             nodes.models[slot].skip(silence)
             noteAnnouncement(heartbeat.announcedInterval, slot, &node)
             updateLevels(slot, after: nil)

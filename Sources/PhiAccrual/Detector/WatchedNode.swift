@@ -81,6 +81,13 @@ struct WatchedNode: Sendable {
         return ShortFloat(Float(heartbeat.announcedInterval)) == announcedInterval
     }
 
+    /// Whether a heartbeat ends the first gap of a young node far too soon. The one before was then sent earlier, and repeated when the
+    /// detector subscribed. As a gap, the rest of that interval would make the node's timeouts too short.
+    func mayFollowRepetition(_ heartbeat: Heartbeat, silence: Int64) -> Bool {
+        let isFirstGap = senderLate == nil && lastSent != nil && confirmations < Self.establishedHeartbeats
+        return isFirstGap && silence < heartbeat.announcedInterval / 4 * 3
+    }
+
     /// Applies only the number of a fresh heartbeat that arrived at the same instant as the one before and changes no
     /// verdict, so that no heartbeat counts as missing. Returns false if the heartbeat must be applied in full.
     mutating func coalesce(_ heartbeat: Heartbeat, at now: Int64) -> Bool {

@@ -13,6 +13,7 @@ struct NaiveDetector {
         var sequence: UInt32 = 0
         var heard = 0
         var hasLeft = false
+        var isFirstGap = false
         var suspectedAt: Set<Int> = []  // levels
         /// The last heartbeat of a contending sender, and how many arrived in order since the node itself was heard.
         var contender: (last: Heartbeat, inOrder: Int, isReplay: Bool)?
@@ -175,12 +176,18 @@ struct NaiveDetector {
         case .discarded: return
         case .next where !node.hasLeft:
             let step = Int64(heartbeat.sequence &- node.sequence)
-            node.model.observe(Arrival(gap: now - (node.arrival ?? now), step: step))
+            let gap = now - (node.arrival ?? now)
+            if node.isFirstGap, gap < heartbeat.announcedInterval / 4 * 3 {
+                node.model.begin(announcedInterval: heartbeat.announcedInterval)
+            } else {
+                node.model.observe(Arrival(gap: gap, step: step))
+            }
+            node.isFirstGap = false
             node.contender?.inOrder = 0
             node.accepted = [heartbeat] + node.accepted.dropFirst()
         case .next, .first:
             node.model.begin(announcedInterval: heartbeat.announcedInterval)
-            node.contender = nil
+            (node.contender, node.isFirstGap) = (nil, true)
             node.accepted = [heartbeat] + node.accepted.prefix(1)
         }
         (node.postponements, node.postponed) = (0, [:])

@@ -59,4 +59,13 @@ import Testing
         }
         #expect(late.alarms.isEmpty)
     }
+
+    @Test(arguments: [300, 800, 999] as [Int64])
+    func `does not shorten the interval of a young node`(milliseconds: Int64) throws {
+        var observer = try Observer()
+        observer.receive(1, late: .milliseconds(milliseconds))
+        observer.receive(2)
+        let status = observer.detector.status(of: .named("n"), at: Instant(nanoseconds: .seconds(2)))
+        #expect(status?.expected == .seconds(1) && status?.samples == 0)
+    }
 }
