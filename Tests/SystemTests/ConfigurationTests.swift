@@ -81,6 +81,7 @@ extension SystemTests {
                           share: 0.5  # default
                           min_excess: 5  # phi.yaml:14
                           max_duration: 30s  # default
+                          reconnection_time: 5s  # default
                         on_close: 2x  # default
                         damping: off  # default
                         trust_again_after: 1  # default

@@ -132,7 +132,8 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let free = "tcp://127.0.0.1:*"
                 let detector = try bed.phi(
-                    "detect", "--log", "json", "--heartbeats", free, "--events", free, "--control", free)
+                    "detect", "--log", "json", "--heartbeats", free, "--events", free, "--control", free, "--http",
+                    "off")
                 _ = try await detector.note("ready") { $0.contains("\"ready\"") }
                 detector.terminate()
                 #expect(try await detector.exit() == 0)

@@ -29,6 +29,7 @@ extension SystemTests {
                     unset.first?.hasPrefix("Level suspect: the effective policy is now phi=100000 (option).") == true,
                     "\(unset)")
                 // Setting and unsetting the policy are published too.
+                try await watch.notice("unset")
                 let codes = watch.events.compactMap { event in
                     if case .notice(let notice) = event { notice.kind == .tune ? notice.code : nil } else { nil }
                 }
