@@ -15,6 +15,8 @@ import Testing
     private static let count = Soak.isFull ? 20_000 : 2000
     /// Seeds that failed once, in scenarios in which nothing is planned.
     private static let kept: [UInt64] = [49_023_392, 1_000_014_937]
+    /// The same with all faults: holds of a group and of all nodes took turns.
+    private static let keptWithLives: [UInt64] = [9023, 22_310, 23_450]
 
     private static func scenario(seed: UInt64) -> String {
         var lines = faults(seed: seed)
@@ -147,7 +149,7 @@ import Testing
     {
         let first = try Soak.faults.seed(short: 1)
         let failures = try await withThrowingTaskGroup(of: (UInt64, [String]).self) { group in
-            for seed in Self.kept + (0..<Self.count).map({ first &+ UInt64($0) }) {
+            for seed in Self.kept + Self.keptWithLives + (0..<Self.count).map({ first &+ UInt64($0) }) {
                 group.addTask { (seed, try Self.mistakes(seed: seed)) }
             }
             return try await group.reduce(into: [(UInt64, [String])]()) { if !$1.1.isEmpty { $0.append($1) } }

@@ -223,10 +223,16 @@ extension Detector {
                 && detector.rules(slot).hold != nil && detector.isOverdue(slot, at: now)
                 && !detector.isUnheld(slot, at: now)
             guard isSilent || node.flags.contains(.held) else { return }
-            // Another hold may still cover the node, but no silence is held for longer than one hold may last.
-            guard phase == .expired || detector.holds.heldUntil(node) <= now else { return }
+            var until = isReconnecting ? detector.reconnected(slot, hold, at: now) : now
+            // Another hold may still cover the node, but no silence is held for longer than the first of them may last. Otherwise
+            // holds of its group and of all nodes could take turns for ever.
+            let covered = detector.holds.heldUntil(node)
+            if phase != .expired, covered > now {
+                let began = detector.holds.began(hold.scope == nil ? node.group : nil) ?? .min
+                guard node.flags.contains(.held), began > hold.began else { return }
+                until = max(until, min(covered, hold.until))
+            }
             detector.nodes[slot].flags.formUnion([.exempt, .wasHeld])
-            let until = isReconnecting ? detector.reconnected(slot, hold, at: now) : now
             detector.endHold(slot, hold, until: until, at: now)
         }
     }
