@@ -1,14 +1,16 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// CI sets PHI_WARNINGS_AS_ERRORS. A user's newer compiler may emit warnings that ours does not.
-let strict: [SwiftSetting] =
-    Context.environment["PHI_WARNINGS_AS_ERRORS"] == nil ? [] : [.treatAllWarnings(as: .error)]
-
-// Tests replay and simulate millions of heartbeats. `tools/test` sets PHI_OPTIMIZE_TESTS, and the modules that compute are then
-// optimised in debug builds, too. Without it there are no unsafe flags, which would keep other packages from using this one.
-let computing: [SwiftSetting] =
-    strict + (Context.environment["PHI_OPTIMIZE_TESTS"] == nil ? [] : [.unsafeFlags(["-O"])])
+/// The folders of `Sources` and of `Tests`. An area imports only itself and the areas above it, and `clients` and `analysis` do not
+/// import each other. `tools/tidy` checks that.
+enum Area: String {
+    case base = "Base"
+    case core = "Core"
+    case clients = "Clients"
+    case analysis = "Analysis"
+    case services = "Services"
+    case programs = "Programs"
+}
 
 // On Debian, pkg-config's flags for libzmq name folders that make SwiftPM print warnings at each build, and the library
 // is on the default paths anyway. Homebrew's library is not, so other platforms use pkg-config.
@@ -20,9 +22,223 @@ let computing: [SwiftSetting] =
     let pkgConfigOfSodium: String? = "libsodium"
 #endif
 
-// Lets libzmq find the function of `CRandomFill`. Only for the programs: the libraries must have no unsafe flags.
-let exportingRandomFill: [LinkerSetting] = [
-    .unsafeFlags(["-Xlinker", "--export-dynamic-symbol=_ZnwmRKSt9nothrow_t"], .when(platforms: [.linux]))
+let base: [Target] = [
+    .cLibrary("CZeroMQ", pkgConfig: pkgConfigOfZeroMQ, [.apt(["libzmq3-dev"]), .brew(["zeromq"])]),
+    .cLibrary("CSodium", pkgConfig: pkgConfigOfSodium, [.apt(["libsodium-dev"]), .brew(["libsodium"])]),
+    .cLibrary("CZlib", [.apt(["zlib1g-dev"])]),
+    .cLibrary("CCurl", [.apt(["libcurl4-openssl-dev"]), .brew(["curl"])]),
+    .cLibrary("CAres", [.apt(["libc-ares-dev"]), .brew(["c-ares"])]),
+    .cLibrary("CLinux"),
+    .cLibrary("CPrefetch"),
+    .cLibrary("CMath"),
+    .module(.base, "BinaryCoding", settings: .computing),
+    // What differs between operating systems.
+    .module(.base, "Platform", ["CLinux"], folder: "Platform/System"),
+    .target(name: "CRandomFill", path: "Sources/Base/Platform/CRandomFill"),
+    .module(.base, "PlatformFoundation", folder: "Platform/Foundation"),
+    .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
+    .module(.base, "EventLoop", ["CSodium", "CZeroMQ", "PhiAccrual", "Platform", "ZeroMQ"]),
+    .module(.base, "ChildProcesses", ["HeartbeatProtocol", "PhiAccrual", "Platform", "PlatformFoundation"]),
+]
+
+let core: [Target] = [
+    .module(.core, "PhiAccrual", ["BinaryCoding", "CMath", "CPrefetch"], settings: .computing),
+    .module(.core, "HeartbeatProtocol", ["CSodium", "PhiAccrual", "Platform", "PlatformFoundation"]),
+    .module(.core, "Gossip", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual"], settings: .computing),
+    .module(.core, "Probes", ["PhiAccrual"]),
+    // The files in `Network` are embedded.
+    .target(
+        name: "NetworkProfiles", dependencies: ["PhiAccrual", "PlatformFoundation"], path: "Models",
+        exclude: ["Lifecycle", "README.md"], resources: [.embedInCode("Network")], swiftSettings: .strict),
+]
+
+let clients: [Target] = [
+    .module(.clients, "HeartbeatPublisher", ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "ZeroMQ"]),
+    .module(.clients, "PhiClient", ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "ZeroMQ"], settings: .computing),
+    .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .serviceLifecycle]),
+    .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle]),
+    .module(
+        .clients, "LoadGenerator", ["EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ZeroMQ"]),
+]
+
+let analysis: [Target] = [
+    .module(.analysis, "Traces", ["CZlib", "Platform"]),
+    .module(.analysis, "Recordings", ["BinaryCoding", "CZlib", "PhiAccrual", "Platform", "Traces"]),
+    .module(
+        .analysis, "Evaluation", ["BinaryCoding", "CMath", "PhiAccrual", "Platform", "Recordings", "Traces"],
+        settings: .computing),
+    .module(
+        .analysis, "Comparison", ["CMath", "Evaluation", "PhiAccrual", "Recordings", "Traces"], settings: .computing),
+    .module(
+        .analysis, "ProfileFitting",
+        ["CMath", "Comparison", "CSodium", "NetworkProfiles", "PhiAccrual", "Platform", "Recordings", "Traces"]),
+    .module(.analysis, "Simulation", ["CMath", "Evaluation", "PhiAccrual", .heap], settings: .computing),
+    .module(
+        .analysis, "GossipSimulation", ["CMath", "Evaluation", "Gossip", "HeartbeatProtocol", "PhiAccrual", .heap],
+        settings: .computing),
+    .module(
+        .analysis, "Planning",
+        [
+            "Charts", "CMath", "Evaluation", "Gossip", "GossipSimulation", "HeartbeatProtocol", "PhiAccrual",
+            "Simulation", "Traces",
+        ], settings: .computing),
+    .module(.analysis, "Charts", ["CMath"]),
+    .module(.analysis, "ArrivalReport", ["Charts", "CMath", "Evaluation", "HeartbeatProtocol", "PhiAccrual"]),
+    .module(
+        .analysis, "ComparisonReport",
+        ["ArrivalReport", "Charts", "Comparison", "Evaluation", "HeartbeatProtocol", "PhiAccrual"]),
+]
+
+let services: [Target] = [
+    .module(.services, "Roles", ["CSodium", "HeartbeatProtocol", "PhiAccrual", "Platform", "ZeroMQ"]),
+    .module(
+        .services, "ReceivingService",
+        ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "Roles", "ZeroMQ", .logging, .serviceLifecycle]),
+    // Not `Configuration`: swift-configuration has a module of that name, and many packages depend on it.
+    .module(
+        .services, "PhiConfiguration",
+        ["HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Platform", "Probes", "Roles", "ZeroMQ", .yams]),
+    .module(
+        .services, "StateStore",
+        ["BinaryCoding", "CZlib", "HeartbeatProtocol", "PhiAccrual", "Platform", .deque, .grdb]),
+    .module(
+        .services, "DetectorService",
+        [
+            "BinaryCoding", "Evaluation", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiConfiguration",
+            "Platform", "PlatformFoundation", "ReceivingService", "Recordings", "Roles", "StateStore", "ZeroMQ", .deque,
+            .logging, .serviceLifecycle,
+        ]),
+    .module(
+        .services, "DetectorHTTP",
+        [
+            "ArrivalReport", "Charts", "DetectorService", "Evaluation", "EventLoop", "HeartbeatProtocol", "PhiAccrual",
+            "PhiConfiguration", "Platform", "ReceivingService", "Roles", .httpTypes, .hummingbird, .logging, .nioCore,
+            .nioHTTPTypes, .nioPosix,
+        ], exclude: ["Page"], plugins: ["EmbedPage"]),
+    .module(
+        .services, "DetectorCluster",
+        [
+            "CCurl", "DetectorService", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "PhiConfiguration",
+            "Platform", "PlatformFoundation", "ReceivingService", .deque, .logging, .serviceLifecycle,
+        ]),
+    .module(
+        .services, "HeartbeatRelay",
+        [
+            "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "ReceivingService", "ZeroMQ", .logging,
+            .serviceLifecycle,
+        ]),
+    .module(
+        .services, "Prober",
+        [
+            "CAres", "CCurl", "ChildProcesses", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual",
+            "Platform", "Probes", "ReceivingService", "ZeroMQ", .logging, .serviceLifecycle,
+        ]),
+    .module(
+        .services, "GossipService",
+        [
+            "EventLoop", "Gossip", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ReceivingService", "Roles",
+            "ZeroMQ", .logging, .serviceLifecycle,
+        ]),
+    .plugin(name: "EmbedPage", capability: .buildTool(), path: "Sources/Services/EmbedPage"),
+]
+
+let programs: [Target] = [
+    .module(
+        .programs, "CommandSupport",
+        ["ChildProcesses", "EventLoop", "PhiAccrual", "Platform", "ZeroMQ", .argumentParser, .unixSignals]),
+    .module(
+        .programs, "NodeCommands",
+        [
+            "ChildProcesses", "CommandSupport", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "Platform",
+            "ZeroMQ", .argumentParser,
+        ]),
+    .program(
+        "phi",
+        [
+            "ArrivalReport", "ChildProcesses", "CommandSupport", "Comparison", "ComparisonReport", "DetectorCluster",
+            "DetectorHTTP", "DetectorService", "Evaluation", "EventLoop", "Gossip", "GossipService", "GossipSimulation",
+            "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
+            "NodeCommands", "PhiAccrual", "PhiClient", "PhiConfiguration", "Planning", "Platform", "Prober", "Probes",
+            "ProfileFitting", "ReceivingService", "Recordings", "Roles", "Simulation", "Traces", "ZeroMQ",
+            .argumentParser, .logging, .serviceLifecycle, .unixSignals,
+        ]),
+    .program("phi-beat", ["CommandSupport", "HeartbeatProtocol", "NodeCommands", .argumentParser]),
+]
+
+// Only ZeroMQTests, EventLoopTests, HeartbeatRelayTests, DetectorServiceTests, and SystemTests use real sockets.
+let tests: [Target] = [
+    .target(
+        name: "TestSupport", dependencies: ["CZlib", "PhiAccrual"], path: "Tests/TestSupport", swiftSettings: .strict),
+    .target(
+        name: "SocketTestSupport", dependencies: ["ZeroMQ"], path: "Tests/SocketTestSupport", swiftSettings: .strict),
+    .tests(.base, "BinaryCodingTests", ["BinaryCoding"]),
+    .tests(.base, "EventLoopTests", ["EventLoop", "PhiAccrual", "SocketTestSupport", "ZeroMQ"]),
+    .tests(.base, "ZeroMQTests", ["EventLoop", "Platform", "SocketTestSupport", "ZeroMQ"]),
+    .tests(.core, "GossipTests", ["Gossip", "GossipSimulation", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual"]),
+    .tests(.core, "HeartbeatProtocolTests", ["HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
+    .tests(.core, "NetworkProfilesTests", ["NetworkProfiles", "PhiAccrual"]),
+    .tests(
+        .core, "PhiAccrualTests", ["BinaryCoding", "PhiAccrual", "TestSupport"], exclude: ["Golden", "References"]),
+    .tests(.core, "ProbesTests", ["PhiAccrual", "Probes"]),
+    .tests(.clients, "HeartbeatPublisherTests", ["HeartbeatPublisher"]),
+    .tests(.clients, "LoadGeneratorTests", ["LoadGenerator", "PhiAccrual"]),
+    .tests(.clients, "PhiClientTests", ["HeartbeatProtocol", "PhiAccrual", "PhiClient"]),
+    .tests(.analysis, "ChartsTests", ["Charts", "PhiAccrual", "TestSupport"]),
+    .tests(
+        .analysis, "ComparisonReportTests",
+        ["ArrivalReport", "Comparison", "ComparisonReport", "Evaluation", "PhiAccrual", "TestSupport"]),
+    .tests(
+        .analysis, "ComparisonTests",
+        ["Comparison", "NetworkProfiles", "PhiAccrual", "PhiConfiguration", "Recordings", "TestSupport", "Traces"]),
+    .tests(
+        .analysis, "EvaluationTests",
+        ["BinaryCoding", "Evaluation", "PhiAccrual", "Recordings", "TestSupport", "Traces"], exclude: ["Fixtures"]),
+    .tests(
+        .analysis, "PlanningTests", ["Comparison", "NetworkProfiles", "PhiAccrual", "Planning", "Simulation", "Traces"]),
+    .tests(
+        .analysis, "ProfileFittingTests",
+        ["NetworkProfiles", "PhiAccrual", "ProfileFitting", "Recordings", "TestSupport"]),
+    .tests(
+        .analysis, "RecordingsTests", ["BinaryCoding", "PhiAccrual", "Recordings", "TestSupport", "Traces"],
+        exclude: ["Golden"]),
+    .tests(
+        .analysis, "SimulationTests", ["NetworkProfiles", "PhiAccrual", "Simulation", "TestSupport"],
+        exclude: ["Scenarios"]),
+    .tests(.analysis, "TracesTests", ["CZlib", "Traces"], exclude: ["Fixtures"]),
+    .tests(
+        .services, "ConfigurationTests",
+        ["HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "PhiConfiguration", "Probes"]),
+    .tests(
+        .services, "DetectorClusterTests", ["DetectorCluster", "DetectorService", "HeartbeatProtocol", "PhiAccrual"]),
+    .tests(
+        .services, "DetectorHTTPTests",
+        ["DetectorHTTP", "DetectorService", "HeartbeatProtocol", "PhiAccrual", "PhiConfiguration", "TestSupport"],
+        exclude: ["Golden"]),
+    .tests(
+        .services, "DetectorServiceTests",
+        [
+            "DetectorService", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatPublisherLifecycle",
+            "PhiAccrual", "PhiClient", "PhiClientLifecycle", "PhiConfiguration", "Platform", "ReceivingService",
+            "Recordings", "Roles", "StateStore", "TestSupport", "ZeroMQ", .logging, .serviceLifecycle,
+        ]),
+    .tests(
+        .services, "HeartbeatRelayTests",
+        [
+            "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "PhiAccrual", "ReceivingService",
+            "TestSupport", "ZeroMQ", .logging,
+        ]),
+    .tests(.services, "RolesTests", ["HeartbeatProtocol", "PhiAccrual", "Roles", "ZeroMQ"]),
+    .tests(
+        .services, "StateStoreTests",
+        ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "StateStore", "TestSupport", .grdb],
+        exclude: ["Golden"]),
+    .tests(
+        .programs, "SystemTests",
+        [
+            "BinaryCoding", "ChildProcesses", "Comparison", "HeartbeatProtocol", "NetworkProfiles", "phi", "PhiAccrual",
+            "PhiClient", "PhiConfiguration", "Platform", "Recordings", "Simulation", "StateStore", "TestSupport",
+            "ZeroMQ",
+        ], exclude: ["Scripts"]),
 ]
 
 let package = Package(
@@ -52,393 +268,7 @@ let package = Package(
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     ],
-    targets: [
-        // C libraries.
-        .systemLibrary(
-            name: "CZeroMQ", pkgConfig: pkgConfigOfZeroMQ,
-            providers: [.apt(["libzmq3-dev"]), .brew(["zeromq"])]),
-        .systemLibrary(
-            name: "CSodium", pkgConfig: pkgConfigOfSodium,
-            providers: [.apt(["libsodium-dev"]), .brew(["libsodium"])]),
-        .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
-        .systemLibrary(name: "CCurl", providers: [.apt(["libcurl4-openssl-dev"]), .brew(["curl"])]),
-        .systemLibrary(name: "CAres", providers: [.apt(["libc-ares-dev"]), .brew(["c-ares"])]),
-        .systemLibrary(name: "CLinux"),
-        .systemLibrary(name: "CPrefetch"),
-        .systemLibrary(name: "CMath"),
-
-        // What differs between operating systems.
-        .target(name: "Platform", dependencies: ["CLinux"], path: "Sources/Platform/System", swiftSettings: strict),
-        .target(name: "CRandomFill", path: "Sources/Platform/CRandomFill"),
-        .target(name: "PlatformFoundation", path: "Sources/Platform/Foundation", swiftSettings: strict),
-
-        // The algorithm and other pure code.
-        .target(name: "BinaryCoding", swiftSettings: computing),
-        .target(name: "PhiAccrual", dependencies: ["BinaryCoding", "CMath", "CPrefetch"], swiftSettings: computing),
-        .target(
-            name: "HeartbeatProtocol", dependencies: ["PhiAccrual", "Platform", "PlatformFoundation", "CSodium"],
-            swiftSettings: strict),
-        .target(name: "Traces", dependencies: ["Platform", "CZlib"], swiftSettings: strict),
-
-        .target(
-            name: "Evaluation",
-            dependencies: ["BinaryCoding", "CMath", "PhiAccrual", "Platform", "Recordings", "Traces"],
-            swiftSettings: computing),
-
-        // Seeded nodes, networks, and faults, which drive the real detector in virtual time.
-        .target(
-            name: "Simulation",
-            dependencies: [
-                "CMath", "Evaluation", "PhiAccrual", .product(name: "HeapModule", package: "swift-collections"),
-            ],
-            swiftSettings: computing),
-
-        // What intervals, policies, and topologies cost and give, before anything is deployed.
-        .target(
-            name: "Planning",
-            dependencies: [
-                "Charts", "CMath", "Evaluation", "Gossip", "GossipSimulation", "HeartbeatProtocol", "PhiAccrual",
-                "Simulation", "Traces",
-            ],
-            swiftSettings: computing),
-
-        // Heartbeat counters that agents spread without a coordinator, and a cluster of them in virtual time.
-        .target(
-            name: "Gossip", dependencies: ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual"], swiftSettings: computing),
-        .target(
-            name: "GossipSimulation",
-            dependencies: [
-                "CMath", "Evaluation", "Gossip", "HeartbeatProtocol", "PhiAccrual",
-                .product(name: "HeapModule", package: "swift-collections"),
-            ],
-            swiftSettings: computing),
-
-        .target(
-            name: "Comparison", dependencies: ["CMath", "Evaluation", "PhiAccrual", "Recordings", "Traces"],
-            swiftSettings: computing),
-        .target(name: "Charts", dependencies: ["CMath"], swiftSettings: strict),
-        .target(
-            name: "ArrivalReport", dependencies: ["Charts", "CMath", "Evaluation", "HeartbeatProtocol", "PhiAccrual"],
-            swiftSettings: strict),
-        .target(
-            name: "ComparisonReport",
-            dependencies: ["ArrivalReport", "Charts", "Comparison", "Evaluation", "HeartbeatProtocol", "PhiAccrual"],
-            swiftSettings: strict),
-
-        // What is probed, and what the results mean.
-        .target(name: "Probes", dependencies: ["PhiAccrual"], swiftSettings: strict),
-
-        // Network profiles. The files in `Network` are embedded.
-        .target(
-            name: "NetworkProfiles", dependencies: ["PhiAccrual", "PlatformFoundation"], path: "Models",
-            exclude: ["Lifecycle", "README.md"],
-            resources: [.embedInCode("Network")], swiftSettings: strict),
-        .target(
-            name: "ProfileFitting",
-            dependencies: [
-                "CMath", "Comparison", "CSodium", "NetworkProfiles", "PhiAccrual", "Platform", "Recordings", "Traces",
-            ],
-            swiftSettings: strict),
-
-        // Sockets, and the threads that wait for them.
-        .target(name: "ZeroMQ", dependencies: ["CRandomFill", "CZeroMQ", "Platform"], swiftSettings: strict),
-        .target(
-            name: "EventLoop", dependencies: ["CSodium", "CZeroMQ", "PhiAccrual", "Platform", "ZeroMQ"],
-            swiftSettings: strict),
-
-        // Who may do what: role files, and the rights of keys and tokens.
-        .target(
-            name: "Roles", dependencies: ["CSodium", "HeartbeatProtocol", "PhiAccrual", "Platform", "ZeroMQ"],
-            swiftSettings: strict),
-
-        // The state that survives restarts, and the configuration read at the start.
-        .target(
-            name: "StateStore",
-            dependencies: [
-                "BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "CZlib",
-                .product(name: "DequeModule", package: "swift-collections"),
-                .product(name: "GRDB", package: "GRDB.swift"),
-            ],
-            swiftSettings: strict),
-        // Not `Configuration`: swift-configuration has a module of that name, and many packages depend on it.
-        .target(
-            name: "PhiConfiguration",
-            dependencies: [
-                "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Platform", "Probes", "ZeroMQ", "Roles",
-                .product(name: "Yams", package: "Yams"),
-            ],
-            path: "Sources/Configuration",
-            swiftSettings: strict),
-        // Recordings of everything that a detector received.
-        .target(
-            name: "Recordings", dependencies: ["BinaryCoding", "PhiAccrual", "Platform", "Traces", "CZlib"],
-            swiftSettings: strict),
-
-        // The shells: threads, processes, and the command line.
-        .target(
-            name: "HeartbeatPublisher",
-            dependencies: ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "ZeroMQ"],
-            swiftSettings: strict),
-        .target(
-            name: "PhiClient", dependencies: ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "ZeroMQ"],
-            swiftSettings: computing),
-        .target(
-            name: "HeartbeatPublisherLifecycle",
-            dependencies: [
-                "HeartbeatPublisher", .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict),
-        .target(
-            name: "PhiClientLifecycle",
-            dependencies: ["PhiClient", .product(name: "ServiceLifecycle", package: "swift-service-lifecycle")],
-            swiftSettings: strict),
-        .target(
-            name: "LoadGenerator",
-            dependencies: ["EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ZeroMQ"],
-            swiftSettings: strict),
-        .target(
-            name: "ChildProcesses",
-            dependencies: ["HeartbeatProtocol", "PhiAccrual", "Platform", "PlatformFoundation"],
-            swiftSettings: strict),
-        // What the relay and the detector share as services that receive heartbeats.
-        .target(
-            name: "ReceivingService",
-            dependencies: [
-                "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "ZeroMQ", "Roles",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict),
-        .target(
-            name: "HeartbeatRelay",
-            dependencies: [
-                "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "ReceivingService", "ZeroMQ",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict),
-        .target(
-            name: "Prober",
-            dependencies: [
-                "CAres", "CCurl", "ChildProcesses", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher",
-                "PhiAccrual", "Platform", "Probes", "ReceivingService", "ZeroMQ",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict),
-        .target(
-            name: "DetectorService",
-            dependencies: [
-                "BinaryCoding", "Evaluation", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform",
-                "ReceivingService", "Recordings", "StateStore", "PhiConfiguration", "ZeroMQ", "Roles",
-                .product(name: "DequeModule", package: "swift-collections"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict),
-        .target(
-            name: "GossipService",
-            dependencies: [
-                "EventLoop", "Gossip", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ReceivingService",
-                "ZeroMQ", "Roles",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict),
-        .target(
-            name: "DetectorHTTP",
-            dependencies: [
-                "PhiConfiguration", "DetectorService", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform",
-                "ArrivalReport", "Charts", "Evaluation", "ReceivingService", "Roles",
-                .product(name: "HTTPTypes", package: "swift-http-types"),
-                .product(name: "HummingbirdCore", package: "hummingbird"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTPTypes", package: "swift-nio-extras"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            exclude: ["Page"], swiftSettings: strict, plugins: ["EmbedPage"]),
-        .target(
-            name: "DetectorCluster",
-            dependencies: [
-                "CCurl", "DetectorService", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient",
-                "PhiConfiguration",
-                "Platform", "PlatformFoundation", "ReceivingService",
-                .product(name: "DequeModule", package: "swift-collections"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict),
-        .plugin(name: "EmbedPage", capability: .buildTool(), path: "Sources/EmbedPage"),
-
-        // The two programs, and what they share.
-        .target(
-            name: "CommandSupport",
-            dependencies: [
-                "ChildProcesses", "PhiAccrual", "Platform", "ZeroMQ", "EventLoop",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-                .product(name: "UnixSignals", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict),
-        .target(
-            name: "NodeCommands",
-            dependencies: [
-                "ChildProcesses", "CommandSupport", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "Platform",
-                "ZeroMQ",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            swiftSettings: strict),
-        .executableTarget(
-            name: "phi-beat",
-            dependencies: [
-                "CommandSupport", "HeartbeatProtocol", "NodeCommands",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            swiftSettings: strict, linkerSettings: exportingRandomFill),
-        .executableTarget(
-            name: "phi",
-            dependencies: [
-                "ChildProcesses", "Comparison", "ComparisonReport", "DetectorService", "Evaluation", "EventLoop",
-                "ArrivalReport", "CommandSupport", "DetectorHTTP", "Gossip", "GossipService", "GossipSimulation",
-                "NodeCommands", "DetectorCluster",
-                "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
-                "PhiAccrual", "PhiClient", "Planning", "Platform", "Prober", "Probes", "ProfileFitting",
-                "ReceivingService", "Recordings",
-                "Simulation",
-                "PhiConfiguration", "Traces", "ZeroMQ", "Roles",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-                .product(name: "UnixSignals", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict, linkerSettings: exportingRandomFill),
-
-        // Tests. Only ZeroMQTests, EventLoopTests, HeartbeatRelayTests, DetectorServiceTests, and SystemTests use
-        // real sockets.
-        .target(
-            name: "TestSupport", dependencies: ["PhiAccrual", "CZlib"], path: "Tests/TestSupport",
-            swiftSettings: strict),
-        .target(
-            name: "SocketTestSupport", dependencies: ["ZeroMQ"], path: "Tests/SocketTestSupport",
-            swiftSettings: strict),
-        .testTarget(
-            name: "RolesTests", dependencies: ["HeartbeatProtocol", "PhiAccrual", "Roles", "ZeroMQ"],
-            swiftSettings: strict),
-        .testTarget(name: "BinaryCodingTests", dependencies: ["BinaryCoding"], swiftSettings: strict),
-        .testTarget(
-            name: "PhiAccrualTests", dependencies: ["BinaryCoding", "PhiAccrual", "TestSupport"],
-            exclude: ["Golden", "References"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "HeartbeatProtocolTests", dependencies: ["HeartbeatProtocol", "PhiAccrual", "TestSupport"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "TracesTests", dependencies: ["Traces", "CZlib"], exclude: ["Fixtures"], swiftSettings: strict),
-        .testTarget(
-            name: "EvaluationTests",
-            dependencies: ["BinaryCoding", "Evaluation", "PhiAccrual", "Recordings", "Traces", "TestSupport"],
-            exclude: ["Fixtures"], swiftSettings: strict),
-        .testTarget(
-            name: "ComparisonTests",
-            dependencies: [
-                "Comparison", "PhiConfiguration", "NetworkProfiles", "PhiAccrual", "Recordings", "Traces",
-                "TestSupport",
-            ],
-            swiftSettings: strict),
-        .testTarget(
-            name: "SimulationTests",
-            dependencies: ["NetworkProfiles", "PhiAccrual", "Simulation", "TestSupport"],
-            exclude: ["Scenarios"], swiftSettings: strict),
-        .testTarget(name: "ProbesTests", dependencies: ["PhiAccrual", "Probes"], swiftSettings: strict),
-        .testTarget(
-            name: "HeartbeatPublisherTests", dependencies: ["HeartbeatPublisher"], swiftSettings: strict),
-        .testTarget(
-            name: "PlanningTests",
-            dependencies: ["Comparison", "NetworkProfiles", "PhiAccrual", "Planning", "Simulation", "Traces"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "GossipTests",
-            dependencies: ["Gossip", "GossipSimulation", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "NetworkProfilesTests", dependencies: ["NetworkProfiles", "PhiAccrual"], swiftSettings: strict),
-        .testTarget(
-            name: "ProfileFittingTests",
-            dependencies: ["NetworkProfiles", "PhiAccrual", "ProfileFitting", "Recordings", "TestSupport"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "ChartsTests", dependencies: ["Charts", "PhiAccrual", "TestSupport"], swiftSettings: strict),
-        .testTarget(
-            name: "ComparisonReportTests",
-            dependencies: [
-                "ArrivalReport", "Comparison", "ComparisonReport", "Evaluation", "PhiAccrual", "TestSupport",
-            ],
-            swiftSettings: strict),
-        .testTarget(
-            name: "StateStoreTests",
-            dependencies: [
-                "BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "StateStore", "TestSupport",
-                .product(name: "GRDB", package: "GRDB.swift"),
-            ],
-            exclude: ["Golden"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConfigurationTests", dependencies: ["PhiConfiguration", "NetworkProfiles", "PhiAccrual", "Probes"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "RecordingsTests",
-            dependencies: ["BinaryCoding", "PhiAccrual", "Recordings", "TestSupport", "Traces"], exclude: ["Golden"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "ZeroMQTests", dependencies: ["EventLoop", "SocketTestSupport", "ZeroMQ"], swiftSettings: strict),
-        .testTarget(
-            name: "EventLoopTests", dependencies: ["EventLoop", "PhiAccrual", "SocketTestSupport", "ZeroMQ"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "PhiClientTests", dependencies: ["PhiClient", "HeartbeatProtocol", "PhiAccrual"],
-            swiftSettings: strict),
-        .testTarget(name: "LoadGeneratorTests", dependencies: ["LoadGenerator", "PhiAccrual"], swiftSettings: strict),
-        .testTarget(
-            name: "HeartbeatRelayTests",
-            dependencies: [
-                "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "PhiAccrual",
-                "ReceivingService",
-                "TestSupport", "ZeroMQ",
-                .product(name: "Logging", package: "swift-log"),
-            ],
-            swiftSettings: strict),
-        .testTarget(
-            name: "DetectorServiceTests",
-            dependencies: [
-                "DetectorService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatPublisherLifecycle",
-                "PhiAccrual", "PhiClient", "PhiClientLifecycle", "Platform",
-                "ReceivingService", "Roles", "Recordings", "StateStore", "PhiConfiguration", "EventLoop", "TestSupport",
-                "ZeroMQ",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict),
-        .testTarget(
-            name: "DetectorClusterTests",
-            dependencies: ["DetectorCluster", "DetectorService", "HeartbeatProtocol", "PhiAccrual"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "DetectorHTTPTests",
-            dependencies: [
-                "PhiConfiguration", "DetectorHTTP", "DetectorService", "HeartbeatProtocol", "PhiAccrual", "TestSupport",
-            ],
-            exclude: ["Golden"], swiftSettings: strict),
-        .testTarget(
-            name: "SystemTests",
-            dependencies: [
-                "phi", "BinaryCoding", "ChildProcesses", "Comparison", "HeartbeatProtocol", "NetworkProfiles",
-                "PhiAccrual", "PhiClient",
-                "Recordings", "Simulation", "StateStore",
-                "PhiConfiguration", "TestSupport", "ZeroMQ",
-            ],
-            exclude: ["Scripts"],
-            swiftSettings: strict),
-    ],
+    targets: base + core + clients + analysis + services + programs + tests,
     swiftLanguageModes: [.v6]
 )
 
@@ -460,4 +290,67 @@ if Context.environment["PHI_BENCHMARKS"] != nil {
             name: "Service", dependencies: ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "ZeroMQ"],
             path: "tools/benchmarks/Service"),
     ]
+}
+
+extension Target {
+    /// - Parameter folder: In its area, if it is not the name.
+    static func module(
+        _ area: Area, _ name: String, _ dependencies: [Dependency] = [], folder: String? = nil,
+        settings: [SwiftSetting] = .strict, exclude: [String] = [], plugins: [PluginUsage]? = nil
+    ) -> Target {
+        .target(
+            name: name, dependencies: dependencies, path: "Sources/\(area.rawValue)/\(folder ?? name)",
+            exclude: exclude, swiftSettings: settings, plugins: plugins)
+    }
+
+    static func tests(_ area: Area, _ name: String, _ dependencies: [Dependency], exclude: [String] = []) -> Target {
+        .testTarget(
+            name: name, dependencies: dependencies, path: "Tests/\(area.rawValue)/\(name)", exclude: exclude,
+            swiftSettings: .strict)
+    }
+
+    static func program(_ name: String, _ dependencies: [Dependency]) -> Target {
+        // Lets libzmq find the function of `CRandomFill`. Only for the programs: the libraries must have no unsafe flags.
+        let exportingRandomFill: [LinkerSetting] = [
+            .unsafeFlags(["-Xlinker", "--export-dynamic-symbol=_ZnwmRKSt9nothrow_t"], .when(platforms: [.linux]))
+        ]
+        return .executableTarget(
+            name: name, dependencies: dependencies, path: "Sources/Programs/\(name)", swiftSettings: .strict,
+            linkerSettings: exportingRandomFill)
+    }
+
+    static func cLibrary(_ name: String, pkgConfig: String? = nil, _ providers: [SystemPackageProvider]? = nil)
+        -> Target
+    {
+        .systemLibrary(name: name, path: "Sources/Base/C/\(name)", pkgConfig: pkgConfig, providers: providers)
+    }
+}
+
+extension [SwiftSetting] {
+    /// CI sets PHI_WARNINGS_AS_ERRORS. A user's newer compiler may emit warnings that ours does not.
+    static var strict: Self {
+        Context.environment["PHI_WARNINGS_AS_ERRORS"] == nil ? [] : [.treatAllWarnings(as: .error)]
+    }
+
+    /// Tests replay and simulate millions of heartbeats. `tools/test` sets PHI_OPTIMIZE_TESTS, and the modules that compute are then
+    /// optimised in debug builds, too. Without it there are no unsafe flags, which would keep other packages from using this one.
+    static var computing: Self {
+        strict + (Context.environment["PHI_OPTIMIZE_TESTS"] == nil ? [] : [.unsafeFlags(["-O"])])
+    }
+}
+
+extension Target.Dependency {
+    static var argumentParser: Self { .product(name: "ArgumentParser", package: "swift-argument-parser") }
+    static var deque: Self { .product(name: "DequeModule", package: "swift-collections") }
+    static var grdb: Self { .product(name: "GRDB", package: "GRDB.swift") }
+    static var heap: Self { .product(name: "HeapModule", package: "swift-collections") }
+    static var httpTypes: Self { .product(name: "HTTPTypes", package: "swift-http-types") }
+    static var hummingbird: Self { .product(name: "HummingbirdCore", package: "hummingbird") }
+    static var logging: Self { .product(name: "Logging", package: "swift-log") }
+    static var nioCore: Self { .product(name: "NIOCore", package: "swift-nio") }
+    static var nioHTTPTypes: Self { .product(name: "NIOHTTPTypes", package: "swift-nio-extras") }
+    static var nioPosix: Self { .product(name: "NIOPosix", package: "swift-nio") }
+    static var serviceLifecycle: Self { .product(name: "ServiceLifecycle", package: "swift-service-lifecycle") }
+    static var unixSignals: Self { .product(name: "UnixSignals", package: "swift-service-lifecycle") }
+    static var yams: Self { .product(name: "Yams", package: "Yams") }
 }

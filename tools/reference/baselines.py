@@ -4,7 +4,7 @@
 Every detector keeps all it ever saw and computes from the beginning whenever it is asked: fractions for sums, mpmath
 (pip install mpmath) with 60 digits for logarithms and roots. Nothing here is shared with the Swift code but the papers.
 
-    tools/reference/baselines.py Tests/PhiAccrualTests/References
+    tools/reference/baselines.py Tests/Core/PhiAccrualTests/References
 
 writes baseline_arrivals.csv (the heartbeats of some invented nodes) and baseline_values.csv: after so many arrivals, how
 long until the node is suspected, and φ after some silence. Fields that a detector does not have are empty.

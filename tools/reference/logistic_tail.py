@@ -4,7 +4,7 @@
 Writes y and φ(y) = log10(1 + exp(y (1.5976 + 0.070566 y²))), computed with 60 digits by mpmath (pip install mpmath).
 Every y is a double, written so that reading it gives that double again; φ has 25 digits, more than a double holds.
 
-    tools/reference/logistic_tail.py > Tests/PhiAccrualTests/References/logistic_tail.csv
+    tools/reference/logistic_tail.py > Tests/Core/PhiAccrualTests/References/logistic_tail.csv
 """
 
 from mpmath import exp, log, log1p, mp, mpf, nstr

@@ -4,7 +4,7 @@
 Writes z and ln Q(z), Q(z) = P(Z > z), computed with 60 digits by mpmath (pip install mpmath). Every z is a double,
 written so that reading it gives that double again; ln Q has 25 digits, more than a double holds.
 
-    tools/reference/normal_tail.py > Tests/PhiAccrualTests/References/normal_tail.csv
+    tools/reference/normal_tail.py > Tests/Core/PhiAccrualTests/References/normal_tail.csv
 """
 
 import math

@@ -97,7 +97,7 @@ def record(run):
         print(f"  first paint of all cells after {seconds:.2f} s")
         run.expect(seconds < 2, "less than 2 s")
     page.goto("about:blank")
-    files = {path: get(detector.address, path)[1].encode() for path in ["/", *(f"/page/{file.name}" for file in (ROOT / "Sources/DetectorHTTP/Page").iterdir())]}
+    files = {path: get(detector.address, path)[1].encode() for path in ["/", *(f"/page/{file.name}" for file in (ROOT / "Sources/Services/DetectorHTTP/Page").iterdir())]}
     messages, end = {}, time.time() + 30
     for kind, data in Listener(detector, "view=fleet&tail=0"):
         messages.setdefault(kind, []).append(data)
