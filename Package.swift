@@ -31,19 +31,21 @@ let base: [Target] = [
     .cLibrary("CLinux"),
     .cLibrary("CPrefetch"),
     .cLibrary("CMath"),
+    .module(.base, "Basics", settings: .computing),
     .module(.base, "BinaryCoding", settings: .computing),
     // What differs between operating systems.
     .module(.base, "Platform", ["CLinux"], folder: "Platform/System"),
     .target(name: "CRandomFill", path: "Sources/Base/Platform/CRandomFill"),
     .module(.base, "PlatformFoundation", folder: "Platform/Foundation"),
     .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
-    .module(.base, "EventLoop", ["CSodium", "CZeroMQ", "PhiAccrual", "Platform", "ZeroMQ"]),
-    .module(.base, "ChildProcesses", ["HeartbeatProtocol", "PhiAccrual", "Platform", "PlatformFoundation"]),
+    .module(.base, "EventLoop", ["Basics", "CSodium", "CZeroMQ", "Platform", "ZeroMQ"]),
+    .module(.base, "ChildProcesses", ["Basics", "Platform", "PlatformFoundation"]),
 ]
 
 let core: [Target] = [
-    .module(.core, "PhiAccrual", ["BinaryCoding", "CMath", "CPrefetch"], settings: .computing),
-    .module(.core, "HeartbeatProtocol", ["CSodium", "PhiAccrual", "Platform", "PlatformFoundation"]),
+    .module(.core, "HeartbeatFormat", ["Basics", "CSodium", "PlatformFoundation"]),
+    .module(.core, "PhiAccrual", ["Basics", "BinaryCoding", "CMath", "CPrefetch"], settings: .computing),
+    .module(.core, "HeartbeatProtocol", ["Basics", "HeartbeatFormat", "PhiAccrual", "Platform", "PlatformFoundation"]),
     .module(.core, "Gossip", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual"], settings: .computing),
     .module(.core, "Probes", ["PhiAccrual"]),
     // The files in `Network` are embedded.
@@ -53,7 +55,7 @@ let core: [Target] = [
 ]
 
 let clients: [Target] = [
-    .module(.clients, "HeartbeatPublisher", ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "ZeroMQ"]),
+    .module(.clients, "HeartbeatPublisher", ["Basics", "EventLoop", "HeartbeatFormat", "Platform", "ZeroMQ"]),
     .module(.clients, "PhiClient", ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "ZeroMQ"], settings: .computing),
     .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .serviceLifecycle]),
     .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle]),
@@ -68,20 +70,16 @@ let analysis: [Target] = [
         .analysis, "Evaluation", ["BinaryCoding", "CMath", "PhiAccrual", "Platform", "Recordings", "Traces"],
         settings: .computing),
     .module(
-        .analysis, "Comparison", ["CMath", "Evaluation", "PhiAccrual", "Recordings", "Traces"], settings: .computing),
+        .analysis, "Comparison",
+        ["CMath", "CSodium", "Evaluation", "NetworkProfiles", "PhiAccrual", "Platform", "Recordings", "Traces"],
+        settings: .computing),
     .module(
-        .analysis, "ProfileFitting",
-        ["CMath", "Comparison", "CSodium", "NetworkProfiles", "PhiAccrual", "Platform", "Recordings", "Traces"]),
-    .module(.analysis, "Simulation", ["CMath", "Evaluation", "PhiAccrual", .heap], settings: .computing),
-    .module(
-        .analysis, "GossipSimulation", ["CMath", "Evaluation", "Gossip", "HeartbeatProtocol", "PhiAccrual", .heap],
+        .analysis, "Simulation", ["CMath", "Evaluation", "Gossip", "HeartbeatProtocol", "PhiAccrual", .heap],
         settings: .computing),
     .module(
         .analysis, "Planning",
-        [
-            "Charts", "CMath", "Evaluation", "Gossip", "GossipSimulation", "HeartbeatProtocol", "PhiAccrual",
-            "Simulation", "Traces",
-        ], settings: .computing),
+        ["Charts", "CMath", "Evaluation", "Gossip", "HeartbeatProtocol", "PhiAccrual", "Simulation", "Traces"],
+        settings: .computing),
     .module(.analysis, "Charts", ["CMath"]),
     .module(.analysis, "ArrivalReport", ["Charts", "CMath", "Evaluation", "HeartbeatProtocol", "PhiAccrual"]),
     .module(
@@ -145,24 +143,25 @@ let services: [Target] = [
 let programs: [Target] = [
     .module(
         .programs, "CommandSupport",
-        ["ChildProcesses", "EventLoop", "PhiAccrual", "Platform", "ZeroMQ", .argumentParser, .unixSignals]),
+        ["Basics", "ChildProcesses", "EventLoop", "Platform", "ZeroMQ", .argumentParser, .unixSignals]),
     .module(
         .programs, "NodeCommands",
         [
-            "ChildProcesses", "CommandSupport", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "Platform",
-            "ZeroMQ", .argumentParser,
+            "Basics", "ChildProcesses", "CommandSupport", "HeartbeatFormat", "HeartbeatPublisher", "Platform", "ZeroMQ",
+            .argumentParser,
         ]),
-    .program(
-        "phi",
+    .module(
+        .programs, "PhiCommands",
         [
             "ArrivalReport", "ChildProcesses", "CommandSupport", "Comparison", "ComparisonReport", "DetectorCluster",
-            "DetectorHTTP", "DetectorService", "Evaluation", "EventLoop", "Gossip", "GossipService", "GossipSimulation",
+            "DetectorHTTP", "DetectorService", "Evaluation", "EventLoop", "Gossip", "GossipService",
             "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
             "NodeCommands", "PhiAccrual", "PhiClient", "PhiConfiguration", "Planning", "Platform", "Prober", "Probes",
-            "ProfileFitting", "ReceivingService", "Recordings", "Roles", "Simulation", "Traces", "ZeroMQ",
-            .argumentParser, .logging, .serviceLifecycle, .unixSignals,
+            "ReceivingService", "Recordings", "Roles", "Simulation", "Traces", "ZeroMQ", .argumentParser, .logging,
+            .serviceLifecycle, .unixSignals,
         ]),
-    .program("phi-beat", ["CommandSupport", "HeartbeatProtocol", "NodeCommands", .argumentParser]),
+    .program("phi", ["CommandSupport", "PhiCommands"]),
+    .program("phi-beat", ["Basics", "CommandSupport", "NodeCommands", .argumentParser]),
 ]
 
 // Only ZeroMQTests, EventLoopTests, HeartbeatRelayTests, DetectorServiceTests, and SystemTests use real sockets.
@@ -174,7 +173,7 @@ let tests: [Target] = [
     .tests(.base, "BinaryCodingTests", ["BinaryCoding"]),
     .tests(.base, "EventLoopTests", ["EventLoop", "PhiAccrual", "SocketTestSupport", "ZeroMQ"]),
     .tests(.base, "ZeroMQTests", ["EventLoop", "Platform", "SocketTestSupport", "ZeroMQ"]),
-    .tests(.core, "GossipTests", ["Gossip", "GossipSimulation", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual"]),
+    .tests(.core, "GossipTests", ["Gossip", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Simulation"]),
     .tests(.core, "HeartbeatProtocolTests", ["HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
     .tests(.core, "NetworkProfilesTests", ["NetworkProfiles", "PhiAccrual"]),
     .tests(
@@ -189,15 +188,12 @@ let tests: [Target] = [
         ["ArrivalReport", "Comparison", "ComparisonReport", "Evaluation", "PhiAccrual", "TestSupport"]),
     .tests(
         .analysis, "ComparisonTests",
-        ["Comparison", "NetworkProfiles", "PhiAccrual", "PhiConfiguration", "Recordings", "TestSupport", "Traces"]),
+        ["Comparison", "NetworkProfiles", "PhiAccrual", "Planning", "Recordings", "TestSupport", "Traces"]),
     .tests(
         .analysis, "EvaluationTests",
         ["BinaryCoding", "Evaluation", "PhiAccrual", "Recordings", "TestSupport", "Traces"], exclude: ["Fixtures"]),
     .tests(
         .analysis, "PlanningTests", ["Comparison", "NetworkProfiles", "PhiAccrual", "Planning", "Simulation", "Traces"]),
-    .tests(
-        .analysis, "ProfileFittingTests",
-        ["NetworkProfiles", "PhiAccrual", "ProfileFitting", "Recordings", "TestSupport"]),
     .tests(
         .analysis, "RecordingsTests", ["BinaryCoding", "PhiAccrual", "Recordings", "TestSupport", "Traces"],
         exclude: ["Golden"]),
@@ -232,6 +228,8 @@ let tests: [Target] = [
         .services, "StateStoreTests",
         ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "StateStore", "TestSupport", .grdb],
         exclude: ["Golden"]),
+    .tests(
+        .programs, "PhiCommandsTests", ["NetworkProfiles", "PhiAccrual", "PhiCommands", "PhiConfiguration", "Planning"]),
     .tests(
         .programs, "SystemTests",
         [

@@ -1,6 +1,6 @@
 import Gossip
-import GossipSimulation
 import PhiAccrual
+import Simulation
 
 /// What the agents of `phi gossip` send, with its default settings.
 enum GossipTraffic {

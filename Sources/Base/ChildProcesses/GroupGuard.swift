@@ -1,4 +1,4 @@
-import PhiAccrual
+import Basics
 import Platform
 
 /// A second process that ends a process group when this process is gone, even after SIGKILL.

@@ -1,4 +1,4 @@
-import PhiAccrual
+import Basics
 import Platform
 import Synchronization
 

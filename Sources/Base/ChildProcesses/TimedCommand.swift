@@ -1,6 +1,5 @@
+import Basics
 import Dispatch
-import HeartbeatProtocol
-import PhiAccrual
 import Platform
 import PlatformFoundation
 import Synchronization

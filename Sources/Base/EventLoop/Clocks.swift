@@ -1,4 +1,4 @@
-import PhiAccrual
+import Basics
 import Platform
 
 /// The observer's clock: it never goes back and is unrelated to the date.

@@ -1,4 +1,4 @@
-import PhiAccrual
+import Basics
 import Platform
 
 /// A file descriptor that becomes readable at an instant of `MonotonicClock`.

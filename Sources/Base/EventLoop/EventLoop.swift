@@ -1,4 +1,4 @@
-import PhiAccrual
+import Basics
 import ZeroMQ
 
 /// What one thread waits for: its sockets and mailboxes, its next instant, and the signal that ends it.

@@ -1,5 +1,5 @@
+import Basics
 import CSodium
-import PhiAccrual
 import ZeroMQ
 
 /// The outcome of a connection that is made to find out why a socket has none. libzmq does not say it.

@@ -1,7 +1,7 @@
 // What the public functions of this module take, return, and throw.
-@_exported import struct HeartbeatProtocol.LabelsTooLong
-@_exported import struct PhiAccrual.InvalidName
-@_exported import struct PhiAccrual.NodeIdentity
+@_exported import struct Basics.InvalidName
+@_exported import struct Basics.NodeIdentity
+@_exported import struct HeartbeatFormat.LabelsTooLong
 @_exported import struct ZeroMQ.CurvePublicKey
 @_exported import struct ZeroMQ.CurveSecretKey
 @_exported import struct ZeroMQ.Endpoint

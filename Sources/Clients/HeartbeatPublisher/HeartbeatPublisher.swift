@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
-import HeartbeatProtocol
-import PhiAccrual
+import HeartbeatFormat
 import ZeroMQ
 
 /// Publishes one node's heartbeats from its own thread, and never blocks the application.

@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
-import HeartbeatProtocol
-import PhiAccrual
+import HeartbeatFormat
 import ZeroMQ
 
 /// A socket that publishes heartbeats and tracks its subscriptions.

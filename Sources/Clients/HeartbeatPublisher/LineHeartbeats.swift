@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
-import HeartbeatProtocol
-import PhiAccrual
+import HeartbeatFormat
 import Platform
 import ZeroMQ
 

@@ -1,6 +1,6 @@
+import Basics
 import EventLoop
-import HeartbeatProtocol
-import PhiAccrual
+import HeartbeatFormat
 import ZeroMQ
 
 /// Sends heartbeats of many nodes through one socket, for a program that hears the nodes in another way.

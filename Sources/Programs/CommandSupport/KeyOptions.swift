@@ -1,6 +1,6 @@
 import ArgumentParser
+import Basics
 import EventLoop
-import PhiAccrual
 import Platform
 import ZeroMQ
 

@@ -1,6 +1,6 @@
 import ArgumentParser
+import Basics
 import ChildProcesses
-import PhiAccrual
 import Platform
 
 extension ParsableCommand {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import PhiAccrual
+import Basics
 import ZeroMQ
 
 /// Option values parse themselves and describe their own errors. The argument parser only passes these on.

@@ -1,9 +1,9 @@
 import ArgumentParser
+import Basics
 import ChildProcesses
 import CommandSupport
-import HeartbeatProtocol
+import HeartbeatFormat
 import HeartbeatPublisher
-import PhiAccrual
 import Platform
 import ZeroMQ
 

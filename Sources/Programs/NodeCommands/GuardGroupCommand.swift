@@ -1,8 +1,7 @@
 import ArgumentParser
+import Basics
 import ChildProcesses
 import CommandSupport
-import HeartbeatProtocol
-import PhiAccrual
 
 /// The process of a `GroupGuard`.
 package struct GuardGroupCommand: ParsableCommand {

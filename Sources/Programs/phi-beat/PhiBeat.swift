@@ -1,6 +1,6 @@
 import ArgumentParser
+import Basics
 import CommandSupport
-import HeartbeatProtocol
 import NodeCommands
 
 /// `phi beat` as a small program for nodes: without SQLite, YAML, and HTTP.

@@ -1,7 +1,7 @@
 import Foundation
 import NetworkProfiles
 import PhiAccrual
-import PhiConfiguration
+import Planning
 import TestSupport
 import Testing
 

@@ -1,7 +1,7 @@
 import Gossip
-import GossipSimulation
 import NetworkProfiles
 import PhiAccrual
+import Simulation
 import Testing
 
 @Suite struct `A cluster that gossips` {

@@ -1,5 +1,3 @@
-import PhiAccrual
-
 // Numbers for people: about three digits, no trailing zeros.
 
 extension Int {

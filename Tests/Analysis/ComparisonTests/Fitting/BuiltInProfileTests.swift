@@ -4,13 +4,13 @@ import PhiAccrual
 import Recordings
 import Testing
 
-@testable import ProfileFitting
+@testable import Comparison
 
 @Suite struct `A built-in profile` {
     private static let folder =
         ProcessInfo.processInfo.environment["PHI_TRACES"]
         ?? URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent().path + "/../shared/traces"
+        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent().path + "/../shared/traces"
 
     /// The tables are valid only while the detector counts lateness as it did when they were fitted. If that changes,
     /// fit all profiles again. The test tolerates one heartbeat in twenty in another bucket.

@@ -5,7 +5,7 @@ import Recordings
 import TestSupport
 import Testing
 
-@testable import ProfileFitting
+@testable import Comparison
 
 @Suite struct `A profile fit` {
     @Test func `describes each trace by its digest, nodes, and heartbeats`() throws {

@@ -1,9 +1,9 @@
 import ArgumentParser
 import CommandSupport
 import Gossip
-import GossipSimulation
 import PhiAccrual
 import PhiConfiguration
+import Simulation
 
 struct SimulateGossipCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 import ArgumentParser
+import Comparison
 import NetworkProfiles
 import PhiAccrual
-import ProfileFitting
 
 /// The value of `--profile`: a built-in profile, or a file from `phi fit`.
 enum ProfileOption: Hashable, Sendable {

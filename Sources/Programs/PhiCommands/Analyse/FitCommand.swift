@@ -1,9 +1,9 @@
 import ArgumentParser
 import CommandSupport
+import Comparison
 import HeartbeatProtocol
 import NetworkProfiles
 import PhiAccrual
-import ProfileFitting
 import Recordings
 import Traces
 

@@ -1,12 +1,12 @@
 import ArgumentParser
 import CommandSupport
+import Comparison
 import Logging
 import PhiAccrual
 import PhiConfiguration
 import Platform
 import Prober
 import Probes
-import ProfileFitting
 import ReceivingService
 import ServiceLifecycle
 import ZeroMQ

@@ -1,5 +1,5 @@
+import Basics
 import CSodium
-import PhiAccrual
 import PlatformFoundation
 
 /// The fields that the long form of a heartbeat adds: the node's names, and labels such as its zone.

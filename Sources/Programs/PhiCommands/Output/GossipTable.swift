@@ -1,6 +1,6 @@
-import GossipSimulation
 import HeartbeatProtocol
 import PhiAccrual
+import Simulation
 
 /// A table of `phi simulate-gossip`. Each row is a simulation of its own.
 enum GossipTable: String, CaseIterable, Sendable {

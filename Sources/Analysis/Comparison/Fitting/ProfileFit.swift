@@ -1,5 +1,4 @@
 import CMath
-import Comparison
 import NetworkProfiles
 import PhiAccrual
 

@@ -3,9 +3,8 @@ import CommandSupport
 import HeartbeatProtocol
 import NodeCommands
 
-@main
-struct Phi: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct Phi: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "phi",
         abstract: "Adaptive phi-accrual failure detection over ZeroMQ.",
         discussion: """
@@ -26,5 +25,5 @@ struct Phi: AsyncParsableCommand {
             SuperviseCommand.self, GuardGroupCommand.self,
         ])
 
-    static func main() async { await runAsProgram() }
+    package init() {}
 }

@@ -1,4 +1,3 @@
-import Comparison
 import PhiAccrual
 
 /// How the adaptive detector performs on new nodes that announce their interval: mistakes and timeouts during the first

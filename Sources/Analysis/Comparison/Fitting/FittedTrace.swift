@@ -1,4 +1,3 @@
-import Comparison
 import NetworkProfiles
 import PhiAccrual
 import Recordings

@@ -30,7 +30,7 @@ extension Duration {
     /// The notation that `init(parsing:)` reads, in the largest unit that needs no fraction.
     package var notation: String { Self.notation(nanoseconds: Double(nanoseconds)) }
 
-    static func notation(nanoseconds: Double) -> String {
+    package static func notation(nanoseconds: Double) -> String {
         let units: [(String, Double)] = [
             ("d", 86_400e9), ("h", 3600e9), ("m", 60e9), ("s", 1e9), ("ms", 1e6), ("us", 1e3),
         ]
@@ -44,5 +44,5 @@ extension Duration {
 
 extension Double {
     /// A whole number without a fraction: 8, not 8.0.
-    var notation: String { self == rounded() && magnitude < 1e15 ? "\(Int64(saturating: self))" : "\(self)" }
+    package var notation: String { self == rounded() && magnitude < 1e15 ? "\(Int64(saturating: self))" : "\(self)" }
 }

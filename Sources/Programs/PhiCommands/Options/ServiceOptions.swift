@@ -1,10 +1,10 @@
 import ArgumentParser
 import CommandSupport
+import Comparison
 import Foundation
 import NetworkProfiles
 import PhiAccrual
 import PhiConfiguration
-import ProfileFitting
 
 /// The settings of `phi detect`. Options override the environment, and both override the configuration file.
 ///

@@ -1,9 +1,9 @@
 import ArgumentParser
 import CommandSupport
+import Comparison
 import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
-import ProfileFitting
 import Simulation
 import Traces
 

@@ -1,10 +1,17 @@
 import NetworkProfiles
 import PhiAccrual
+import PhiConfiguration
+import Planning
 import Testing
 
-@testable import PhiConfiguration
+@testable import PhiCommands
 
 @Suite struct `The forecast of timeouts` {
+    private func read(_ file: String) throws -> EffectiveConfiguration {
+        try ConfigurationSources(file: ("phi.yaml", Array(file.utf8)), environment: [:], options: [])
+            .read { _ in try #require(NetworkProfile.any).lateness }
+    }
+
     @Test func `says what the default policy means for a new node`() throws {
         let configuration = ServiceConfiguration()
         let timeouts = TimeoutForecast(

@@ -1,0 +1,2 @@
+// Instants and the names of nodes are part of this module's interface.
+@_exported import Basics

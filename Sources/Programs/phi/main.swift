@@ -1,0 +1,4 @@
+import CommandSupport
+import PhiCommands
+
+await Phi.runAsProgram()
