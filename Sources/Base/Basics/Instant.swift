@@ -7,26 +7,27 @@ public struct Instant: Hashable, Comparable, Sendable {
     public var nanoseconds: Int64
 
     /// - Parameter nanoseconds: Nanoseconds since the clock’s origin.
-    public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
+    @inlinable public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
-    public static func < (a: Instant, b: Instant) -> Bool { a.nanoseconds < b.nanoseconds }
+    @inlinable public static func == (a: Instant, b: Instant) -> Bool { a.nanoseconds == b.nanoseconds }
+    @inlinable public static func < (a: Instant, b: Instant) -> Bool { a.nanoseconds < b.nanoseconds }
     /// The instant this much later.
-    public static func + (instant: Instant, duration: Duration) -> Instant {
+    @inlinable public static func + (instant: Instant, duration: Duration) -> Instant {
         Instant(nanoseconds: instant.nanoseconds.addingSaturated(duration.nanoseconds))
     }
     /// The instant this much earlier.
-    public static func - (instant: Instant, duration: Duration) -> Instant {
+    @inlinable public static func - (instant: Instant, duration: Duration) -> Instant {
         Instant(nanoseconds: instant.nanoseconds.subtractingSaturated(duration.nanoseconds))
     }
     /// The time from the earlier instant to the later one; negative if they are in the other order.
-    public static func - (later: Instant, earlier: Instant) -> Duration {
+    @inlinable public static func - (later: Instant, earlier: Instant) -> Duration {
         .nanoseconds(later.nanoseconds.subtractingSaturated(earlier.nanoseconds))
     }
 }
 
 extension Duration {
     /// Whole nanoseconds, rounded towards zero and saturated at ±292 years.
-    package var nanoseconds: Int64 {
+    @inlinable package var nanoseconds: Int64 {
         let (seconds, attoseconds) = components
         let (scaled, overflow) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
         guard !overflow else { return seconds < 0 ? .min : .max }
@@ -60,7 +61,7 @@ extension Int64 {
         }
     }
     /// The same for the least whole number that is not below the value.
-    @inline(__always) package init(saturatingRoundedUp value: Double) {
+    @inlinable @inline(__always) package init(saturatingRoundedUp value: Double) {
         guard value.magnitude < 0x1p51 else {
             self = Self.saturated(large: value.rounded(.up))
             return
@@ -77,5 +78,5 @@ extension Int64 {
 
 extension Int64 {
     /// Converts nanoseconds to seconds.
-    package var seconds: Double { Double(self) / 1e9 }
+    @inlinable package var seconds: Double { Double(self) / 1e9 }
 }

@@ -1,15 +1,17 @@
 /// Eight bytes that identify a node on the wire and in look-ups.
-package struct NodeKey: Hashable, Sendable {
-    package let rawValue: UInt64
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
+@usableFromInline package struct NodeKey: Hashable, Sendable {
+    @usableFromInline package let rawValue: UInt64
+    @inlinable package init(rawValue: UInt64) { self.rawValue = rawValue }
+    @inlinable package static func == (a: NodeKey, b: NodeKey) -> Bool { a.rawValue == b.rawValue }
+    @inlinable package func hash(into hasher: inout Hasher) { hasher.combine(rawValue) }
 
     /// The byte that assigns the node to a shard.
-    package var firstByte: UInt8 { UInt8(truncatingIfNeeded: rawValue >> 56) }
+    @inlinable package var firstByte: UInt8 { UInt8(truncatingIfNeeded: rawValue >> 56) }
 }
 
 extension NodeKey: CustomStringConvertible {
     /// Sixteen hexadecimal digits.
-    package var description: String {
+    @usableFromInline package var description: String {
         let digits = String(rawValue, radix: 16)
         return String(repeating: "0", count: 16 - digits.count) + digits
     }
