@@ -166,6 +166,26 @@ package struct PauseRequest: Hashable, Sendable {
 
 // MARK: Parsing
 
+extension ControlFrame.Action {
+    /// The fields that `request()` reads for it, besides `id` and `do`.
+    package var fields: [String] {
+        switch self {
+        case .status: []
+        case .nodes: ["node", "nodes", "group", "labels", "state", "fields", "cursor", "limit"]
+        case .overview: ["nodes", "group", "labels", "order", "limit"]
+        case .groups: ["cursor", "limit"]
+        case .events, .snapshot: ["since", "epoch", "prefix", "limit"]
+        case .history: ["from", "to", "nodes", "group", "level", "cursor"]
+        case .explain: ["node"]
+        case .tune: ["level", "policy", "unset", "group", "node"]
+        case .whatIf: ["policy", "level", "group", "node"]
+        case .pause: ["node", "nodes", "group", "labels", "seconds", "until_heard", "reason"]
+        case .resume, .forget: ["node", "nodes", "group", "labels"]
+        case .record: ["on"]
+        }
+    }
+}
+
 extension ControlFrame {
     /// Validates the frame.
     /// - Throws: A `ControlError` with code `.unknownRequest`, `.malformed`, `.invalidPolicy`, or, if the text does not

@@ -1,6 +1,6 @@
 extension String {
     /// The closest of `names`; nil if none is similar.
-    func nearest(in names: [String]) -> String? {
+    package func nearest(in names: [String]) -> String? {
         let tolerance = max(1, (count + 1) / 3)
         // Computing the distance takes time: only for names whose length is close enough.
         let distances = names.filter { abs($0.count - count) <= tolerance && count <= 64 }
