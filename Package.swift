@@ -50,7 +50,8 @@ let core: [Target] = [
     .module(.core, "Probes", ["PhiAccrual"]),
     // The files in `Network` are embedded.
     .target(
-        name: "NetworkProfiles", dependencies: ["PhiAccrual", "PlatformFoundation"], path: "Models",
+        name: "NetworkProfiles", dependencies: ["HeartbeatProtocol", "PhiAccrual", "PlatformFoundation"],
+        path: "Models",
         exclude: ["Lifecycle", "README.md"], resources: [.embedInCode("Network")], swiftSettings: .strict),
 ]
 

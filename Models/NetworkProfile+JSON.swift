@@ -1,3 +1,4 @@
+import HeartbeatProtocol
 import PhiAccrual
 import PlatformFoundation
 
@@ -14,19 +15,12 @@ extension NetworkProfile {
     }
 }
 
-/// Keys of version 0.1.0 that have other names now. Profiles with the former names are still read.
-private enum FormerKey: String, CodingKey {
-    case log10Errors = "decades"  // now `log10_error`
-    case bursts = "patches"
+private struct FormerKey: CodingKey {
+    let stringValue: String
+    var intValue: Int? { nil }
 
-    /// The tables by the present names of their families.
-    static func renamed<Table>(_ tables: [String: Table]) -> [String: Table] {
-        guard tables["bursts"] == nil, let table = tables[bursts.rawValue] else { return tables }
-        var renamed = tables
-        renamed[bursts.rawValue] = nil
-        renamed["bursts"] = table
-        return renamed
-    }
+    init(stringValue: String) { self.stringValue = stringValue }
+    init?(intValue: Int) { nil }
 }
 
 extension NetworkProfile: Codable {
@@ -68,7 +62,8 @@ extension NetworkProfile: Codable {
         }
         let lateness: LatenessProfile
         do {
-            lateness = try LatenessProfile(tables: FormerKey.renamed(tables), deviation: deviation)
+            let tables = FormerName.Document.profile.removingFormerKeys(from: tables, in: Keys.lateness.rawValue)
+            lateness = try LatenessProfile(tables: tables, deviation: deviation)
         } catch {
             throw InvalidNetworkProfile(place: "lateness.\(error.place)", reason: error.reason)
         }
@@ -117,12 +112,14 @@ extension NetworkProfile.Calibration: Codable {
     package init(from decoder: any Decoder) throws {
         let object = try decoder.container(keyedBy: Keys.self)
         let former = try decoder.container(keyedBy: FormerKey.self)
+        let formerKey = FormerName.Document.profile.names(in: "calibration")
+            .filter { $0.present == Keys.log10Errors.rawValue && !object.contains(.log10Errors) }
+            .map { FormerKey(stringValue: $0.former) }.first(where: former.contains)
         let numbers = "numbers, one for each trace"
         try self.init(
             heartbeats: object.read(.heartbeats, as: "a whole number above 0") { $0 > 0 },
             policy: object.read(.policy, as: "a text"),
-            log10Errors: former.contains(.log10Errors)
-                ? former.read(.log10Errors, as: numbers) : object.read(.log10Errors, as: numbers))
+            log10Errors: formerKey.map { try former.read($0, as: numbers) } ?? object.read(.log10Errors, as: numbers))
     }
 
     package func encode(to encoder: any Encoder) throws {

@@ -33,14 +33,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var interval: Duration?
     /// Time from the suspicion at the last level until a silent node is forgotten.
     package var retention: Duration = .seconds(86_400)
-    /// When a mass silence holds back suspicions; nil never does.
-    package var hold: HoldRule? = HoldRule()
-    /// How long a node may take to be heard again after its connection closed, at least a second; `never`: a closed
-    /// connection has no consequences.
-    package var onClose = TimeoutBound.intervals(2)
-    package var recovery = RecoveryRule()
-    /// How many other agents must agree with a suspicion. It has no key: only `phi gossip` has agents to ask.
-    package var confirmations = 0
+    package var suspicion = Suspicion()
     /// What groups have instead of the settings above, by name.
     package var groups: [String: GroupSettings] = [:]
     /// The folder of the state store; nil persists nothing.
@@ -56,6 +49,18 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var logLevel = LogLevel.info
 
     package var levels: [Level] { policies.levels }
+
+    /// What delays, hastens, and ends a suspicion, beside its policy.
+    package struct Suspicion: Hashable, Sendable {
+        /// When a mass silence holds back suspicions; nil never does.
+        package var hold: HoldRule? = HoldRule()
+        /// How long a node may take to be heard again after its connection closed, at least a second; `never`: a closed
+        /// connection has no consequences.
+        package var onClose = TimeoutBound.intervals(2)
+        package var recovery = RecoveryRule()
+        /// How many other agents must agree with a suspicion. It has no key: only `phi gossip` has agents to ask.
+        package var confirmations = 0
+    }
 
     package struct Limits: Hashable, Sendable {
         /// Maximum number of nodes.

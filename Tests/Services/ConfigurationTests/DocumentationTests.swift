@@ -1,4 +1,5 @@
 import Foundation
+import HeartbeatProtocol
 import PhiAccrual
 import Testing
 
@@ -20,11 +21,9 @@ import Testing
         #expect(rows == declared)
     }
 
-    @Test func `has a row for each renamed key`() throws {
-        let renamed = ConfigurationKey.all.flatMap(\.family).compactMap { key in
-            key.formerName.map { "| `\(key.path.dropLast(key.name.count))\($0)` | `\(key.path)` |" }
-        }
-        #expect(try rows(ofSection: "Renamed keys") == renamed)
+    @Test func `has a row for each renamed key and variable`() throws {
+        let renamed = (FormerName.all(in: .configuration) + FormerName.all(in: .variable)).map(\.paths)
+        #expect(try rows(ofSection: "Renamed keys") == renamed.map { "| `\($0.former)` | `\($0.present)` |" })
     }
 
     private func rows(ofSection title: String) throws -> [String] {
@@ -46,8 +45,8 @@ import Testing
         #expect(configuration.heartbeats == ["tcp://*:7710"])
         #expect(configuration.levels.map(\.name) == ["suspect", "evict"])
         #expect(configuration.expected.map(\.description) == ["edge/edge-1", "edge/edge-2"])
-        #expect(configuration.hold == HoldRule())
-        #expect(configuration.recovery == RecoveryRule(flaps: 5))
+        #expect(configuration.suspicion.hold == HoldRule())
+        #expect(configuration.suspicion.recovery == RecoveryRule(flaps: 5))
         #expect(configuration.limits.nodes == 10_000)
     }
 }

@@ -303,33 +303,6 @@ import Testing
             ])
     }
 
-    @Test func `names the present name of a renamed key`() {
-        let file = """
-            hold: {least: 3, longest: 30s}
-            damping:
-              calm: 1m
-            steady: 3
-            """
-        #expect(
-            problems(file) == [
-                #"phi.yaml:1: key "least" was renamed: write "min_excess""#,
-                #"phi.yaml:1: key "longest" was renamed: write "max_duration""#,
-                #"phi.yaml:3: key "calm" was renamed: write "quiet_period""#,
-                #"phi.yaml:4: key "steady" was renamed: write "trust_again_after""#,
-            ])
-        let environment = ["PHI_STEADY": "3", "PHI_HOLD": "{least: 3}", "PHI_DAMPING": "{calm: 1m}"]
-        #expect(
-            problems(environment: environment) == [
-                #"PHI_DAMPING: key "calm" was renamed: write "quiet_period""#,
-                #"PHI_HOLD: key "least" was renamed: write "min_excess""#,
-                "PHI_STEADY: this variable was renamed: set PHI_TRUST_AGAIN_AFTER",
-            ])
-        // An empty variable sets nothing. A former name has no meaning anywhere else.
-        #expect(problems(environment: ["PHI_STEADY": ""]) == [])
-        #expect(problems("hold: {steady: 3}") != problems("hold: {least: 3}"))
-        #expect(problems("least: 3").first?.contains("unknown key") == true)
-    }
-
     @Test func `is reported for hostile text too`() {
         let million = 1_000_000
         #expect(
@@ -374,10 +347,11 @@ import Testing
 
     @Test func `is not reported for values at the bounds of a rule`() throws {
         for least in [2, 64] {
-            #expect(try read("hold: {min_excess: \(least)}").configuration.hold == HoldRule(minExcess: least))
+            #expect(try read("hold: {min_excess: \(least)}").configuration.suspicion.hold == HoldRule(minExcess: least))
         }
         for flaps in [1, 64] {
-            let recovery = try read("damping: {flaps: \(flaps)}\ntrust_again_after: 1000").configuration.recovery
+            let recovery = try read("damping: {flaps: \(flaps)}\ntrust_again_after: 1000").configuration.suspicion
+                .recovery
             #expect(recovery == RecoveryRule(minConsecutive: 1000, flaps: flaps))
         }
     }

@@ -36,7 +36,7 @@ import Testing
         #expect(configuration.events == ["ipc://option:1", "ipc://option:2"])
         #expect(configuration.retention == .seconds(3 * 3600))
         #expect(configuration.joinWithin == .seconds(2 * 3600))
-        #expect(configuration.hold == HoldRule(share: 0.2, minExcess: 3))
+        #expect(configuration.suspicion.hold == HoldRule(share: 0.2, minExcess: 3))
         #expect((configuration.limits.nodes, configuration.limits.events) == (12, 20))
         #expect(configuration.state == "/file")
     }
@@ -74,11 +74,11 @@ import Testing
     }
 
     @Test func `lets baseline detectors ignore closed connections, unless it says otherwise`() throws {
-        #expect(try read().configuration.onClose == .intervals(2))
-        #expect(try read("detector: normal").configuration.onClose == .never)
-        #expect(try read("detector: normal\non_close: 1500ms").configuration.onClose == .time(1_500_000_000))
+        #expect(try read().configuration.suspicion.onClose == .intervals(2))
+        #expect(try read("detector: normal").configuration.suspicion.onClose == .never)
+        #expect(try read("detector: normal\non_close: 1500ms").configuration.suspicion.onClose == .time(1_500_000_000))
         let environment = ["PHI_ON_CLOSE": "3x"]
-        #expect(try read("on_close: off", environment: environment).configuration.onClose == .intervals(3))
+        #expect(try read("on_close: off", environment: environment).configuration.suspicion.onClose == .intervals(3))
     }
 
     @Test func `says what a closed connection means for a single level`() throws {
@@ -111,18 +111,18 @@ import Testing
         let file =
             "hold: {share: 0.3, min_excess: 9}\ndamping: {within: 5m}\nrecord: {folder: r, file_size: 1MiB}\nstate: s\nprofile: p"
         let on = try read(file, lateness: { _ in try .bare() }).configuration
-        #expect(on.hold == HoldRule(share: 0.3, minExcess: 9))
-        #expect(on.recovery == RecoveryRule(flaps: 5, within: 300_000_000_000))
+        #expect(on.suspicion.hold == HoldRule(share: 0.3, minExcess: 9))
+        #expect(on.suspicion.recovery == RecoveryRule(flaps: 5, within: 300_000_000_000))
         #expect(on.record?.fileSize == 1 << 20)
         #expect((on.state, on.profile) == ("s", "p"))
         let words = ["HOLD": "off", "DAMPING": "off", "RECORD": "off", "STATE": "none", "PROFILE": "none"]
         let environment = Dictionary(uniqueKeysWithValues: words.map { ("PHI_\($0)", $1) })
         let off = try read(file, environment: environment).configuration
-        #expect((off.hold, off.recovery.flaps, off.record) == (nil, nil, nil))
+        #expect((off.suspicion.hold, off.suspicion.recovery.flaps, off.record) == (nil, nil, nil))
         #expect((off.state, off.profile) == (nil, nil))
         let again = [OptionSetting("--hold", "hold", text: "0.25"), .init("--record", "record", text: "r2")]
         let last = try read(file, environment: environment, options: again)
-        #expect(last.configuration.hold == HoldRule(share: 0.25))
+        #expect(last.configuration.suspicion.hold == HoldRule(share: 0.25))
         #expect(last.configuration.record == RecordingBounds(folder: "r2"))
         for line in ["  share: 0.25  # --hold", "  min_excess: 3  # default", "damping: off  # PHI_DAMPING"] {
             #expect(last.yaml.contains(line))

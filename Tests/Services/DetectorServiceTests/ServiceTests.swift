@@ -95,7 +95,7 @@ import ZeroMQ
     }
 
     @Test func `suspects no node after it closed the socket for heartbeats and opened it again`() throws {
-        let stage = try Stage { $0.onClose = .intervals(2) }
+        let stage = try Stage { $0.suspicion.onClose = .intervals(2) }
         var audience = try stage.audience()
         let publishers = try (1...20).map { try stage.publisher("edge-\($0)") }
         var client = try ControlClient(endpoint: stage.control)
@@ -253,7 +253,7 @@ struct Stage {
         // Pauses of a loaded machine must not cause suspicions: the timeout is 57 intervals.
         configuration.model = DetectorSpec(NormalModel.Parameters(floor: 10))
         configuration.policies = PolicyTable(levels: [.suspect(.phi(8))])
-        configuration.onClose = .never  // the default of a baseline detector
+        configuration.suspicion.onClose = .never  // the default of a baseline detector
         configuration.limits.memory = 1 << 40  // the tests themselves take memory of this process
         change(&configuration)
         var logger = Logger(label: "test")

@@ -342,6 +342,28 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         (self.nodes, self.heartbeats, self.malformed, self.endpoints) = (nodes, heartbeats, malformed, endpoints)
         (self.timestampUncertaintySeconds, self.stateStore) = (timestampUncertaintySeconds, stateStore)
     }
+    public init(from decoder: any Decoder) throws {
+        let object = try decoder.container(keyedBy: CodingKeys.self)
+        epoch = try object.decode(UInt64.self, forKey: .epoch)
+        sequence = try object.decode(UInt64.self, forKey: .sequence)
+        uptimeSeconds = try object.decode(Double.self, forKey: .uptimeSeconds)
+        levels = try object.decode([LevelPolicy].self, forKey: .levels)
+        nodes = try object.decode(Int.self, forKey: .nodes)
+        // The control socket repeats some outcomes under their former names. A sum must count them once.
+        heartbeats = FormerName.Document.status.removingFormerKeys(
+            from: try object.decode([String: Int64].self, forKey: .heartbeats), in: CodingKeys.heartbeats.rawValue)
+        malformed = try object.decode([String: Int64].self, forKey: .malformed)
+        timestampUncertaintySeconds = try object.decode(Double.self, forKey: .timestampUncertaintySeconds)
+        endpoints = try object.decode([String: [String]].self, forKey: .endpoints)
+        stateStore = try object.decodeIfPresent(StateStoreStatus.self, forKey: .stateStore)
+        limits = try object.decodeIfPresent([LimitStatus].self, forKey: .limits)
+        holds = try object.decodeIfPresent([String].self, forKey: .holds)
+        overrides = try object.decodeIfPresent(Overrides.self, forKey: .overrides)
+        gossip = try object.decodeIfPresent(GossipStatus.self, forKey: .gossip)
+        cluster = try object.decodeIfPresent(ClusterStatus.self, forKey: .cluster)
+        httpFailure = try object.decodeIfPresent(String.self, forKey: .httpFailure)
+        security = try object.decodeIfPresent(SecurityStatus.self, forKey: .security)
+    }
     private enum CodingKeys: String, CodingKey {
         case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
         case security, cluster

@@ -199,11 +199,20 @@ public struct TransitionMessage: Hashable, Sendable {
     /// Number of heartbeats that are missing in the silence.
     public var missing: Int64 = 0
     /// By how many seconds the node sent its last heartbeat late; nil if unknown.
-    public var senderLateSeconds: Double?
+    public var senderLateSeconds: Double? {
+        get { delays.sender }
+        set { delays.sender = newValue }
+    }
     /// By how many seconds the detector may have received it late.
-    public var ownLateSeconds = 0.0
+    public var ownLateSeconds: Double {
+        get { delays.own }
+        set { delays.own = newValue }
+    }
     /// How long the event waited after the detector had decided it; nil in events of version 0.1.
-    public var publishedLateSeconds: Double?
+    public var publishedLateSeconds: Double? {
+        get { delays.published }
+        set { delays.published = newValue }
+    }
     /// Number of gaps between heartbeats from which the timeout was estimated.
     public var samples = 0
     /// Seconds since the node's connection closed; nil if it is not known to be closed.
@@ -218,6 +227,14 @@ public struct TransitionMessage: Hashable, Sendable {
     public var scope: VerdictScope?
     /// The reasons in sentences, for people.
     public var explanation = ""
+
+    private var delays = Delays()
+    /// Who was late, in seconds.
+    private struct Delays: Hashable, Sendable {
+        var sender: Double?
+        var own = 0.0
+        var published: Double?
+    }
 
     package var topic: FeedTopic { FeedTopic(level: level, group: group, node: node) }
 }
@@ -327,6 +344,7 @@ extension NoticeMessage {
         if let shortfall = notice.shortfall {
             numbers["mistakes_per_heartbeat"] = shortfall.mistakesPerHeartbeat
             numbers["possible_within_seconds"] = shortfall.possibleWithin?.seconds
+            numbers = FormerName.Document.notice.addingFormerKeys(to: numbers, in: "numbers")
         }
         if let restart = notice.restart {
             numbers["old_incarnation"] = Double(restart.oldIncarnation)

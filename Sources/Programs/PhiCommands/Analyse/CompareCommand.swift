@@ -52,9 +52,7 @@ struct CompareCommand: AsyncParsableCommand {
     var campaign: [String] = []
     @Flag(help: "Print a check instead: whether the adaptive detector keeps its budgets of mistakes.")
     var checkBudgets = false
-    @Flag(name: .customLong("halves"), help: .hidden) var formerHoldOut = false
-    @Flag(name: .customLong("early"), help: .hidden) var formerColdStart = false
-    @Flag(name: .customLong("budgets"), help: .hidden) var formerCheckBudgets = false
+    @Flag var formerFlags: [FormerFlag] = []
     @Flag(help: "Print one JSON object.")
     var json = false
     @Option(
@@ -65,14 +63,22 @@ struct CompareCommand: AsyncParsableCommand {
             """, valueName: "file"))
     var html: String?
 
-    func validate() throws {
-        let renamed = [
-            (formerHoldOut, "--halves", "--hold-out"), (formerColdStart, "--early", "--cold-start"),
-            (formerCheckBudgets, "--budgets", "--check-budgets"),
-        ]
-        for (isUsed, former, present) in renamed where isUsed {
-            throw ValidationError("\(former) was renamed: use \(present)")
+    /// A flag under its name of version 0.1.0. The help does not show it.
+    struct FormerFlag: EnumerableFlag {
+        let name: FormerName
+
+        static let allCases = FormerName.all(in: .flag(command: "compare")).map(FormerFlag.init)
+        static func name(for flag: FormerFlag) -> NameSpecification {
+            .customLong(String(flag.name.former.dropFirst(2)))
         }
+        static func help(for flag: FormerFlag) -> ArgumentHelp? { .hidden }
+    }
+
+    mutating func validate() throws {
+        let aliased = formerFlags.map(\.name.present)
+        if aliased.contains("--hold-out") { holdOut = true }
+        if aliased.contains("--cold-start") { coldStart = true }
+        if aliased.contains("--check-budgets") { checkBudgets = true }
         guard synthetic || !traces.isEmpty else {
             throw ValidationError("no traces: name at least one trace to read, or use --synthetic")
         }
@@ -94,6 +100,9 @@ struct CompareCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if let warning = FormerName.warning(about: formerFlags.map { ($0.name, nil) }) {
+            Console.note("phi: \(warning)")
+        }
         let files = try ArrivalFile.all(traces, unit: unit)
         let families = synthetic ? SyntheticFamily.allCases.map { RecordingSource.synthetic($0, seed: seed) } : []
         let work = ParallelRuns(sources: files.map(RecordingSource.file) + families)
@@ -135,7 +144,7 @@ struct CompareCommand: AsyncParsableCommand {
 
     private func show<Results: Encodable>(_ results: Results, as table: (Results) -> [String]) throws {
         if json {
-            Console.print(try WireJSON.encode(results))
+            Console.print(try FormerName.Document.comparison.json(results))
         } else {
             Console.print("Timeouts alone are compared: traces have no closed connections.")
             for line in [""] + table(results) { Console.print(line) }

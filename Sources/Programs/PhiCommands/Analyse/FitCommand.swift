@@ -90,7 +90,7 @@ struct FitCommand: ParsableCommand {
         let profile = try NetworkProfile(
             name: name, kind: kind, description: description, provenance: fit.sources, estimator: ProfileFit.estimator,
             calibration: fit.calibration, lateness: fit.lateness)
-        let json = try WireJSON.encode(profile)
+        let json = try FormerName.Document.profile.json(profile)
         if output == "-" {
             Console.print(json)
         } else {

@@ -280,7 +280,7 @@ private struct ReplayOutput: ~Copyable {
             try report?.finish()
         }
         if command.json {
-            Console.print(try WireJSON.encode(run))
+            Console.print(try FormerName.Document.replay.json(run))
         } else {
             for line in run.table { Console.print(line) }
         }

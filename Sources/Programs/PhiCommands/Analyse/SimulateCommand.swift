@@ -109,8 +109,8 @@ struct SimulateCommand: AsyncParsableCommand {
         let baseline = detector.flatMap { $0.isAdaptive ? nil : $0 }
         let (spec, levels) = (baseline ?? standard.model).under(policy)
         let own = Simulation.Settings(
-            detector: spec, levels: levels, hold: noHolds ? nil : standard.hold,
-            onClose: spec.isAdaptive ? standard.onClose : .never)
+            detector: spec, levels: levels, hold: noHolds ? nil : standard.suspicion.hold,
+            onClose: spec.isAdaptive ? standard.suspicion.onClose : .never)
         return alone ? [own] : [own] + Simulation.Settings.baselines(for: scenario)
     }
 }

@@ -49,7 +49,7 @@ struct SimulateGossipCommand: ParsableCommand {
         let standard = ServiceConfiguration()
         guard let parameters = standard.model.parameters as? AdaptiveModel.Parameters else { return }
         var detector = Detector<AdaptiveModel>.Configuration(levels: standard.levels, model: parameters, seed: seed)
-        detector.rules.all.hold = standard.hold
+        detector.rules.all.hold = standard.suspicion.hold
         detector.rules.all.confirmations = confirmation.confirm
         var measurements = GossipMeasurements(watching: detector)
         (measurements.seed, measurements.configuration.maxBytes) = (seed, maxBytes)

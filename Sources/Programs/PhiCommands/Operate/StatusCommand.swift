@@ -48,9 +48,18 @@ struct StatusCommand: AsyncParsableCommand {
     var json = false
     @OptionGroup(title: "Security") var keys: KeyOptions
 
-    struct Report: Encodable {
+    struct Report {
         var service: StatusAnswer
         var nodes: [NodesAnswer.Node]
+
+        /// Only the service has former keys. The names of labels and levels are the user's.
+        var json: [UInt8] {
+            get throws {
+                var json = Array(#"{"nodes":"#.utf8) + (try WireJSON.encode(nodes))
+                json += #","service":"#.utf8
+                return json + (try FormerName.Document.status.json(service)) + [UInt8(ascii: "}")]
+            }
+        }
     }
 
     func validate() throws {
@@ -75,7 +84,7 @@ struct StatusCommand: AsyncParsableCommand {
         }
         let report = try report(from: &client, in: state)
         if json {
-            Console.print(try WireJSON.encode(report))
+            Console.print(try report.json)
         } else {
             for line in lines(report) { Console.print(line) }
         }

@@ -72,7 +72,7 @@ struct GossipCommand: AsyncParsableCommand {
             (configuration.advertise, configuration.join) = (advertise, join)
             configuration.settings.every = every.nanoseconds
             (configuration.settings.fanout, configuration.settings.maxBytes) = (fanout, maxBytes)
-            configuration.confirmations = confirmation.confirm
+            configuration.suspicion.confirmations = confirmation.confirm
             return configuration
         }
     }
@@ -94,7 +94,7 @@ struct GossipCommand: AsyncParsableCommand {
             throw ValidationError("an agent does not use etcd: remove 'cluster' from its configuration")
         }
         var process = try await DetectorProcess(effective, from: { try options.read() }, label: "phi.gossip")
-        process.configuration.confirmations = confirmation.confirm
+        process.configuration.suspicion.confirmations = confirmation.confirm
         let (access, logger) = (process.access, process.logger)
         gossip.join = try servers.secured(join, key: access.key, isInsecure: security.isInsecure)
         let agent = try GossipService(gossip, access: access, logger: logger)

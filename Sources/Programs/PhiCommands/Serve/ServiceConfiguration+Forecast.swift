@@ -18,7 +18,7 @@ extension ServiceConfiguration {
                 + "heartbeats, the timeout is \(timeout[1]) intervals, and after 10,000 about \(timeout[2])"
         ]
         // Closings are never decisive within a second, which is one interval here.
-        switch onClose {
+        switch suspicion.onClose {
         case .intervals(let intervals):
             sentences[0] += "; a killed process is suspected after \(max(1, intervals).inTenths) intervals"
         case .time(let time):

@@ -151,10 +151,8 @@ struct EventSockets: ~Copyable {
         } catch {
             request = .failure(error)
         }
-        return .request(
-            ReceivedRequest(
-                request: request, sink: outbox.sink(envelope: Array(frames.dropLast()), id: id), address: address,
-                sender: sender))
+        let sink = outbox.sink(envelope: Array(frames.dropLast()), id: id).addingFormerKeys(for: request)
+        return .request(ReceivedRequest(request: request, sink: sink, address: address, sender: sender))
     }
     enum Incoming {
         case request(ReceivedRequest)

@@ -212,12 +212,12 @@ extension ConfigurationKey {
         .init(
             "hold",
             .optional(
-                \.hold, HoldRule(), shorthand: "a share such as 0.5",
+                \.suspicion.hold, HoldRule(), shorthand: "a share such as 0.5",
                 [
                     .init(
                         "hold.share",
                         .text(
-                            \.hold[or: HoldRule()].share, expected: "a number above 0 and at most 1",
+                            \.suspicion.hold[or: HoldRule()].share, expected: "a number above 0 and at most 1",
                             parse: { text in
                                 guard let share = Double(text), share > 0, share <= 1 else { throw Unexpected() }
                                 return share
@@ -229,19 +229,20 @@ extension ConfigurationKey {
                             """
                     ),
                     .init(
-                        "hold.min_excess", formerName: "least",
-                        .wholeNumber(\.hold[or: HoldRule()].minExcess, in: 2...64),
+                        "hold.min_excess",
+                        .wholeNumber(\.suspicion.hold[or: HoldRule()].minExcess, in: 2...64),
                         meaning: "Minimum number of overdue nodes minus nodes that are heard: 2 to 64."),
                     .init(
-                        "hold.max_duration", formerName: "longest",
+                        "hold.max_duration",
                         .duration(
-                            \.hold[or: HoldRule()].maxDuration.asDuration, upTo: HoldRule.maxDurationLimit.asDuration),
+                            \.suspicion.hold[or: HoldRule()].maxDuration.asDuration,
+                            upTo: HoldRule.maxDurationLimit.asDuration),
                         meaning:
                             "Maximum duration of a hold: up to 1h. Nodes that are still silent after it are suspected."),
                     .init(
                         "hold.reconnection_time",
                         .duration(
-                            \.hold[or: HoldRule()].reconnectionTime.asDuration,
+                            \.suspicion.hold[or: HoldRule()].reconnectionTime.asDuration,
                             upTo: HoldRule.maxDurationLimit.asDuration),
                         meaning:
                             "Duration of a hold if the silent nodes closed their connections; at most `max_duration`."),
@@ -255,7 +256,7 @@ extension ConfigurationKey {
                         still silent after 30s (hold.max_duration). 'off': never hold suspicions.
                         """, example: "0.25")
             ],
-            reload: .applied(\.hold) { new, _ in
+            reload: .applied(\.suspicion.hold) { new, _ in
                 new.map { "hold is now \($0.notation)" } ?? "hold is now off"
             },
             meaning: """
@@ -267,30 +268,30 @@ extension ConfigurationKey {
         .init(
             "damping",
             .optional(
-                \.recovery.flaps, 5, shorthand: nil,
+                \.suspicion.recovery.flaps, 5, shorthand: nil,
                 [
                     .init(
-                        "damping.flaps", .wholeNumber(\.recovery.flaps[or: 5], in: 1...64),
+                        "damping.flaps", .wholeNumber(\.suspicion.recovery.flaps[or: 5], in: 1...64),
                         meaning: "Number of suspicions after which a node counts as flapping: 1 to 64."),
                     .init(
-                        "damping.within", .duration(\.recovery.within.asDuration),
+                        "damping.within", .duration(\.suspicion.recovery.within.asDuration),
                         meaning: "Period in which the suspicions for `flaps` are counted."),
                     .init(
-                        "damping.quiet_period", formerName: "calm", .duration(\.recovery.quietPeriod.asDuration),
+                        "damping.quiet_period", .duration(\.suspicion.recovery.quietPeriod.asDuration),
                         meaning:
                             """
                             How long the heartbeats of a flapping node must arrive in time before it is trusted \
                             again.
                             """),
                 ]),
-            reload: .applied(\.recovery.damping) { new, _ in "damping is now \(new.dampingNotation)" },
+            reload: .applied(\.suspicion.recovery.damping) { new, _ in "damping is now \(new.dampingNotation)" },
             meaning: """
                 Whether a node that is suspected often (flapping) is trusted again only after a quiet period: a \
                 mapping, or `off`.
                 """),
         .init(
-            "trust_again_after", formerName: "steady", .wholeNumber(\.recovery.minConsecutive, in: 1...1000),
-            reload: .applied(\.recovery.minConsecutive) { new, _ in "trust_again_after is now \(new)" },
+            "trust_again_after", .wholeNumber(\.suspicion.recovery.minConsecutive, in: 1...1000),
+            reload: .applied(\.suspicion.recovery.minConsecutive) { new, _ in "trust_again_after is now \(new)" },
             meaning: """
                 Number of consecutive heartbeats that must arrive in time before a suspected node is trusted again: 1 \
                 to 1000.

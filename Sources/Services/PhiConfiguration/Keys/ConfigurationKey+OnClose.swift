@@ -4,12 +4,12 @@ extension ConfigurationKey {
     static let onClose = ConfigurationKey(
         "on_close",
         .text(
-            \.onClose, expected: "a multiple of the interval such as 2x, a duration such as 3s, or off",
+            \.suspicion.onClose, expected: "a multiple of the interval such as 2x, a duration such as 3s, or off",
             parse: { try TimeoutBound(onClose: $0) }, notation: \.onCloseNotation
         ).checking { builder, path, _ in
             // Baseline detectors keep their authors' rules.
             if builder.locations[path] == nil, !builder.configuration.model.isAdaptive {
-                builder.configuration.onClose = .never
+                builder.configuration.suspicion.onClose = .never
             }
         }.commenting(\.onCloseComment),
         options: [
@@ -32,12 +32,12 @@ extension ConfigurationKey {
 extension ReloadRule {
     fileprivate static let onClose = ReloadRule.applied { new, reload in
         // The default depends on the detector, which needs a restart to change.
-        let standard = new.model.isAdaptive ? ServiceConfiguration().onClose : .never
-        guard new.onClose != reload.configuration.onClose,
-            new.model.isAdaptive == reload.configuration.model.isAdaptive || new.onClose != standard
+        let standard = new.model.isAdaptive ? ServiceConfiguration().suspicion.onClose : .never
+        guard new.suspicion.onClose != reload.configuration.suspicion.onClose,
+            new.model.isAdaptive == reload.configuration.model.isAdaptive || new.suspicion.onClose != standard
         else { return }
-        reload.configuration.onClose = new.onClose
-        reload.applied.append("on_close is now \(new.onClose.onCloseNotation)")
+        reload.configuration.suspicion.onClose = new.suspicion.onClose
+        reload.applied.append("on_close is now \(new.suspicion.onClose.onCloseNotation)")
     }
 }
 

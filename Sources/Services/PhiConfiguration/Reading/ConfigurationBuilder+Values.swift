@@ -1,24 +1,26 @@
+import HeartbeatProtocol
 import PhiAccrual
 
 // Parsing of single values. An invalid value is reported with what was expected, and changes nothing.
 
 extension ConfigurationBuilder {
     /// Calls `parse` for each entry of a mapping. Reports unknown keys, and ignores keys without a value.
-    /// - Parameter renamed: The present names of keys by their former ones.
+    /// A former name of one of the keys stands for that key.
     mutating func entries(
         of value: RawValue, _ path: String, expected: String, keys: [String],
-        renamed: [String: String] = [:], _ parse: (inout ConfigurationBuilder, _ key: String, RawValue) -> Void
+        _ parse: (inout ConfigurationBuilder, _ key: String, RawValue) -> Void
     ) {
-        for (entry, name) in names(of: value, path, expected: expected) {
-            if let present = renamed[name] {
-                report(entry.location, "key \"\(name)\" was renamed: write \"\(present)\"")
-                continue
+        let entries = names(of: value, path, expected: expected)
+        for (entry, written) in entries {
+            let name = presentName(of: written, in: .configuration, at: entry.location, valid: keys) { key in
+                entries.contains { $0.name == key && !$0.entry.value.isNothing }
             }
+            guard let name else { continue }
             guard keys.contains(name) else {
                 report(entry.location, "unknown key \"\(name.escapingControls)\": \(name.suggestion(from: keys))")
                 continue
             }
-            if case .nothing = entry.value.content { continue }
+            if entry.value.isNothing { continue }
             parse(&self, name, entry.value)
         }
     }

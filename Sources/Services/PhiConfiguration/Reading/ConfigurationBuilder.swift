@@ -1,3 +1,4 @@
+import HeartbeatProtocol
 import PhiAccrual
 import ZeroMQ
 
@@ -32,6 +33,8 @@ struct ConfigurationBuilder {
     var groupSettings: [String: [GroupSetting]] = [:]
     /// Endpoints by key. Their key's check runs after all sources are parsed.
     var endpoints: [String: [(endpoint: Endpoint, location: SourceLocation)]] = [:]
+    /// Where each name of version 0.1.0 was used first.
+    var formerNames: [FormerName: SourceLocation] = [:]
 
     mutating func report(_ location: SourceLocation, _ sentence: String) {
         problems.append(ConfigurationProblem(location, sentence))
@@ -51,11 +54,7 @@ struct ConfigurationBuilder {
 
     /// Parses a mapping with these keys.
     mutating func parse(_ value: RawValue, as keys: [ConfigurationKey], _ path: String, expected: String) {
-        let renamed = keys.compactMap { key in key.formerName.map { ($0, key.name) } }
-        entries(
-            of: value, path, expected: expected, keys: keys.map(\.name),
-            renamed: Dictionary(uniqueKeysWithValues: renamed)
-        ) { builder, name, value in
+        entries(of: value, path, expected: expected, keys: keys.map(\.name)) { builder, name, value in
             guard let key = keys.first(where: { $0.name == name }) else { return }
             key.codec.parse(&builder, value, key.path)
         }

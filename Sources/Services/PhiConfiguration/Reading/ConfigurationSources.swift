@@ -1,3 +1,4 @@
+import HeartbeatProtocol
 import PhiAccrual
 
 /// The sources of a configuration: a file, environment variables, and options. Each overrides the ones before it.
@@ -43,7 +44,8 @@ package struct ConfigurationSources: Sendable {
         guard builder.problems.isEmpty else { throw InvalidConfiguration(builder.problems) }
         return EffectiveConfiguration(
             builder,
-            warnings: warnings + builder.configuration.policies.warnings + builder.configuration.limits.warnings)
+            warnings: warnings + builder.formerNameWarnings + builder.configuration.policies.warnings
+                + builder.configuration.limits.warnings)
     }
 
     /// Checks the options alone, each by itself.
@@ -75,19 +77,18 @@ extension ConfigurationBuilder {
         let keys = ConfigurationKey.all.reduce(into: [String: ConfigurationKey]()) { keys, key in
             if let variable = key.variable { keys[variable] = key }
         }
-        let renamed = ConfigurationKey.all.reduce(into: [String: String]()) { renamed, key in
-            if let former = key.formerVariable { renamed[former] = key.variable }
-        }
         var warnings: [String] = []
         for (name, text) in environment.sorted(by: { $0.key < $1.key }) where name.hasPrefix("PHI_") {
-            if let key = keys[name] {
+            let present = presentName(of: name, in: .variable, at: .variable(name), valid: keys.keys) { variable in
+                environment[variable]?.isEmpty == false
+            }
+            guard let present else { continue }
+            if let key = keys[present] {
                 do throws(UnreadableYAML) {
                     let value = try RawValue(yaml: text) { _ in .variable(name) }
                     if case .nothing = value.content { continue }
                     key.codec.parse(&self, value, key.path)
                 } catch { problems.append(error.problem) }
-            } else if let present = renamed[name] {
-                if !text.isEmpty { report(.variable(name), "this variable was renamed: set \(present)") }
             } else if !ConfigurationSources.otherVariables.contains(name) {
                 let ignored = "unknown environment variable \"\(name.escapingControls)\" is ignored"
                 let nearest = name.nearest(in: keys.keys.sorted())

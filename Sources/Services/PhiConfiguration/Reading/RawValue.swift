@@ -17,6 +17,8 @@ struct RawValue: Sendable {
     var content: Content
     var location: SourceLocation
 
+    var isNothing: Bool { if case .nothing = content { true } else { false } }
+
     /// Describes the value in sentences such as “must be a duration, found a list”.
     var kind: String {
         switch content {

@@ -20,10 +20,10 @@ package struct GroupSettings: Hashable, Sendable {
         func value<Value>(_ name: String, _ value: Value) -> Value? { names.contains(name) ? value : nil }
         retention = value("retention", configuration.retention)
         joinWithin = value("join_within", configuration.joinWithin)
-        hold = value("hold", configuration.hold)
+        hold = value("hold", configuration.suspicion.hold)
         interval = value("interval", configuration.interval)
-        trustAgainAfter = value("trust_again_after", configuration.recovery.minConsecutive)
-        onClose = value("on_close", configuration.onClose)
+        trustAgainAfter = value("trust_again_after", configuration.suspicion.recovery.minConsecutive)
+        onClose = value("on_close", configuration.suspicion.onClose)
     }
 }
 
@@ -32,8 +32,8 @@ extension ServiceConfiguration {
     package var rules: RuleTable {
         var all = NodeRules()
         (all.retention, all.interval) = (retention.nanoseconds, interval?.nanoseconds)
-        (all.recovery, all.hold, all.onClose) = (recovery, hold, onClose)
-        (all.confirmations, all.joinWithin) = (confirmations, joinWithin.nanoseconds)
+        (all.recovery, all.hold, all.onClose) = (suspicion.recovery, suspicion.hold, suspicion.onClose)
+        (all.confirmations, all.joinWithin) = (suspicion.confirmations, joinWithin.nanoseconds)
         return RuleTable(
             all,
             groups: groups.mapValues { group in
@@ -77,6 +77,7 @@ extension ConfigurationBuilder {
             if let first = settings.first { refusePattern(group, at: first.value.location) }
             let own = applying(settings)
             problems += own.problems
+            formerNames = own.formerNames
             configuration.groups[group] = GroupSettings(settings.map(\.key.name), of: own.configuration)
         }
     }

@@ -72,9 +72,6 @@ extension SystemTests {
             Misuse("compare good.csv --cold-start --synthetic", says: "--synthetic"),
             Misuse("compare good.csv --check-budgets --hold-out", says: "--hold-out"),
             Misuse("compare good.csv --cold-start --html p.html", says: "--html", "--cold-start"),
-            Misuse("compare good.csv --halves", says: "--halves was renamed: use --hold-out"),
-            Misuse("compare --early good.csv", says: "--early was renamed: use --cold-start"),
-            Misuse("compare --synthetic --budgets", says: "--budgets was renamed: use --check-budgets"),
             Misuse("replay good.csv --unit minutes", says: "minutes", "'ms'"),
             Misuse("demo --every soon", says: "soon", "250ms"),
         ]) func `reports the right usage after a wrong one, and exits with 64`(misuse: Misuse) async throws {
