@@ -60,6 +60,7 @@ let clients: [Target] = [
     .module(.clients, "PhiClient", ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "ZeroMQ"], settings: .computing),
     .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .serviceLifecycle]),
     .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle]),
+    .module(.clients, "EventHooks", ["ChildProcesses", "HeartbeatProtocol", "PhiClient", "Platform"]),
     .module(
         .clients, "LoadGenerator", ["EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ZeroMQ"]),
 ]
@@ -155,7 +156,7 @@ let programs: [Target] = [
         .programs, "PhiCommands",
         [
             "ArrivalReport", "ChildProcesses", "CommandSupport", "Comparison", "ComparisonReport", "DetectorCluster",
-            "DetectorHTTP", "DetectorService", "Evaluation", "EventLoop", "Gossip", "GossipService",
+            "DetectorHTTP", "DetectorService", "Evaluation", "EventHooks", "EventLoop", "Gossip", "GossipService",
             "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
             "NodeCommands", "PhiAccrual", "PhiClient", "PhiConfiguration", "Planning", "Platform", "Prober", "Probes",
             "ReceivingService", "Recordings", "Roles", "Simulation", "Traces", "ZeroMQ", .argumentParser, .logging,
@@ -180,6 +181,9 @@ let tests: [Target] = [
     .tests(
         .core, "PhiAccrualTests", ["BinaryCoding", "PhiAccrual", "TestSupport"], exclude: ["Golden", "References"]),
     .tests(.core, "ProbesTests", ["PhiAccrual", "Probes"]),
+    .tests(
+        .clients, "EventHooksTests",
+        ["ChildProcesses", "EventHooks", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "TestSupport"]),
     .tests(.clients, "HeartbeatPublisherTests", ["HeartbeatPublisher"]),
     .tests(.clients, "LoadGeneratorTests", ["LoadGenerator", "PhiAccrual"]),
     .tests(.clients, "PhiClientTests", ["HeartbeatProtocol", "PhiAccrual", "PhiClient"]),
@@ -230,7 +234,11 @@ let tests: [Target] = [
         ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "StateStore", "TestSupport", .grdb],
         exclude: ["Golden"]),
     .tests(
-        .programs, "PhiCommandsTests", ["NetworkProfiles", "PhiAccrual", "PhiCommands", "PhiConfiguration", "Planning"]),
+        .programs, "PhiCommandsTests",
+        [
+            "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "PhiClient", "PhiCommands", "PhiConfiguration",
+            "Planning", .argumentParser,
+        ]),
     .tests(
         .programs, "SystemTests",
         [
