@@ -5,13 +5,13 @@ import Platform
 /// The file of `phi watch --cursor`: a watcher that starts again goes on where the last one ended.
 ///
 /// Each write replaces the file, so that a crash leaves the old contents or the new ones.
-final class CursorFile: Sendable {
+package final class CursorFile: Sendable {
     let path: String
     private let lock: Int32
 
     /// Locks the file until this value ends.
     /// - Throws: If another watcher uses it, or if it cannot be written.
-    init(path: String) throws(CursorError) {
+    package init(path: String) throws(CursorError) {
         let lock = open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o644)
         guard lock >= 0 else { throw CursorError(path: path, reason: String(cString: strerror(errno))) }
         guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
@@ -23,7 +23,7 @@ final class CursorFile: Sendable {
     deinit { close(lock) }
 
     /// Nil if the file does not exist yet.
-    func read() throws(CursorError) -> EventCursor? {
+    package func read() throws(CursorError) -> EventCursor? {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else {
             if errno == ENOENT { return nil }
@@ -49,19 +49,22 @@ final class CursorFile: Sendable {
     /// Returns when the contents are on the disk.
     func write(_ cursor: EventCursor) throws(CursorError) {
         let new = path + ".new"
-        do {
-            var file = try OutputFile(path: new)
-            file.write(try WireJSON.encode(cursor) + [UInt8(ascii: "\n")])
-            try file.finish(syncing: true)
-        } catch {
-            throw CursorError(path: path, reason: "\(error)")
+        func failure(_ code: Int32) -> CursorError {
+            CursorError(path: path, reason: "cannot write \(new): \(String(cString: strerror(code)))")
         }
+        let json: [UInt8]
+        do { json = try WireJSON.encode(cursor) } catch { throw CursorError(path: path, reason: "\(error)") }
+        let file = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
+        guard file >= 0 else { throw failure(errno) }
+        defer { close(file) }
+        if let code = writeAll(json + [UInt8(ascii: "\n")], to: file) { throw failure(code) }
+        guard fsync(file) == 0 || errno == EINVAL else { throw failure(errno) }
         guard rename(new, path) == 0 else { throw CursorError(path: path, reason: String(cString: strerror(errno))) }
     }
 }
 
-struct CursorError: Error, CustomStringConvertible {
+package struct CursorError: Error, CustomStringConvertible {
     let path: String
     let reason: String
-    var description: String { "cannot use the cursor file \(path): \(reason)" }
+    package var description: String { "cannot use the cursor file \(path): \(reason)" }
 }

@@ -1,23 +1,8 @@
 import ChildProcesses
-import CommandSupport
 import Foundation
 import HeartbeatProtocol
-import PhiAccrual
 import PhiClient
 import Synchronization
-
-/// What to run for events.
-struct HookPlan: Sendable {
-    var command: TimedCommand
-    /// Number of commands that may run at the same time; at least 1.
-    var jobs: Int
-    /// How often a failed command is repeated.
-    var retries = 0
-    /// Runs when the last try has failed.
-    var afterFailure: TimedCommand?
-    /// Events that come within this time of the first one are given to one command together.
-    var gathering: Duration?
-}
 
 /// Runs a command for each event: sequentially for the same node, in parallel for different nodes.
 ///
@@ -26,7 +11,10 @@ struct HookPlan: Sendable {
 /// sequence number.
 ///
 /// An `EventCursor` says which events are done. With a file for it, a watcher that starts again goes on there.
-final class EventHooks: Sendable {
+package final class EventHooks: Sendable {
+    /// Does work after a delay, and returns at once.
+    package typealias Schedule = @Sendable (_ delay: Duration, _ work: @escaping @Sendable () -> Void) -> Void
+
     fileprivate struct Hook: Sendable {
         var message: EventMessage
         var json: [UInt8]
@@ -58,6 +46,8 @@ final class EventHooks: Sendable {
     }
     private let plan: HookPlan
     private let file: CursorFile?
+    private let schedule: Schedule
+    private let note: @Sendable (String) -> Void
     private let onError: @Sendable (any Error) -> Void
     private let state: Mutex<State>
     private let room = DispatchSemaphore(value: 0)
@@ -66,22 +56,32 @@ final class EventHooks: Sendable {
     /// Maximum number of queued events. Further events stay in the feed.
     private static let backlog = 1000
     /// Time before the first repetition. It doubles with each further one.
-    private static let firstBackoff = 1.0  // s
-    private static let maxBackoff = 60.0  // s
+    private static let firstBackoff: Duration = .seconds(1)
+    private static let maxBackoff: Duration = .seconds(60)
+
+    /// Waits for at most a hundred years: timers accept no more than three hundred.
+    package static let systemSchedule: Schedule = { delay, work in
+        let nanoseconds = Int(min(delay, .seconds(3_155_760_000)).nanoseconds)
+        DispatchQueue.global().asyncAfter(deadline: .now() + .nanoseconds(nanoseconds), execute: work)
+    }
 
     /// - Parameters:
     ///   - cursor: The contents of `file`.
+    ///   - note: Receives messages for people.
     ///   - onError: Called if the cursor cannot be persisted any more. No further command starts.
-    init(_ plan: HookPlan, cursor: EventCursor?, in file: CursorFile?, onError: @escaping @Sendable (any Error) -> Void)
-    {
-        (self.plan, self.file, self.onError) = (plan, file, onError)
+    package init(
+        _ plan: HookPlan, cursor: EventCursor?, in file: CursorFile?, schedule: @escaping Schedule = systemSchedule,
+        note: @escaping @Sendable (String) -> Void, onError: @escaping @Sendable (any Error) -> Void
+    ) {
+        (self.plan, self.file, self.schedule) = (plan, file, schedule)
+        (self.note, self.onError) = (note, onError)
         state = Mutex(State(queue: KeyedSerialQueue(atOnce: plan.jobs, capacity: Self.backlog), cursor: cursor))
     }
 
     // MARK: Events
 
     /// Queues the command for this event, if it is wanted. Blocks while the queue is full; call it from one thread only.
-    func receive(_ message: EventMessage, json: [UInt8], isWanted: Bool) {
+    package func receive(_ message: EventMessage, json: [UInt8], isWanted: Bool) {
         if isWanted { waitForRoom() }
         let place = message.place
         state.withLock { state in
@@ -97,10 +97,10 @@ final class EventHooks: Sendable {
     }
 
     /// The detector lost events that it had published. Its state follows, with numbers that were used before.
-    func forgetEvents() { state.withLock { $0.cursor = nil } }
+    package func forgetEvents() { state.withLock { $0.cursor = nil } }
 
     /// Everything up to this event was received.
-    func receive(through sequence: UInt64, epoch: UInt64) {
+    package func receive(through sequence: UInt64, epoch: UInt64) {
         state.withLock { state in
             var cursor = state.cursor(ofEpoch: epoch, before: sequence + 1)
             cursor.receive(through: sequence)
@@ -125,8 +125,7 @@ final class EventHooks: Sendable {
         guard let gathering = plan.gathering else { return add(Run(hooks: [hook]), to: &state) }
         state.gathered.append(hook)
         if state.gathered.count == 1 {
-            let nanoseconds = Int(min(gathering, .forever).nanoseconds)
-            DispatchQueue.global().asyncAfter(deadline: .now() + .nanoseconds(nanoseconds)) { [self] in
+            schedule(gathering) { [self] in
                 self.state.withLock { addGathered(to: &$0) }
                 startReady()
             }
@@ -155,7 +154,7 @@ final class EventHooks: Sendable {
                 return !state.wasFull
             }
             if isNews {
-                Console.note(
+                note(
                     "the commands of --exec are slower than events: \(Self.backlog) events are queued, "
                         + "and no more are read for now"
                 )
@@ -191,16 +190,16 @@ final class EventHooks: Sendable {
 
     private func perform(_ run: Run, attempt: Int, of subject: FeedTopic) {
         let environment = EventMessage.environment(ofAll: run.hooks.map(\.message), attempt: attempt)
-        let ending = plan.command.run(input: input(of: run), environment: environment)
+        let ending = plan.command(input(of: run), environment)
         let isOver = state.withLock { state in
             state.run += 1
             return ending.isGood || run.failures >= plan.retries
         }
-        if !ending.isGood { Console.note("command for \(run.description) \(ending)") }
+        if !ending.isGood { note("command for \(run.description) \(ending)") }
         guard isOver else { return repeatLater(run, of: subject) }
         if !ending.isGood, let afterFailure = plan.afterFailure {
-            let ending = afterFailure.run(input: input(of: run), environment: environment)
-            if !ending.isGood { Console.note("command of --on-failure for \(run.description) \(ending)") }
+            let ending = afterFailure(input(of: run), environment)
+            if !ending.isGood { note("command of --on-failure for \(run.description) \(ending)") }
         }
         state.withLock { state in
             if !ending.isGood { state.failed += 1 }
@@ -215,12 +214,12 @@ final class EventHooks: Sendable {
     private func repeatLater(_ run: Run, of subject: FeedTopic) {
         var run = run
         run.failures += 1
-        let pause = min(Self.maxBackoff, Self.firstBackoff * Double(1 << min(10, run.failures - 1)))
+        let pause = min(Self.maxBackoff, Self.firstBackoff * (1 << min(10, run.failures - 1) as Int))
         state.withLock { state in
             state.queue.suspend(subject)
             state.repeating += 1
         }
-        DispatchQueue.global().asyncAfter(deadline: .now() + pause) { [self, run] in
+        schedule(pause) { [self, run] in
             state.withLock { state in
                 state.queue.retry(run, of: subject)
                 state.repeating -= 1
@@ -249,7 +248,7 @@ final class EventHooks: Sendable {
     // MARK: End
 
     /// Starts no more commands, and waits for the running ones.
-    func stop() {
+    package func stop() {
         let count = state.withLock { state in
             state.isStopping = true
             state.notStarted += state.queue.waiting + state.gathered.count + state.interrupted.count
@@ -257,7 +256,7 @@ final class EventHooks: Sendable {
             return state.queue.running
         }
         room.signal()
-        if count > 0 { Console.note("waiting for \(counted(count, "running command")) to end") }
+        if count > 0 { note("waiting for \(counted(count, "running command")) to end") }
         running.wait()
         state.withLock { state in
             persist(&state)
@@ -266,9 +265,9 @@ final class EventHooks: Sendable {
         }
     }
 
-    var hasFailures: Bool { state.withLock { $0.failed > 0 } }
+    package var hasFailures: Bool { state.withLock { $0.failed > 0 } }
 
-    var summary: String {
+    package var summary: String {
         state.withLock { state in
             let commands = "\(counted(state.run, "command")) run, \(state.failed) failed"
             let others = "no command started for \(counted(state.notStarted, "event"))"

@@ -1,4 +1,5 @@
-import PhiClient
+import EventHooks
+import PhiAccrual
 import Testing
 
 @Suite struct `A keyed serial queue` {
@@ -60,7 +61,7 @@ import Testing
     }
 
     @Test(arguments: 0..<100 as Range<UInt64>) func `keeps its guarantees in any order of calls`(seed: UInt64) {
-        var random = Seeded(state: seed)
+        var random = SplitMix64(seed: seed)
         var queue = KeyedSerialQueue<Int, Int>(atOnce: 3, capacity: 8)
         var running: [Int: Int] = [:]
         var last: [Int: Int] = [:]

@@ -60,12 +60,7 @@ struct OutputFile: ~Copyable {
     mutating func write(_ bytes: [UInt8]) { pending += bytes }
 
     /// Writes the remaining text. Without this call, an error in the last block would go unnoticed.
-    /// - Parameter syncing: Whether to wait until the file is on the disk.
-    mutating func finish(syncing: Bool = false) throws(CannotWrite) {
-        try flush()
-        guard syncing, fsync(descriptor) != 0, errno != EINVAL else { return }
-        throw CannotWrite(path: path, code: errno)
-    }
+    mutating func finish() throws(CannotWrite) { try flush() }
 
     private mutating func flush() throws(CannotWrite) {
         if !isTruncated {

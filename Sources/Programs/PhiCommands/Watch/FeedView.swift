@@ -1,6 +1,7 @@
 import CommandSupport
 import DetectorCluster
 import Evaluation
+import EventHooks
 import HeartbeatProtocol
 import PhiAccrual
 import PhiClient

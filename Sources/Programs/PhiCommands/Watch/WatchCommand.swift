@@ -1,8 +1,8 @@
 import ArgumentParser
-import ChildProcesses
 import CommandSupport
 import DetectorCluster
 import Evaluation
+import EventHooks
 import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
@@ -189,9 +189,9 @@ struct WatchCommand: AsyncParsableCommand {
         let (problems, report) = AsyncStream<any Error>.makeStream()
         let hooks = command.map { line in
             let plan = HookPlan(
-                command: TimedCommand(line: line, timeLimit: execTimeout), jobs: jobs, retries: retry,
-                afterFailure: onFailure.map { TimedCommand(line: $0, timeLimit: execTimeout) }, gathering: gather)
-            return EventHooks(plan, cursor: known, in: file) { report.yield($0) }
+                command: HookPlan.shell(line, timeLimit: execTimeout), jobs: jobs, retries: retry,
+                afterFailure: onFailure.map { HookPlan.shell($0, timeLimit: execTimeout) }, gathering: gather)
+            return EventHooks(plan, cursor: known, in: file, note: Console.note) { report.yield($0) }
         }
         let asJSON = output == .json || output == nil && (json || !Console.isTerminal)
         let view = FeedView(
