@@ -43,7 +43,7 @@ extension ReloadRule {
 
 extension ServiceConfiguration {
     fileprivate var onCloseComment: String? {
-        guard levels.count == 1, onClose != .never else { return nil }
+        guard levels.count == 1, suspicion.onClose != .never else { return nil }
         return "on_close applies to \(levels[0].name), the only level"
     }
 }
