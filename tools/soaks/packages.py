@@ -1,6 +1,7 @@
 """Installs the packages into an empty root, runs them as their units say, upgrades, removes, and purges them.
 
 The short form uses 'dpkg --root' and this machine's libraries. The full form uses a new system from debootstrap, and needs root.
+Programs of a debug build use Swift's libraries where the toolchain has them. tools/release checks that those of a release do not.
 """
 import gzip
 import json
@@ -23,7 +24,8 @@ class Machine:
         self.run, self.root = run, run.folder / "root"
         self.system = None if run.short else DebianRoot(self.root)
         (self.root / "var/lib/dpkg").mkdir(parents=True, exist_ok=True)
-        print(call(ROOT / "tools/package", "--programs", Path(run.phi).parent, "--output", self.root / "packages", *["--no-compression"] * run.short), end="")
+        built = call(ROOT / "tools/package", "--programs", Path(run.phi).parent, "--output", self.root / "packages", *["--no-compression"] * run.short)
+        print(re.sub(r"dpkg-shlibdeps: warning: can't extract name.*\n", "", built), end="")  # for each of Swift's libraries
         call("sha256sum", "--check", "SHA256SUMS", cwd=self.root / "packages")
         self.packages = sorted(f"/packages/{file.name}" for file in self.root.glob("packages/*.deb"))
 
@@ -90,9 +92,10 @@ def install_earlier_version(machine):
 
 
 def inspect(run, machine):
-    for program, unit, foreign in [("phi", "phi.service", "swift|Foundation"), ("phi-beat", "phi-beat@.service", "swift|Foundation|sqlite|curl")]:
+    of_swift = [] if Path(run.phi).parent.name == "debug" else ["swift", "Foundation"]
+    for program, unit, foreign in [("phi", "phi.service", of_swift), ("phi-beat", "phi-beat@.service", [*of_swift, "sqlite", "curl"])]:
         libraries = call(*machine.command("ldd", f"/usr/bin/{program}"))
-        run.expect(not re.search(f"{foreign}|not found", libraries), f"{program} needs only what it should: {libraries}")
+        run.expect(not re.search("|".join([*foreign, "not found"]), libraries), f"{program} needs only what it should: {libraries}")
         copy = run.folder / unit.replace("@", "@web")
         copy.write_text((machine.root / "lib/systemd/system" / unit).read_text().replace("=/usr/bin/phi", f"={machine.root}/usr/bin/phi"))
         findings = call("systemd-analyze", "verify", "--man=no", copy)
