@@ -72,7 +72,7 @@ struct GossipCommand: AsyncParsableCommand {
             (configuration.advertise, configuration.join) = (advertise, join)
             configuration.settings.every = every.nanoseconds
             (configuration.settings.fanout, configuration.settings.maxBytes) = (fanout, maxBytes)
-            configuration.suspicion.confirmations = confirmation.confirm
+            configuration.confirmations = confirmation.confirm
             return configuration
         }
     }
