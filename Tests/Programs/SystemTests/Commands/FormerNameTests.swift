@@ -30,11 +30,11 @@ extension SystemTests {
                 #expect(try await check.exit() == 0)
                 #expect(
                     check.errors.filter { $0.contains("0.1.0") } == [
-                        "phi: \(Self.advice)hold.least with hold.min_excess (phi.yaml:29), "
-                            + "hold.longest with hold.max_duration (phi.yaml:29), "
-                            + "damping.calm with damping.quiet_period (phi.yaml:32)"
+                        "phi: \(Self.advice)hold.least with hold.min_excess (phi.yaml:30), "
+                            + "hold.longest with hold.max_duration (phi.yaml:30), "
+                            + "damping.calm with damping.quiet_period (phi.yaml:33)"
                     ])
-                #expect(check.output.contains("  quiet_period: 1m  # phi.yaml:32"))
+                #expect(check.output.contains("  quiet_period: 1m  # phi.yaml:33"))
             }
         }
 
