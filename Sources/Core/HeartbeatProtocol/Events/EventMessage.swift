@@ -228,9 +228,9 @@ public struct TransitionMessage: Hashable, Sendable {
     /// The reasons in sentences, for people.
     public var explanation = ""
 
-    private var delays = Delays()
+    var delays = Delays()
     /// Who was late, in seconds.
-    private struct Delays: Hashable, Sendable {
+    struct Delays: Hashable, Sendable {
         var sender: Double?
         var own = 0.0
         var published: Double?
