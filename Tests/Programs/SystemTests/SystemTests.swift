@@ -3,5 +3,6 @@ import Testing
 
 /// Tests of the real programs, as separate processes on real sockets.
 ///
-/// They run one after the other: in parallel they would compete for cores and delay each other's deadlines.
+/// In one process they run one after the other, since all at once would delay each other's deadlines. `tools/test` runs
+/// a few files at a time.
 @Suite(.serialized, .slowTestsOnRequest) struct SystemTests {}
