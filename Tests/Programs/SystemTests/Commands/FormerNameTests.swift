@@ -8,6 +8,10 @@ extension SystemTests {
     @Suite struct `A setup of version 0.1.0` {
         private static let advice = "names of version 0.1.0 still work, but replace "
 
+        private func warnings(of program: RunningProgram) -> [String] {
+            program.errors.filter { $0.contains(Self.advice) }
+        }
+
         private func output(of arguments: [String], in bed: TestBed) async throws -> JSONValue {
             let program = try bed.phi(arguments)
             #expect(try await program.exit() == 0, "\(program.errors)")
@@ -29,7 +33,7 @@ extension SystemTests {
                 let check = try bed.phi("detect", "--config", "phi.yaml", "--check-config", "--insecure")
                 #expect(try await check.exit() == 0)
                 #expect(
-                    check.errors.filter { $0.contains("0.1.0") } == [
+                    warnings(of: check) == [
                         "phi: \(Self.advice)hold.least with hold.min_excess (phi.yaml:30), "
                             + "hold.longest with hold.max_duration (phi.yaml:30), "
                             + "damping.calm with damping.quiet_period (phi.yaml:33)"
@@ -41,12 +45,13 @@ extension SystemTests {
         @Test func `is warned once at the start, and once at a reload`() async throws {
             try await TestBed.run { bed in
                 try bed.write("steady: 2\nhold: {least: 4}", to: "phi.yaml")
-                let program = try await bed.detector("--config", "phi.yaml").program
-                #expect(program.errors.count { $0.contains(Self.advice) } == 1)
+                let detector = try await bed.detector("--config", "phi.yaml")
+                let program = detector.program
+                #expect(warnings(of: program).count == 1)
                 try bed.write("steady: 3\nhold: {least: 4}", to: "phi.yaml")
                 program.signal(SIGHUP)
                 _ = try await program.note("the change") { $0.contains("trust_again_after is now 3") }
-                #expect(program.errors.count { $0.contains(Self.advice) } == 2)
+                #expect(warnings(of: program).count == 2)
             }
         }
 
