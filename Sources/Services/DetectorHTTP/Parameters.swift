@@ -59,7 +59,7 @@ struct Parameters {
     }
 
     mutating func time(_ name: String) throws(ControlError) -> Timestamp? {
-        try value(name, "a time in UTC, such as 2026-01-31T23:59:59Z") { Timestamp($0) }
+        try value(name, "a time in UTC from 1678 to 2261, such as 2026-01-31T23:59:59Z") { Timestamp($0) }
     }
 
     private mutating func value<Value>(_ name: String, _ expected: String, _ parse: (String) -> Value?)

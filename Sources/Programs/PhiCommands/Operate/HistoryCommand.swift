@@ -36,24 +36,30 @@ struct HistoryCommand: ParsableCommand {
 
     func validate() throws { _ = try request(at: .now) }
 
-    private func request(at now: Timestamp) throws -> HistoryRequest {
-        let from = try time(since, "--since").before(now, isUTC: times.utc)
-        let to = try until.map { try time($0, "--until").after(from, at: now, isUTC: times.utc) }
-        if let to, to <= from { throw ValidationError("--until \(until ?? "") is not after --since \(since)") }
+    func request(at now: Timestamp) throws -> HistoryRequest {
+        let from = try time(since, "--since") { time throws(InvalidTime) in try time.before(now, in: times.zone) }
+        let to = try until.map {
+            try time($0, "--until") { time throws(InvalidTime) in try time.after(from, at: now, in: times.zone) }
+        }
+        // Two dates beyond the range of timestamps are equal.
+        if let to, to < from || to == from && to != .earliest && to != .latest {
+            throw ValidationError("--until \(until ?? "") is not after --since \(since)")
+        }
         return HistoryRequest(
-            from: from, to: to ?? Timestamp(unixNanoseconds: .max),
+            from: from, to: to ?? .latest,
             nodes: try Parsing.explained {
                 try NodeSelection(groups: group.map { [$0] } ?? [], nodes: node.map { [$0] } ?? [])
             },
             level: level)
     }
 
-    private func time(_ text: String, _ option: String) throws -> WrittenTime {
-        guard let time = WrittenTime(text, isUTC: times.utc) else {
+    private func time(
+        _ text: String, _ option: String, resolve: (WrittenTime) throws(InvalidTime) -> Timestamp
+    ) throws -> Timestamp {
+        do throws(InvalidTime) { return try resolve(WrittenTime(text, in: times.zone)) } catch {
             throw ValidationError(
-                "\(option) \"\(text)\" is not a time: write, for example, 22:00, '2026-12-19 22:00', or 2h (ago)")
+                error.sentence(about: text, of: option, examples: "22:00, '2026-12-19 22:00', or 2h (ago)"))
         }
-        return time
     }
 
     func run() throws {

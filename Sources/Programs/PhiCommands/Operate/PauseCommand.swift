@@ -61,18 +61,28 @@ struct PauseCommand: ParsableCommand {
             reason: [reason.isEmpty ? nil : reason, author].compactMap(\.self).joined(separator: ", "))
     }
 
-    private func duration(at now: Timestamp) throws -> Duration {
+    func duration(at now: Timestamp) throws -> Duration {
         if let time { return time }
         guard let until else {
             if untilHeard { return Self.defaultLimit }
             throw ValidationError(
                 "say when the absence ends: write, for example, --for 2h, --until 06:00, or --until-heard")
         }
-        guard let end = WrittenTime(until, isUTC: times.utc)?.after(now, at: now, isUTC: times.utc), end > now else {
-            throw ValidationError(
-                "--until \"\(until)\" is not a time to come: write, for example, 06:00 or '2026-12-19 06:00'")
+        let examples = "06:00 or '2026-12-19 06:00'"
+        let end: Timestamp
+        do throws(InvalidTime) {
+            end = try WrittenTime(until, in: times.zone).after(now, at: now, in: times.zone)
+        } catch {
+            throw ValidationError(error.sentence(about: until, of: "--until", examples: examples))
         }
-        return .nanoseconds(end.unixNanoseconds - now.unixNanoseconds)
+        guard end > now else {
+            throw ValidationError("--until \"\(until)\" is not a time to come: write, for example, \(examples)")
+        }
+        let duration = Duration.nanoseconds(end.unixNanoseconds.subtractingSaturated(now.unixNanoseconds))
+        guard duration <= PauseRequest.maxDuration else {
+            throw ValidationError("--until \"\(until)\" is too far away: a pause lasts at most 366 days")
+        }
+        return duration
     }
 
     func run() throws {
