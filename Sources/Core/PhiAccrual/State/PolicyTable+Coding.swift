@@ -4,7 +4,7 @@ import BinaryCoding
 
 extension NodeKey: BinaryCodable {
     package func write(to writer: inout BinaryWriter) { writer.write(rawValue) }
-    package init(from reader: inout BinaryReader) throws(CorruptData) { rawValue = try reader.integer() }
+    package init(from reader: inout BinaryReader) throws(CorruptData) { self.init(rawValue: try reader.integer()) }
 }
 
 extension NodeIdentity: BinaryCodable {

@@ -65,7 +65,9 @@ extension Detector {
         // When a cut ends, a node may be heard once before its connection is replaced. Then the hold covers it unless its group was
         // heard since the hold began.
         let isReturned = nodes[slot].lastArrival >= began
-        let own = isReturned ? sample(group, since: .min, began, at: due) : sample(group, for: slot, at: due)
+        let own =
+            isReturned
+            ? SilenceSampler(expectedAt: began, now: due).sample(group, of: &self) : sample(group, for: slot, at: due)
         return !own.isHeard
     }
 
@@ -163,7 +165,7 @@ extension Detector {
         if let recoveredAt = hold.recoveredAt, now.subtractingSaturated(recoveredAt) >= Self.reconnectionTime {
             return true
         }
-        let found = sample(hold.scope, since: .min, hold.began, at: now)
+        let found = SilenceSampler(expectedAt: hold.began, now: now).sample(hold.scope, of: &self)
         return found.heard > 0 && !hold.rule.isShareReached(overdue: found.overdue.count, heard: found.heard)
     }
 

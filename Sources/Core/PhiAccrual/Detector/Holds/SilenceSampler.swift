@@ -1,25 +1,20 @@
-// Samples of nodes, which show whether a silence is one of many.
+/// Takes a sample of nodes, which shows whether a silence is one of many.
+struct SilenceSampler {
+    /// When the candidate was last heard. A node that was overdue by then fell silent for a reason of its own and is no evidence of
+    /// what happened since, unless its silence is exempt. `.min`: every node counts.
+    var lastHeard = Int64.min
+    /// When the candidate's heartbeat was expected. A node that arrived then or later counts as heard.
+    var expectedAt: Int64
+    var now: Int64
+    /// Of the candidate.
+    var group: UInt16 = 0
 
-extension Detector {
-    /// Samples nodes of a scope at the deadline of a candidate.
-    mutating func sample(_ scope: ActiveHolds.Scope, for slot: Int, at due: Int64) -> SilenceSample {
-        // After a period in which the detector received nothing, every node is overdue.
-        let lastHeard = nodes[slot].lastArrival < suspendedUntil ? .min : nodes[slot].lastArrival
-        return sample(scope, since: lastHeard, expectedArrival(of: slot), at: due, inGroup: nodes[slot].group)
-    }
-
-    /// Samples established nodes of a scope in random order, until enough of them are overdue or heard.
-    /// - Parameters:
-    ///   - lastHeard: When the candidate was last heard. A node that was overdue by then fell silent for a reason of
-    ///     its own and is no evidence of what happened since, unless its silence is exempt. `.min`: every node counts.
-    ///   - expectedAt: When the candidate's heartbeat was expected. A node that arrived then or later counts as heard.
-    mutating func sample(
-        _ scope: ActiveHolds.Scope, since lastHeard: Int64, _ expectedAt: Int64, at now: Int64,
-        inGroup group: UInt16 = 0
-    ) -> SilenceSample {
+    /// Samples established nodes of a scope in random order, until enough of them are overdue or heard. Only the detector's generator
+    /// of random numbers changes.
+    func sample<Model>(_ scope: ActiveHolds.Scope, of detector: inout Detector<Model>) -> SilenceSample {
         var found = SilenceSample()
-        let size = scope.map { nodes.groups.memberCount(of: $0) } ?? nodes.slots.count
-        var indices = ShuffledIndices(past: size, using: &random)
+        let size = scope.map { detector.nodes.groups.memberCount(of: $0) } ?? detector.nodes.slots.count
+        var indices = ShuffledIndices(past: size, using: &detector.random)
         var slots = InlineArray<16, Int>(repeating: 0)
         // Bounded: of nodes that send every ten seconds, few are evidence for the last second.
         var left = HoldRule.maxSampled
@@ -27,15 +22,15 @@ extension Detector {
             // Nodes lie far apart in memory: prefetching several overlaps their cache misses.
             var count = 0
             while count < slots.count, let index = indices.next() {
-                let slot = scope.map { nodes.groups.member(index, of: $0) } ?? index
-                nodes.prefetch(slot)
+                let slot = scope.map { detector.nodes.groups.member(index, of: $0) } ?? index
+                detector.nodes.prefetch(slot)
                 slots[count] = slot
                 count += 1
             }
             for index in 0..<count where !found.isComplete {
                 let (overdue, heard) = (found.overdue.count, found.heard)
-                sample(slots[index], since: lastHeard, expectedAt, at: now, into: &found)
-                guard nodes[slots[index]].group != group else { continue }
+                sample(slots[index], of: &detector, into: &found)
+                guard detector.nodes[slots[index]].group != group else { continue }
                 found.overdueElsewhere += found.overdue.count - overdue
                 found.heardElsewhere += found.heard - heard
             }
@@ -44,27 +39,28 @@ extension Detector {
         return found
     }
 
-    @inline(__always) private func sample(
-        _ slot: Int, since lastHeard: Int64, _ expectedAt: Int64, at now: Int64, into found: inout SilenceSample
+    @inline(__always) private func sample<Model>(
+        _ slot: Int, of detector: inout Detector<Model>, into found: inout SilenceSample
     ) {
-        let node = nodes[slot]
-        guard isEstablished(slot) else {
+        let node = detector.nodes[slot]
+        guard detector.isEstablished(slot) else {
             guard found.youngOverdue + found.youngHeard < HoldRule.sampleSize, node.state.isWatched,
                 !node.state.isSuspectedAnywhere, !node.flags.contains(.paused),
-                nodes.coldStates[slot].identity != nil
+                detector.nodes.coldStates[slot].identity != nil
             else { return }
-            if isOverdue(slot, at: now) {
+            if detector.isOverdue(slot, at: now) {
                 found.youngOverdue += 1
-                if isUnheld(slot, at: now) { found.restarted += 1 }
+                if detector.isUnheld(slot, at: now) { found.restarted += 1 }
             } else if node.lastArrival >= expectedAt {
                 found.youngHeard += 1
             }
             return
         }
-        if isOverdue(slot, at: now) {
-            guard node.flags.contains(.exempt) || !isOverdue(slot, at: lastHeard), !isExplainedByClosing(slot, at: now)
+        if detector.isOverdue(slot, at: now) {
+            guard node.flags.contains(.exempt) || !detector.isOverdue(slot, at: lastHeard),
+                !detector.isExplainedByClosing(slot, at: now)
             else { return }
-            guard !isUnheld(slot, at: now) else {
+            guard !detector.isUnheld(slot, at: now) else {
                 found.youngOverdue += 1
                 found.restarted += 1
                 return
@@ -77,9 +73,21 @@ extension Detector {
             found.waiting += 1
         }
     }
+}
+
+extension Detector {
+    /// Samples nodes of a scope at the deadline of a candidate.
+    mutating func sample(_ scope: ActiveHolds.Scope, for slot: Int, at due: Int64) -> SilenceSample {
+        // After a period in which the detector received nothing, every node is overdue.
+        let lastHeard = nodes[slot].lastArrival < suspendedUntil ? .min : nodes[slot].lastArrival
+        return SilenceSampler(
+            lastHeard: lastHeard, expectedAt: expectedArrival(of: slot), now: due, group: nodes[slot].group
+        )
+        .sample(scope, of: &self)
+    }
 
     /// Whether the node was heard long enough that its silence says something about the network.
-    @inline(__always) private func isEstablished(_ slot: Int) -> Bool {
+    @inline(__always) fileprivate func isEstablished(_ slot: Int) -> Bool {
         let node = nodes[slot]
         guard node.confirmations >= WatchedNode.establishedHeartbeats, node.state.isTrusted,
             !node.flags.contains(.paused)
