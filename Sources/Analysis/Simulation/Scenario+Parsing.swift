@@ -107,6 +107,9 @@ extension Scenario {
         case "overload-detector":
             let rate = try line.rate("rate")
             detectorFaults.append(DetectorFault(at: start, duration: try line.length(), kind: .overload(rate)))
+        case "lag-detector":
+            let lag = try line.length("by")
+            detectorFaults.append(DetectorFault(at: start, duration: try line.length(), kind: .lag(lag)))
         default: faults.append(try Fault(word, &line, at: start))
         }
     }
@@ -213,7 +216,7 @@ extension Fault {
             throw InvalidLine(
                 "unknown fault \"\(word)\": expected crash, power-loss, freeze, restart, crash-loop, leave, fail, "
                     + "disconnect, store, cut, duplicate, refuse, pause, restart-prober, nodes, network, forge, "
-                    + "pause-detector, suspend-detector, restart-detector, or overload-detector"
+                    + "pause-detector, suspend-detector, restart-detector, overload-detector, or lag-detector"
             )
         }
         at = start
@@ -252,9 +255,9 @@ extension Fault.Kind {
 
 extension ScenarioLine {
     /// How long a fault lasts.
-    fileprivate mutating func length() throws(InvalidLine) -> Int64 {
-        guard let length = try duration("for") else {
-            throw InvalidLine("'for' is missing: write, for example, for=10s")
+    fileprivate mutating func length(_ name: String = "for") throws(InvalidLine) -> Int64 {
+        guard let length = try duration(name) else {
+            throw InvalidLine("'\(name)' is missing: write, for example, \(name)=10s")
         }
         return length
     }

@@ -170,6 +170,8 @@ package struct DetectorFault: Hashable, Sendable {
         case suspension
         /// It receives no more than this number of heartbeats per second.
         case overload(Double)
+        /// Heartbeats wait in the system's queues for this many nanoseconds, while its sockets report that nothing has arrived.
+        case lag(Int64)
         /// It is shut down, and started again with its state store.
         case restart
     }

@@ -1,6 +1,6 @@
 import PhiAccrual
 
-/// The detector's loop in virtual time: what `DetectorLoop` does with sockets and clocks.
+/// Runs `DetectorTurn` in virtual time, as `DetectorLoop` does with sockets and clocks.
 ///
 /// A turn takes no time unless the detector is overloaded. Instants are those of the detector's monotonic clock, which stands still
 /// while its machine is suspended.
@@ -22,11 +22,12 @@ struct SimulatedDetector<Model: ArrivalModel> {
     /// When the detector was last started again.
     private var restartedAt: Int64?
 
-    private var selfObservation: SelfObservation
-    private var conclusions: [SelfObservation.Conclusion] = []
+    private var turn = DetectorTurn(at: Instant(nanoseconds: 0))
     /// What arrives next.
     private var next: SimulatedWorld.Delivery?
-    /// When the last delivery can be received, after a pause.
+    /// When the system receives it. The loop can receive it later.
+    private var nextArrival: Int64 = 0
+    /// When the last delivery can be received, after a pause or a lag.
     private var readableAt: Int64 = 0
     private var batch: [Heartbeat] = []
     private var closed: [ClosedConnection] = []
@@ -45,7 +46,6 @@ struct SimulatedDetector<Model: ArrivalModel> {
     ) {
         (self.detector, self.stream, self.end, self.onEvent) = (detector, stream, end, onEvent)
         (self.faults, self.onInput, expected) = (faults, onInput, stream.world.expected)
-        selfObservation = SelfObservation(at: Instant(nanoseconds: 0))
         for (key, node) in expected.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
             let until = Instant(nanoseconds: detector.configuration.rules[node.group].joinWithin ?? .max)
             apply(.expectation(node, key, until: until, at: Instant(nanoseconds: 0)))
@@ -62,28 +62,24 @@ struct SimulatedDetector<Model: ArrivalModel> {
         while stream.isReadable(from: position) {
             if next == nil { fetch() }
             let asleep = awake
-            selfObservation.worked(from: clock.instant(at: asleep), to: clock.instant(at: asleep), into: &conclusions)
-            let wakeUp = clock.time(
-                of: selfObservation.nextWakeUp(after: clock.instant(at: asleep), deadline: detector.nextDeadline))
-            awake = max(asleep, min(wakeUp, next?.at ?? .max))
+            guard let wakeUp = turn.sleep(at: clock.instant(at: asleep), nextDeadline: detector.nextDeadline) else {
+                carryOutEffects()
+                continue
+            }
+            awake = max(asleep, min(clock.time(of: wakeUp), next?.at ?? .max))
             if let restart = faults.first(where: { $0.kind == .restart && asleep <= $0.at && $0.at <= awake }) {
                 guard restart.time.upperBound <= end else { return true }
                 startAgain(after: restart)
                 continue
             }
-            // Read before a suspension, in which the clock stands still.
-            let (start, latest) = (clock.instant(at: asleep), clock.instant(at: wakeUp))
             for fault in faults where fault.time.contains(awake) {
                 awake = sleep(through: fault, since: awake)
             }
             guard awake <= end else { return true }
-            selfObservation.polled(from: start, to: clock.instant(at: awake), wakeUp: latest, into: &conclusions)
-            selfObservation.read(
-                ClockReading(monotonic: clock.instant(at: awake), boot: Instant(nanoseconds: awake), wall: awake),
-                at: clock.instant(at: awake),
-                into: &conclusions)
-            applyConclusions()
-            awake = turn(at: awake)
+            let now = clock.instant(at: awake)
+            turn.woke(at: now, clocks: ClockReading(monotonic: now, boot: Instant(nanoseconds: awake), wall: awake))
+            carryOutEffects()
+            awake = work(at: awake)
         }
         return false
     }
@@ -91,7 +87,7 @@ struct SimulatedDetector<Model: ArrivalModel> {
     /// Returns when the detector goes on, if a pause or a suspension begins or lasts.
     private mutating func sleep(through fault: DetectorFault, since now: Int64) -> Int64 {
         switch fault.kind {
-        case .overload, .restart: return now
+        case .overload, .lag, .restart: return now
         case .pause: break
         case .suspension:
             clock.suspend(at: fault.at, for: fault.duration)
@@ -104,7 +100,7 @@ struct SimulatedDetector<Model: ArrivalModel> {
         let now = clock.instant(at: awake)
         detector = detector.restarted(
             after: clock.instant(at: restart.at), at: now, expecting: Set(expected.keys), into: &events)
-        (selfObservation, restartedAt, known, closed) = (SelfObservation(at: now), awake, [], [])
+        (turn, restartedAt, known, closed) = (DetectorTurn(at: now), awake, [], [])
         report()
     }
 
@@ -125,9 +121,8 @@ struct SimulatedDetector<Model: ArrivalModel> {
     // MARK: A turn
 
     /// - Returns: When the turn ends.
-    private mutating func turn(at start: Int64) -> Int64 {
+    private mutating func work(at start: Int64) -> Int64 {
         let now = clock.instant(at: start)
-        selfObservation.beganTurn(at: now, awake: now)
         var rate = Double.infinity
         for fault in faults where fault.time.contains(start) {
             if case .overload(let limit) = fault.kind { rate = limit }
@@ -141,16 +136,16 @@ struct SimulatedDetector<Model: ArrivalModel> {
         }
         applyBatch(at: now)
         let isComplete = next.map { $0.at > start } ?? true
-        selfObservation.drained(completely: isComplete, since: now, into: &conclusions)
-        detector.hasBacklog = selfObservation.hasBacklog(at: now)
-        applyConclusions()
-        if isComplete, selfObservation.mayAdvance(since: now, nextDeadline: detector.nextDeadline, at: now) {
-            detector.advance(to: selfObservation.receivedUntil, into: &events)
+        let ending = turn.drained(
+            completely: isComplete, since: now, unread: unread(at: start), nextDeadline: detector.nextDeadline, at: now)
+        carryOutEffects()
+        if let target = ending.advanceTo {
+            detector.advance(to: target, into: &events)
+            turn.advanced()
         }
         if isComplete, !closed.isEmpty {
-            let isReliable = selfObservation.listening(at: now) == .yes
             for var connection in closed {
-                connection.isReliable = isReliable
+                connection.isReliable = ending.areClosingsReliable
                 apply(.closing(connection, at: now))
             }
             closed = []
@@ -166,7 +161,19 @@ struct SimulatedDetector<Model: ArrivalModel> {
         if let pause = faults.first(where: { $0.isStop && $0.time.contains(arrival) }) {
             readableAt = max(readableAt + Self.timePerDelayedMessage, pause.time.upperBound)
         }
+        for fault in faults where fault.time.contains(arrival) {
+            if case .lag(let time) = fault.kind { readableAt = max(readableAt, arrival.addingSaturated(time)) }
+        }
+        nextArrival = arrival
         next?.at = max(arrival, readableAt)
+    }
+
+    /// What waits in the system's queue because of a lag. Instants of arrival stand for the positions of its bytes.
+    private func unread(at time: Int64) -> [UnreadBytes] {
+        guard let next, next.at > time, (0...time).contains(nextArrival),
+            faults.contains(where: { if case .lag = $0.kind { $0.time.contains(nextArrival) } else { false } })
+        else { return [] }
+        return [UnreadBytes(connection: 0, positions: UInt64(nextArrival)..<UInt64(time) + 1)]
     }
 
     private mutating func receive(_ delivery: SimulatedWorld.Delivery, at now: Instant) {
@@ -188,8 +195,8 @@ struct SimulatedDetector<Model: ArrivalModel> {
 
     private mutating func applyBatch(at now: Instant) {
         guard !batch.isEmpty else { return }
-        selfObservation.timestamped(at: now)
-        detector.timestampUncertainty = selfObservation.timestampUncertainty
+        turn.received(at: now)
+        carryOutEffects()
         // Swapped out, since a span of a property would block changes to the detector.
         var batch: [Heartbeat] = []
         swap(&batch, &self.batch)
@@ -199,9 +206,10 @@ struct SimulatedDetector<Model: ArrivalModel> {
         swap(&batch, &self.batch)
     }
 
-    private mutating func applyConclusions() {
-        for case .ignoreSilence(let start, let end) in conclusions { detector.ignoreSilence(from: start, to: end) }
-        conclusions.removeAll(keepingCapacity: true)
+    private mutating func carryOutEffects() {
+        while let effect = turn.dequeueEffect() {
+            if case .apply(let input) = effect { detector.apply(input, into: &events) }
+        }
     }
 
     private mutating func report() {
@@ -232,7 +240,7 @@ extension DetectorFault {
     fileprivate var isStop: Bool {
         switch kind {
         case .pause, .suspension: true
-        case .overload, .restart: false
+        case .overload, .lag, .restart: false
         }
     }
 }

@@ -5,8 +5,7 @@
 /// may be handled, by how much timestamps may be late, and what to report. It owns no clock, socket, or timer: equal
 /// inputs give equal conclusions.
 ///
-/// One turn of the caller's loop, in this order: `worked`, `nextWakeUp`, sleep until then or until something arrives,
-/// `polled`, `read`, `beganTurn`, receive (with `timestamped` for each batch), `drained`, and `mayAdvance`.
+/// `DetectorTurn` calls it in the right order.
 package struct SelfObservation: Sendable {
     /// What the caller must do because of what was observed, in the given order.
     package enum Conclusion: Hashable, Sendable {

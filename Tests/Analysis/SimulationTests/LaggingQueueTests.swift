@@ -1,0 +1,30 @@
+import NetworkProfiles
+import PhiAccrual
+import Simulation
+import Testing
+
+@Suite struct `Heartbeats that wait in the queues of the system` {
+    /// The number of suspicions. Holds are off, so that only self-observation can spare a node.
+    private func suspicions(_ faults: String) throws -> Int {
+        let text = "nodes 20 group=web every=100ms\nlearn 60s\nrun 30s\nnetwork delay=1ms\n\(faults)"
+        let settings = Simulation.Settings(
+            detector: .adaptive(.init(profile: NetworkProfile.any?.lateness)),
+            levels: [try Level(name: "suspect", policy: Policy(parsing: "mistakes=1/1d,within=400ms"))], hold: nil,
+            onClose: .never)
+        var count = 0
+        _ = try Simulation(try Scenario(parsing: text, file: "lag"), seed: 1).run(settings) { event, time in
+            if case .transition(let change) = event, change.to == .suspected { count += 1 }
+        }
+        return count
+    }
+
+    @Test func `are no silence, although they wait longer than a timeout`() throws {
+        let base = try suspicions("")
+        #expect(try suspicions("at 5s lag-detector by=700ms for=10s") == base)
+        #expect(try suspicions("at 5s lag-detector by=700ms for=10s\nat 8s power-loss 3") == base + 3)
+    }
+
+    @Test func `delay suspicions for no more than about a second`() throws {
+        #expect(try suspicions("at 5s lag-detector by=4s for=10s") >= suspicions("") + 20)
+    }
+}
