@@ -25,35 +25,28 @@ package final class ClusterLink: Sendable {
     }
     package let reports: Mailbox<Report>
     private let current: Mutex<ClusterStatus>
-    private let loop: LoopReport
-    private let requests: Mailbox<DetectorLoopInput>
-    private let publisher: Mailbox<EventPublisherInput>
+    private let links: ServiceLinks
 
     /// A millisecond or two of the detector loop.
     private static let requestsPerInput = 500
 
-    init(
-        _ status: ClusterStatus, loop: LoopReport, requests: Mailbox<DetectorLoopInput>,
-        publisher: Mailbox<EventPublisherInput>
-    )
-        throws(ZeroMQError)
-    {
-        (self.loop, self.requests, self.publisher) = (loop, requests, publisher)
+    init(_ status: ClusterStatus, _ links: ServiceLinks) throws(ZeroMQError) {
+        self.links = links
         reports = try Mailbox()
         current = Mutex(status)
     }
 
-    package var listening: Listening { loop.turn(at: MonotonicClock.now).listening }
+    package var listening: Listening { links.report.turn(at: MonotonicClock.now).listening }
     /// Nil stands for all groups.
-    package var heldGroups: [String?] { loop.turn(at: MonotonicClock.now).heldGroups }
+    package var heldGroups: [String?] { links.report.turn(at: MonotonicClock.now).heldGroups }
     package var status: ClusterStatus { current.withLock { $0 } }
 
     package func update(_ change: (inout ClusterStatus) -> Void) { current.withLock { change(&$0) } }
-    package func publish(_ notice: ServiceNotice) { publisher.put(.notice(notice, at: MonotonicClock.now)) }
+    package func publish(_ notice: ServiceNotice) { links.publisher.put(.notice(notice, at: MonotonicClock.now)) }
 
     package func send(_ all: [Request]) {
         for start in stride(from: 0, to: all.count, by: Self.requestsPerInput) {
-            requests.put(.cluster(Array(all[start...].prefix(Self.requestsPerInput)), replies: reports))
+            links.requests.put(.request(.cluster(Array(all[start...].prefix(Self.requestsPerInput)), replies: reports)))
         }
     }
 }
@@ -79,25 +72,5 @@ struct ClusterOutbox {
     /// Call it after a batch, so that the levels of a node change together.
     mutating func flush() {
         if !events.isEmpty { link.reports.put(.published(exchange(&events, with: []))) }
-    }
-}
-
-extension DetectorLoop {
-    mutating func apply(_ request: ClusterLink.Request, replies: Mailbox<ClusterLink.Report>, at now: Instant) {
-        switch request {
-        case .watch(let shards):
-            // It fails only if the context was shut down, and then so does the next turn.
-            try? sockets.receiveOnly(shards)
-            self.shards = shards
-            updateExpectations(at: now)
-            longRequests.append(
-                .change(BulkChange(action: .release(keeping: shards), selection: NodeSelection(), sink: nil)))
-        case .expect(let node, let time): expect(node, within: time, at: now)
-        case .reportHeartbeat(let node):
-            let arrival = detector.detector.status(of: NodeKey(of: node), at: now)?.lastArrival
-            if let arrival { replies.put(.heard(node, at: arrival)) }
-        case .expectNoLonger(let node):
-            if !expected.contains(node) { detector.apply(.noExpectation(NodeKey(of: node), at: now), into: &events) }
-        }
     }
 }

@@ -11,8 +11,8 @@ import ZeroMQ
 /// The service: heartbeats in, suspicion events out.
 ///
 /// Two threads do the work. `DetectorLoop` owns the heartbeat sockets and the detector. `EventPublisher` owns the
-/// sockets for events and requests. Each has a mailbox, and they share nothing else. This type binds the sockets, and
-/// starts and stops the threads. A state store has a thread of its own, which ends with the publisher.
+/// sockets for events and requests. Each has a mailbox, and `ServiceLinks` has all that they share. This type binds the sockets,
+/// and starts and stops the threads. A state store has a thread of its own, which ends with the publisher.
 package final class DetectorService: Service {
     package let endpoints: ServiceEndpoints
     package let monitor: ServiceMonitor
@@ -60,25 +60,23 @@ package final class DetectorService: Service {
         )
 
         let log = recovered.log(of: configuration)
-        let labels = NodeLabels(in: log.state)
-        let report = LoopReport(at: MonotonicClock.now)
-        let limits = LimitLedger(configuration.limits)
+        let links = ServiceLinks(
+            requests: requests, publisher: inputs, report: LoopReport(at: MonotonicClock.now),
+            limits: LimitLedger(configuration.limits), delivered: delivered, access: access, clocks: clocks,
+            logger: logger)
         let feed = FeedReport(levels: configuration.levels.count)
         cluster = try configuration.cluster.name.map {
             try ClusterLink(
-                ClusterStatus(name: $0, detector: configuration.cluster.detectorName), loop: report, requests: requests,
-                publisher: inputs)
+                ClusterStatus(name: $0, detector: configuration.cluster.detectorName), links)
         }
         cluster?.reports.put(.restored(recovered.verdicts))
         monitor = ServiceMonitor(
-            levels: configuration.levels.map(\.name), bounds: configuration.limits, loop: report, feed: feed,
-            limits: limits, access: access, cluster: cluster,
-            requests: requests, inputs: inputs)
+            levels: configuration.levels.map(\.name), bounds: configuration.limits, feed: feed, cluster: cluster,
+            links: links)
         var start = DetectorLoopStart(
-            configuration: configuration, recovered: recovered, context: context, source: source, requests: requests,
-            publisher: inputs, access: access,
-            report: report, limits: limits, delivered: delivered, labels: labels, clocks: clocks,
-            queueReader: queueReader, logger: logger, stop: stopDetectorLoop, failure: failure)
+            configuration: configuration, recovered: recovered, labels: NodeLabels(in: log.state), context: context,
+            source: source,
+            queueReader: queueReader, links: links, stop: stopDetectorLoop, failure: failure)
         let (detectorLoop, bound) = try configuration.model.open(&start)
         self.detectorLoop = detectorLoop
         access.audit.publish { inputs.put(.notice(.access($0), at: MonotonicClock.now)) }
@@ -87,14 +85,12 @@ package final class DetectorService: Service {
             control: eventSockets.boundControl, http: http)
         self.endpoints = endpoints
         do {
-            connectionWatch = try ConnectionWatch(
-                of: endpoints, limits, delivered, agent: source?.agent, detectorLoop: requests, publisher: inputs)
+            connectionWatch = try ConnectionWatch(of: endpoints, agent: source?.agent, links)
             publisher = try SocketThread(
                 name: "phi-feed",
                 owning: EventPublisher(
-                    sockets: eventSockets, log: log, labels: labels, store: recovered.store,
-                    levels: configuration.levels, endpoints: endpoints, inputs: inputs, detectorLoop: requests,
-                    report: report, feed: feed, limits: limits, cluster: cluster, clocks: clocks, logger: logger,
+                    sockets: eventSockets, log: log, store: recovered.store,
+                    levels: configuration.levels, endpoints: endpoints, feed: feed, cluster: cluster, links,
                     stop: stopPublisher)
             ) { publisher in
                 var publisher = publisher
@@ -108,7 +104,7 @@ package final class DetectorService: Service {
     }
 
     /// Applies another configuration, as far as that is possible without a restart.
-    package func reload(_ reload: Reload) { requests.put(.reload(reload)) }
+    package func reload(_ reload: Reload) { requests.put(.request(.reload(reload))) }
 
     /// Runs until the task is cancelled or the service group shuts down, and then stops.
     /// - Throws: The error that ended a thread before that.
@@ -125,75 +121,5 @@ package final class DetectorService: Service {
         detectorLoop.join()
         stopPublisher.signal()
         publisher.join()
-    }
-}
-
-/// Binds the heartbeat sockets and starts their thread, for any model.
-private struct DetectorLoopStart: ModelVisitor {
-    typealias Outcome = (SocketThread, bound: [Endpoint])
-
-    let configuration: ServiceConfiguration
-    let recovered: RecoveredState
-    let context: Context
-    let source: LocalSource?
-    let requests: Mailbox<DetectorLoopInput>
-    let publisher: Mailbox<EventPublisherInput>
-    let access: AccessControl
-    let report: LoopReport
-    let limits: LimitLedger
-    let delivered: DeliveredBytes
-    let labels: NodeLabels
-    let clocks: ServiceClocks
-    let queueReader: SystemQueueReader
-    let logger: Logger
-    let stop: WakeUp
-    let failure: ThreadFailure
-
-    mutating func visit<Model: ArrivalModel>(
-        _ model: Model.Type, _ parameters: Model.Parameters
-    ) throws -> (SocketThread, bound: [Endpoint]) {
-        var detectorConfiguration = Detector<Model>.Configuration(
-            levels: configuration.levels, model: parameters, capacity: configuration.limits.nodes,
-            seed: UInt64.random(in: .min ... .max))
-        detectorConfiguration.policies = recovered.policies(over: configuration.policies, for: model, logger: logger)
-        detectorConfiguration.rules = configuration.rules
-        if let refusal = detectorConfiguration.refusal { throw refusal }
-        let shard = configuration.cluster.name == nil ? configuration.shard : nil
-        let sockets = try HeartbeatSockets(
-            bind: access.secured(configuration.heartbeats, as: .heartbeats),
-            connect: access.secured(configuration.connect, as: .heartbeats) + (source.map { [$0.endpoint] } ?? []),
-            shard: shard, in: context)
-        let bound = sockets.bound
-        var detector = Detector<Model>(detectorConfiguration)
-        let (unpersisted, away, events) = recovered.restore(
-            into: &detector, of: configuration, clocks: clocks, logger: logger)
-        publisher.put(.notice(.started(away: away), at: MonotonicClock.now))
-        if !events.isEmpty {
-            publisher.put(.events(events, wallOffset: clocks.civilOffset, decided: MonotonicClock.now))
-        }
-        let learnedStateSchedule = recovered.store.map { _ in
-            LearnedStateSchedule(unpersisted: unpersisted, nodes: detector.nodeCount, at: MonotonicClock.now)
-        }
-        let failure = failure
-        let recording = RecordingSession(bounds: configuration.record, detector: configuration.model.description)
-        var detectorLoop = try DetectorLoop(
-            sockets: sockets, detector: detector, shards: shard.map { Set($0.firstBytes) } ?? [],
-            expected: configuration.expected,
-            learnedStateSchedule: learnedStateSchedule,
-            recording: recording, requests: requests, publisher: publisher, report: report, limits: limits,
-            newNodes: configuration.limits.newNodes, delivered: delivered, labels: labels,
-            selectionPauses: recovered.selectionPauses(civilOffset: clocks.civilOffset),
-            maintenance: MaintenancePlan(configuration.maintenance), source: source, access: access, clocks: clocks,
-            queueReader: queueReader, logger: logger,
-            stop: stop)
-        try detectorLoop.startRecording(at: MonotonicClock.now)
-        let thread = try SocketThread(
-            name: "phi-ingest", owning: detectorLoop
-        ) { detectorLoop in
-            var detectorLoop = detectorLoop
-            failure.catching { try detectorLoop.run() }
-            recording.ending.join()
-        }
-        return (thread, bound)
     }
 }

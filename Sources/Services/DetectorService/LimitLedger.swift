@@ -127,9 +127,9 @@ final class LimitLedger: Sendable {
 extension ConnectionWatch {
     /// Watches the connections of a detector service.
     convenience init(
-        of endpoints: ServiceEndpoints, _ limits: LimitLedger, _ delivered: DeliveredBytes, agent: AgentLink?,
-        detectorLoop: Mailbox<DetectorLoopInput>, publisher: Mailbox<EventPublisherInput>
+        of endpoints: ServiceEndpoints, agent: AgentLink?, _ links: ServiceLinks
     ) throws(ZeroMQError) {
+        let (limits, publisher) = (links.limits, links.publisher)
         var ports = Ports()
         ports.add(bound: endpoints.heartbeats, as: .heartbeats)
         ports.add(bound: endpoints.events, as: .events)
@@ -139,15 +139,15 @@ extension ConnectionWatch {
         try self.init(
             ports,
             ConnectionGuard(maxConnections: limits.connectionLimit, maxSubscriptions: limits.subscriptionLimit),
-            delivered: delivered, memoryLimit: { limits.currentMemoryLimit(connections: $0) }
+            delivered: links.delivered, memoryLimit: { limits.currentMemoryLimit(connections: $0) }
         ) { report, now in
             limits.note(report, at: now)
             switch report.reset {
-            case .heartbeats: detectorLoop.put(.reset)
+            case .heartbeats: links.requests.put(.reset)
             case .gossip:
                 agent?.resets.put(())
                 publisher.put(.notice(.socketReset(ServicePort.gossip.rawValue), at: now))
-            case let port?: publisher.put(.reset(port))
+            case let port?: publisher.put(.numbered(.reset(port)))
             case nil: break
             }
         }

@@ -9,13 +9,9 @@ import Roles
 package struct ServiceMonitor: Sendable {
     package let levels: [String]
     let bounds: ServiceConfiguration.Limits
-    let loop: LoopReport
     let feed: FeedReport
-    let limits: LimitLedger
-    let access: AccessControl
     let cluster: ClusterLink?
-    let requests: Mailbox<DetectorLoopInput>
-    let inputs: Mailbox<EventPublisherInput>
+    let links: ServiceLinks
 
     /// Less than the ten seconds for which Prometheus waits.
     private static let timeout: Duration = .seconds(5)
@@ -23,30 +19,31 @@ package struct ServiceMonitor: Sendable {
     private static let requestTimeout: Duration = .seconds(60)
 
     /// When the detection loop last turned.
-    package var lastTurn: Instant { loop.turn(at: MonotonicClock.now).at }
+    package var lastTurn: Instant { links.report.turn(at: MonotonicClock.now).at }
     /// Number of nodes by their verdict at the first level, at most a second old.
     package var verdicts: [Verdict: Int] { feed.statistics.withLock(\.verdicts) }
 
     /// Measures the service now. One call at a time: a further one ends the census of the call before.
     package func measure() async -> ServiceMeasurements {
         let census = NodeCensus(maxGroups: bounds.groups, maxNodes: bounds.nodeMetrics)
-        let detector = await reply { requests.put(.census(PendingCensus(census: census, deliver: $0))) }
+        let detector = await reply { links.requests.put(.census(PendingCensus(census: census, deliver: $0))) }
         let now = MonotonicClock.now
-        let turn = loop.turn(at: now)
+        let turn = links.report.turn(at: now)
         var feed = feed.statistics.withLock { $0 }
-        feed.pending += inputs.count
+        feed.pending += links.publisher.count
         return ServiceMeasurements(
             levels: levels, listening: turn.listening, sinceLastTurn: now - turn.at, holds: turn.heldGroups.count,
-            limits: limits.status(at: now), subscribers: limits.subscribers, feed: feed, detector: detector,
-            security: access.status, cluster: cluster?.status)
+            limits: links.limits.status(at: now), subscribers: links.limits.subscribers, feed: feed, detector: detector,
+            security: links.access.status, cluster: cluster?.status)
     }
 
     /// Why verdicts are delayed at present, one sentence each.
-    package var warnings: [String] { loop.turn(at: MonotonicClock.now).warnings }
+    package var warnings: [String] { links.report.turn(at: MonotonicClock.now).warnings }
 
     /// How many file descriptors the connections of nodes and subscribers leave, beyond the reserve of the service.
     package var spareDescriptors: Int {
-        let used = limits.status(at: MonotonicClock.now).first { $0.name == ServiceLimit.connections.rawValue }?.used
+        let used = links.limits.status(at: MonotonicClock.now).first { $0.name == ServiceLimit.connections.rawValue }?
+            .used
         return ConnectionWatch.maxConnections - (used ?? 0)
     }
 
@@ -58,17 +55,18 @@ package struct ServiceMonitor: Sendable {
         [UInt8], ControlError
     >? {
         await reply(within: Self.requestTimeout) {
-            inputs.put(
-                .request(
-                    ReceivedRequest(
-                        request: .success(request), sink: ReplySink($0), address: address, sender: sender, role: .tokens
-                    )))
+            links.publisher.put(
+                .answered(
+                    .request(
+                        ReceivedRequest(
+                            request: .success(request), sink: ReplySink($0), address: address, sender: sender,
+                            role: .tokens))))
         }
     }
 
     package func events(_ query: EventQuery) async -> Result<EventPage, ControlError>? {
         await reply(needsLoop: false) { deliver in
-            inputs.put(
+            links.publisher.put(
                 .reading { feed in
                     do throws(ControlError) { deliver(.success(try feed.log.page(query, [[]]))) } catch {
                         deliver(.failure(error))
@@ -81,7 +79,7 @@ package struct ServiceMonitor: Sendable {
         OverviewAnswer, FleetCells?
     )? {
         await reply(within: Self.requestTimeout) { deliver in
-            requests.put(.overview(OverviewSurvey(request, cells: cells) { deliver(($0, $1)) }))
+            links.requests.put(.request(.overview(OverviewSurvey(request, cells: cells) { deliver(($0, $1)) })))
         }
     }
 
@@ -89,7 +87,7 @@ package struct ServiceMonitor: Sendable {
         NodeArrivals, ControlError
     >? {
         await reply(within: Self.requestTimeout) {
-            requests.put(.arrivals(ArrivalsRequest(node: node, time: time, deliver: $0)))
+            links.requests.put(.request(.arrivals(ArrivalsRequest(node: node, time: time, deliver: $0))))
         }
     }
 
@@ -98,7 +96,7 @@ package struct ServiceMonitor: Sendable {
         to send: (@escaping @Sendable (Value) -> Void) -> Void
     ) async -> Value? {
         // Requests would accumulate before a loop that hangs.
-        guard !needsLoop || loop.turn(at: MonotonicClock.now).listening != .stalled else { return nil }
+        guard !needsLoop || links.report.turn(at: MonotonicClock.now).listening != .stalled else { return nil }
         let (replies, continuation) = AsyncStream<Value>.makeStream()
         send { continuation.yield($0) }
         let timer = Task {
@@ -137,16 +135,4 @@ package struct ServiceMeasurements: Sendable {
 struct PendingCensus: Sendable {
     var census: NodeCensus
     var deliver: @Sendable (ServiceMeasurements.OfDetector) -> Void
-}
-
-extension DetectorLoop {
-    mutating func continueCensus() {
-        guard var pending = pendingCensus else { return }
-        pendingCensus = nil  // so that its arrays change in place
-        guard detector.detector.proceed(with: &pending.census, at: MonotonicClock.now) else {
-            return pendingCensus = pending
-        }
-        pending.deliver(
-            .init(status: status, census: pending.census, pendingRequests: requestCount, wallOffset: wallOffset))
-    }
 }

@@ -19,8 +19,6 @@ struct GossipRun: ~Copyable {
     private var loop: EventLoop
     private var receiver: ListeningSocket
     private var message = Message()
-    /// Whether the next frame continues a message that was refused.
-    private var isSkipping = false
     private let link: AgentLink
     /// Maximum number of reports that wait for the detector.
     private static let maxReports = 10_000
@@ -80,11 +78,9 @@ struct GossipRun: ~Copyable {
         var received: [Int32: Int]? = link.delivered.isCounting ? [:] : nil
         defer { if let received { link.delivered.add(received) } }
         for _ in 0..<Self.messagesPerTurn {
-            guard try receiver.socket.receive(into: &message) else { return }
+            guard let frame = try receiver.receive(into: &message) else { return }
             message.count(in: &received)
-            let isFirstFrame = !isSkipping
-            isSkipping = message.hasMore
-            guard isFirstFrame else { continue }
+            guard frame != .skipped else { continue }
             if let sender = peers.access.sender(of: message), !sender.rights.mayGossip {
                 peers.access.audit.refuse(
                     .gossip, by: sender.name, GossipConnections.refusal(of: sender.name, sender.lapse))
@@ -93,7 +89,7 @@ struct GossipRun: ~Copyable {
             let now = MonotonicClock.now
             let before = agent.refusals
             do throws(GossipRefusals.Reason) {
-                guard !message.hasMore else { throw .malformed }
+                guard frame == .whole else { throw .malformed }
                 agent.receive(
                     try GossipMessage(decoding: message.bytes[...], cluster: cluster), at: now, into: &effects)
             } catch {
@@ -112,7 +108,6 @@ struct GossipRun: ~Copyable {
         // Without a file descriptor for another socket, this one stays.
         guard let socket = try? receiver.makeSocket() else { return }
         receiver.reset(to: socket, at: now)
-        isSkipping = false
         loop.add(receiver.socket)
     }
 

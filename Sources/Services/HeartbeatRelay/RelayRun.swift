@@ -31,8 +31,6 @@ struct RelayRun: ~Copyable {
     private let senders: [RelaySender]
     private let gather: timespec
     private let published: PublishedCounts
-    /// Whether the next frame continues a message that was dropped.
-    private var isSkipping = false
     private let delivered: DeliveredBytes
     /// Received in this turn, by descriptor, while this is counted.
     private var received: [Int32: Int]?
@@ -85,7 +83,6 @@ struct RelayRun: ~Copyable {
         _ = resets.drain()
         // Without a file descriptor for another socket, this one stays.
         guard (try? receiver.reset(at: now, in: &loop)) != nil else { return }
-        isSkipping = false
         logger.warning("closed the connections of all nodes, which filled the memory; they connect again")
     }
 
@@ -116,12 +113,16 @@ struct RelayRun: ~Copyable {
         var isEmpty = false
         received = delivered.isCounting ? [:] : nil
         for _ in 0..<Self.framesPerTurn {
-            guard try receiver.receive(into: &message) else {
+            guard let frame = try receiver.receive(into: &message) else {
                 isEmpty = true
                 break
             }
             if received != nil { message.count(in: &received) }
-            if isSkipping { isSkipping = message.hasMore } else { try forwardFrame(at: now) }
+            switch frame {
+            case .whole: try forwardFrame(at: now)
+            case .first: malformed.dropped(for: .multipart, at: now, logger: logger)
+            case .skipped: break
+            }
         }
         if let received { delivered.add(received) }
         for (index, (old, new)) in zip(before, counts.detectors).enumerated() {
@@ -136,10 +137,6 @@ struct RelayRun: ~Copyable {
     private mutating func forwardFrame(at now: Instant) throws(ZeroMQError) {
         let key: NodeKey
         do throws(MalformedHeartbeat) {
-            if message.hasMore {
-                isSkipping = true
-                throw .multipart
-            }
             // The announcement at the end of a long frame is left to the detector, which parses it only when it
             // changes.
             key = try message.withUnsafeBytes { (bytes) throws(MalformedHeartbeat) in

@@ -4,6 +4,8 @@ import ZeroMQ
 /// A bound socket that can be closed, with all that its peers sent, and bound anew.
 package struct ListeningSocket: ~Copyable {
     package private(set) var socket: Socket
+    /// It begins anew with each socket.
+    package var skipper = FrameSkipper()
     /// With wildcards resolved.
     package private(set) var bound: [Endpoint] = []
     /// The same, as they are bound after a reset.
@@ -34,12 +36,20 @@ package struct ListeningSocket: ~Copyable {
         }
     }
 
+    /// Receives the next frame without blocking; nil if none has arrived.
+    @inline(__always) package mutating func receive(into message: inout Message) throws(ZeroMQError) -> FrameSkipper
+        .Frame?
+    {
+        try socket.receive(into: &message) ? skipper.note(message) : nil
+    }
+
     /// A socket to replace this one with.
     package func makeSocket() throws(ZeroMQError) -> Socket { try open() }
 
     /// Closes the socket. `bindAgain` binds the new one: at once, or a minute after the reset before.
     package mutating func reset(to new: consuming Socket, at now: Instant) {
         socket = new
+        skipper = FrameSkipper()
         let wasBound = unbound.isEmpty
         unbound = rebindings[...]
         guard wasBound else { return }  // it opens when it was to
@@ -50,6 +60,7 @@ package struct ListeningSocket: ~Copyable {
     /// Closes the socket, so that all peers must show their keys again. `bindAgain` binds the new one without a delay.
     package mutating func reopen() throws(ZeroMQError) {
         socket = try open()
+        skipper = FrameSkipper()
         unbound = rebindings[...]
     }
 

@@ -49,9 +49,11 @@ package struct NodeListener: ~Copyable {
     /// Returns whether nodes can connect again since this call.
     package mutating func bindAgain(at now: Instant) -> Bool { listening.bindAgain(at: now) }
 
-    /// Receives the next frame without blocking. Returns false if no frame has arrived.
-    @inline(__always) package borrowing func receive(into message: inout Message) throws(ZeroMQError) -> Bool {
-        try listening.socket.receive(into: &message)
+    /// Receives the next frame without blocking; nil if none has arrived.
+    @inline(__always) package mutating func receive(into message: inout Message) throws(ZeroMQError) -> FrameSkipper
+        .Frame?
+    {
+        try listening.receive(into: &message)
     }
     /// Adds or removes a subscription, until the next reset.
     package borrowing func set(subscription prefix: [UInt8], to isOn: Bool) throws(ZeroMQError) {

@@ -13,7 +13,9 @@ import Testing
 
     @Test func `receives an answer as JSON, without an id, when the reply is delivered`() throws {
         let received = Received()
-        guard case .reply(let reply) = EventPublisherInput.answer(ForgetAnswer(node: "a/b"), to: received.sink) else {
+        guard
+            case .answered(.reply(let reply)) = EventPublisherInput.answer(ForgetAnswer(node: "a/b"), to: received.sink)
+        else {
             Issue.record("an answer is no reply")
             return
         }
@@ -24,7 +26,7 @@ import Testing
 
     @Test func `receives a refusal with its reason`() throws {
         let (received, error) = (Received(), ControlError(.refused, "ask again later"))
-        guard case .reply(let reply) = EventPublisherInput.refusal(error, to: received.sink) else {
+        guard case .answered(.reply(let reply)) = EventPublisherInput.refusal(error, to: received.sink) else {
             Issue.record("a refusal is no reply")
             return
         }

@@ -6,6 +6,8 @@ import PhiAccrual
 struct EventLanes {
     struct PendingEvent {
         var event: Event
+        /// Of its node.
+        var labels: [String: String]
         /// From instants to civil time, in nanoseconds.
         var wallOffset: Int64
         /// When the detector passed it on.
@@ -32,33 +34,34 @@ struct EventLanes {
     }
     enum Element {
         case event(PendingEvent)
-        case other(EventPublisherInput)
+        case other(EventPublisherInput.Numbered)
     }
     private var verdicts = Lane<PendingEvent>()
     private var others = Lane<Element>()
-    private var replies = Lane<(verdicts: Int, others: Int, reply: EventPublisherInput)>()
+    private var replies = Lane<(verdicts: Int, others: Int, reply: EventPublisherInput.Answered)>()
 
     var count: Int { verdicts.count + others.count + replies.count }
     var replyCount: Int { replies.count }
     var isEmpty: Bool { verdicts.isEmpty && others.isEmpty && replies.isEmpty }
 
-    mutating func append(_ input: EventPublisherInput) {
-        switch input {
-        case .events(let events, let wallOffset, let decided):
-            for event in events {
-                let pending = PendingEvent(event: event, wallOffset: wallOffset, decided: decided)
-                if event.isUrgent { verdicts.append(pending) } else { others.append(.event(pending)) }
-            }
-        case .status, .reading, .request, .reply: replies.append((verdicts.added, others.added, input))
-        case .notice, .tuned, .learned, .changed, .reset: others.append(.other(input))
+    mutating func append(_ batch: DetectorEvents) {
+        for event in batch.events {
+            let pending = PendingEvent(
+                event: event, labels: event.subject.map { batch.labels[$0] } ?? [:], wallOffset: batch.wallOffset,
+                decided: batch.decided)
+            if event.isUrgent { verdicts.append(pending) } else { others.append(.event(pending)) }
         }
+    }
+    mutating func append(_ input: EventPublisherInput.Numbered) { others.append(.other(input)) }
+    mutating func append(_ input: EventPublisherInput.Answered) {
+        replies.append((verdicts.added, others.added, input))
     }
 
     /// The next verdict; without one, the next other element.
     mutating func next() -> Element? { verdicts.popFirst().map(Element.event) ?? others.popFirst() }
 
     /// The next reply, if everything that came before it was returned by `next`.
-    mutating func nextReply() -> EventPublisherInput? {
+    mutating func nextReply() -> EventPublisherInput.Answered? {
         guard let first = replies.first, first.verdicts <= verdicts.removed, first.others <= others.removed else {
             return nil
         }

@@ -29,16 +29,10 @@ struct EventPublisher: ~Copyable {
     private let levels: [Level]
     private let endpoints: ServiceEndpoints
     private var loop: EventLoop
-    private let inputs: Mailbox<EventPublisherInput>
+    private let links: ServiceLinks
     private let inputSlot: Int
-    private let detectorLoop: Mailbox<DetectorLoopInput>
-    private let report: LoopReport
-    private let limits: LimitLedger
-    private let clocks: ServiceClocks
-    private let logger: Logger
     private let started = MonotonicClock.now
     private var log: EventLog
-    private let labels: NodeLabels
     private var cluster: ClusterOutbox?
     private var operatorLog: OperatorLog
     /// Logged once they are published, because a line takes longer than an event.
@@ -57,28 +51,22 @@ struct EventPublisher: ~Copyable {
     private var restarts = NoticeFolding(period: .seconds(1), limit: 20)
     private var pauses = NoticeFolding(period: .seconds(60), limit: 1)
     private var unnamed = NoticeFolding(period: .seconds(60), limit: 1)
-    /// The highest life of a forgotten node that is stored.
-    private var formerLife: UInt32 = 0
+    private var eventChanges = EventChanges()
 
     init(
-        sockets: consuming EventSockets, log: EventLog, labels: NodeLabels, store: StoreWriter?,
-        levels: [Level],
-        endpoints: ServiceEndpoints, inputs: Mailbox<EventPublisherInput>, detectorLoop: Mailbox<DetectorLoopInput>,
-        report: LoopReport, feed: FeedReport, limits: LimitLedger, cluster: ClusterLink?, clocks: ServiceClocks,
-        logger: Logger,
-        stop: WakeUp
+        sockets: consuming EventSockets, log: EventLog, store: StoreWriter?, levels: [Level],
+        endpoints: ServiceEndpoints, feed: FeedReport, cluster: ClusterLink?, _ links: ServiceLinks, stop: WakeUp
     ) {
         loop = EventLoop(until: stop)
-        inputSlot = loop.add(inputs)
+        inputSlot = loop.add(links.publisher)
         sockets.add(to: &loop)
         self.sockets = sockets
         (self.log, self.levels, self.endpoints) = (log, levels, endpoints)
-        (self.labels, counter) = (labels, FeedCounter(feed, at: started))
-        operatorLog = OperatorLog(logger: logger)
+        counter = FeedCounter(feed, at: started)
+        operatorLog = OperatorLog(logger: links.logger)
         self.store = store
         self.cluster = cluster.map(ClusterOutbox.init)
-        (self.inputs, self.detectorLoop, self.report, self.limits) = (inputs, detectorLoop, report, limits)
-        (self.clocks, self.logger) = (clocks, logger)
+        self.links = links
     }
 
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
@@ -126,9 +114,14 @@ struct EventPublisher: ~Copyable {
     }
 
     private mutating func applyInputs(limit: Int) throws(ZeroMQError) {
-        for input in inputs.drain() {
+        for input in links.publisher.drain() {
+            switch input {
+            case .events(let batch): lanes.append(batch)
+            case .numbered(let input): lanes.append(input)
+            case .answered(let input): lanes.append(input)
             // A node that is forgotten later must find it among the pages, and not come after them.
-            if case .learned(let page) = input { store?.learned(page) } else { lanes.append(input) }
+            case .learned(let page): store?.learned(page)
+            }
         }
         var left = limit
         while left > 0, let element = lanes.next() {
@@ -146,15 +139,16 @@ struct EventPublisher: ~Copyable {
     }
 
     private mutating func sendReplies() {
-        limits.refused(sockets.sendReplies(), by: .replies, at: MonotonicClock.now)
+        links.limits.refused(sockets.sendReplies(), by: .replies, at: MonotonicClock.now)
     }
 
-    private mutating func reply(to input: EventPublisherInput) {
+    private mutating func reply(to input: EventPublisherInput.Answered) {
         switch input {
-        case .events, .notice, .tuned, .learned, .changed, .reset: break
-        case .status(let status, let sink): reply(to: .answer(describe(status), to: sink))
+        case .status(let status, let sink):
+            let answer = describe(status)
+            Reply(content: .answer { try WireJSON.encode(answer) }, sink: sink).deliver()
         case .reading(let read):
-            read(FeedState(log: log, labels: labels, levels: levels, mistakes: counter.recentMistakes))
+            read(FeedState(log: log, levels: levels, mistakes: counter.recentMistakes))
         case .request(let request): answer(request)
         case .reply(let reply): reply.deliver()
         }
@@ -162,7 +156,7 @@ struct EventPublisher: ~Copyable {
 
     // MARK: Events
 
-    private mutating func number(_ input: EventPublisherInput) throws(ZeroMQError) {
+    private mutating func number(_ input: EventPublisherInput.Numbered) throws(ZeroMQError) {
         switch input {
         case .notice(let notice, let now): try number(notice, at: now)
         case .tuned(let level, let scope, let policy, let effectivePolicy, let now):
@@ -170,7 +164,6 @@ struct EventPublisher: ~Copyable {
             try number(.tuned(level: level, scope: scope, policy, effectivePolicy: effectivePolicy), at: now)
         case .reset(let port): try reset(port)
         case .changed(let changes): self.changes += changes
-        case .events, .status, .reading, .request, .reply, .learned: break  // they take other ways
         }
     }
 
@@ -183,7 +176,7 @@ struct EventPublisher: ~Copyable {
         case .caughtUp(let time): try number(.feedCaughtUp(time), at: now)
         case nil: break
         }
-        changes += changes(after: event)
+        changes += eventChanges.changes(after: event, in: links.clocks)
         counter.count(event)
         let isFolded = if case .notice(let notice) = event { !admits(notice) } else { false }
         if isFolded, cluster == nil { return }  // a cluster needs each restart
@@ -191,16 +184,11 @@ struct EventPublisher: ~Copyable {
             let civil = instant.nanoseconds.addingSaturated(pending.wallOffset)
             return log.nextPlace(on: topic, at: Timestamp(unixNanoseconds: civil))
         }
-        if case .transition(let transition) = event { message.labels = labels[transition.node] }
-        if case .notice(let notice) = event, let node = notice.node { message.labels = labels[node] }
+        if event.subject != nil { message.labels = pending.labels }
         cluster?.add(&message)
         if isFolded { return }
         unlogged.append(message)
         try number(message)
-        // The last of a node's events.
-        if case .transition(let transition) = event, transition.to == .forgotten, transition.level == levels.count - 1 {
-            labels.forget(transition.node)
-        }
     }
 
     private mutating func admits(_ notice: Notice) -> Bool {
@@ -214,7 +202,7 @@ struct EventPublisher: ~Copyable {
     private mutating func number(_ notice: ServiceNotice, at now: Instant) throws(ZeroMQError) {
         counter.count(notice)
         if case .observed(.paused(let time)) = notice, !pauses.admits(time, at: now) { return }
-        try number(EventMessage(notice) { log.nextPlace(on: $0, at: clocks.civilTime(of: now)) })
+        try number(EventMessage(notice) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) })
     }
 
     private mutating func number(_ message: EventMessage) throws(ZeroMQError) {
@@ -224,41 +212,9 @@ struct EventPublisher: ~Copyable {
         if pendingEvents.count >= Self.eventsPerCommit { try publishPending() }
     }
 
-    /// The changes that an event makes to the state store.
-    private mutating func changes(after event: Event) -> [StoreChange] {
-        switch event {
-        case .transition(let transition) where transition.to == .forgotten:
-            let forgetting = StoreChange.forgetting(NodeKey(of: transition.node))
-            guard transition.life > formerLife else { return [forgetting] }
-            formerLife = transition.life
-            return [forgetting, .formerLife(formerLife)]
-        case .transition(let transition) where transition.from == .new && transition.life > 1:
-            // It was started again before its name was known, or begins above a forgotten node.
-            return [
-                .life(
-                    StoredLife(
-                        key: NodeKey(of: transition.node), life: transition.life, restarts: 0,
-                        incarnation: transition.incarnation))
-            ]
-        case .notice(let notice) where notice.code == .resumed: return [.resumption(notice.key)]
-        case .notice(let notice):
-            if let restart = notice.restart {
-                return [
-                    .life(
-                        StoredLife(
-                            key: notice.key, life: restart.life, restarts: restart.count,
-                            incarnation: notice.incarnation))
-                ]
-            }
-            guard notice.code == .paused, let node = notice.node, let pause = notice.pause else { return [] }
-            return [.pause(StoredPause(pause, of: node, notice.key, in: clocks))]
-        default: return []
-        }
-    }
-
     private mutating func publishPending() throws(ZeroMQError) {
         guard !pendingEvents.isEmpty || !changes.isEmpty else { return }
-        limits.note(kept: log.storedBytes, by: .eventLog)
+        links.limits.note(kept: log.storedBytes, by: .eventLog)
         store?.append(pendingEvents, changes)
         changes.removeAll(keepingCapacity: true)
         for event in pendingEvents { try sockets.publish(event, epoch: log.epoch) }
@@ -277,8 +233,8 @@ struct EventPublisher: ~Copyable {
     }
 
     private mutating func publishLimits(at now: Instant) throws(ZeroMQError) {
-        for (limit, refused) in limits.dueReports(at: now) {
-            logger.warning(
+        for (limit, refused) in links.limits.dueReports(at: now) {
+            links.logger.warning(
                 "\(limit.action(refused)): the limit is reached",
                 metadata: ["limit": "\(limit.rawValue)", "count": "\(refused)"])
             try number(.limitReached(limit, refused: refused), at: now)
@@ -300,8 +256,8 @@ struct EventPublisher: ~Copyable {
     private mutating func publishStoreLoss() throws(ZeroMQError) {
         guard !hasPublishedStoreLoss, let reason = store?.loss else { return }
         hasPublishedStoreLoss = true
-        logger.error("persistence disabled: \(reason)")
-        detectorLoop.put(.stateStoreLost)
+        links.logger.error("persistence disabled: \(reason)")
+        links.requests.put(.stateStoreLost)
         try number(.stateStoreLost("\(reason)."), at: MonotonicClock.now)
         try publishPending()
     }
@@ -321,7 +277,7 @@ struct EventPublisher: ~Copyable {
                             counts: Dictionary(uniqueKeysWithValues: counts.map { ($0.rawValue, $1) }))
                     )
                 }))
-        let turn = report.turn(at: now)
+        let turn = links.report.turn(at: now)
         beacon.listening = turn.listening
         beacon.loopSecondsAgo = max(0, (now - turn.at).nanoseconds.seconds)
         beacon.holds = turn.heldGroups.map { $0 ?? "all" }
@@ -357,8 +313,8 @@ struct EventPublisher: ~Copyable {
     }
 
     private func forward(_ request: DetectorRequest, _ sink: ReplySink) throws(ControlError) {
-        guard detectorLoop.count < DetectorLoopInput.maxPending else { throw .tooManyRequests }
-        detectorLoop.put(.request(request, sink))
+        guard links.requests.count < DetectorLoopInput.maxPending else { throw .tooManyRequests }
+        links.requests.put(.request(.control(request, sink)))
     }
 
     /// A page takes milliseconds to make. Only a second one at the same time is made on this thread, which slows its client down.
@@ -367,7 +323,9 @@ struct EventPublisher: ~Copyable {
         do {
             try historyThread.run(
                 { page().json },
-                then: { [inputs] json in inputs.put(.reply(Reply(content: .answer { json }, sink: sink))) })
+                then: { [inputs = links.publisher] json in
+                    inputs.put(.reply(Reply(content: .answer { json }, sink: sink)))
+                })
         } catch { sink.put(.success(page().json)) }
     }
 
@@ -399,8 +357,8 @@ struct EventPublisher: ~Copyable {
             endpoints: endpoints.addresses,
             stateStore: store.map {
                 StatusAnswer.StateStoreStatus(folder: $0.folder, events: $0.eventCount, lost: $0.loss.map { "\($0)" })
-            }, limits: limits.status(at: MonotonicClock.now),
-            holds: report.turn(at: MonotonicClock.now).heldGroups.map { $0 ?? "all" },
+            }, limits: links.limits.status(at: MonotonicClock.now),
+            holds: links.report.turn(at: MonotonicClock.now).heldGroups.map { $0 ?? "all" },
             overrides: status.policies.overrides, gossip: status.gossip, httpFailure: endpoints.http.failure,
             security: sockets.access.status, cluster: cluster?.link.status)
     }

@@ -1,27 +1,52 @@
 import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
+import ReceivingService
 import StateStore
 
-/// A message from the detector loop to the event publisher.
-enum EventPublisherInput: Sendable {
-    /// - wallOffset: Offset from instants to civil time, in nanoseconds.
-    /// - decided: The present instant of the detector loop.
-    case events([Event], wallOffset: Int64, decided: Instant)
-    case notice(ServiceNotice, at: Instant)
-    case tuned(level: String, PolicyScope, Policy?, effectivePolicy: PolicyTable.EffectivePolicy, at: Instant)
-    case learned(StoredPage)
-    /// Changes by operators that no event implies.
-    case changed([StoreChange])
-    /// Peers filled the memory of the socket for events or requests.
-    case reset(ServicePort)
-    case status(DetectorStatus, to: ReplySink)
-    /// Runs on the publisher's thread, after all events before it are published.
-    case reading(@Sendable (borrowing FeedState) -> Void)
-    /// From HTTP.
-    case request(ReceivedRequest)
-    case reply(Reply)
+/// Events of the detector, in order.
+struct DetectorEvents: Sendable {
+    var events: [Event]
+    /// Of their nodes.
+    var labels = NodeLabels()
+    /// Offset from instants to civil time, in nanoseconds.
+    var wallOffset: Int64
+    /// The present instant of the detector loop.
+    var decided: Instant
+}
 
+/// A message to the event publisher.
+enum EventPublisherInput: Sendable {
+    /// What takes its place among the events of the service.
+    enum Numbered: Sendable {
+        case notice(ServiceNotice, at: Instant)
+        case tuned(level: String, PolicyScope, Policy?, effectivePolicy: PolicyTable.EffectivePolicy, at: Instant)
+        /// Changes by operators that no event implies.
+        case changed([StoreChange])
+        /// Peers filled the memory of the socket for events or requests.
+        case reset(ServicePort)
+    }
+    /// What waits until everything before it is published.
+    enum Answered: Sendable {
+        case status(DetectorStatus, to: ReplySink)
+        /// Runs on the publisher's thread.
+        case reading(@Sendable (borrowing FeedState) -> Void)
+        /// From HTTP.
+        case request(ReceivedRequest)
+        case reply(Reply)
+    }
+    case events(DetectorEvents)
+    case numbered(Numbered)
+    case answered(Answered)
+    case learned(StoredPage)
+
+    static func notice(_ notice: ServiceNotice, at now: Instant) -> EventPublisherInput {
+        .numbered(.notice(notice, at: now))
+    }
+    static func reading(_ read: @escaping @Sendable (borrowing FeedState) -> Void) -> EventPublisherInput {
+        .answered(.reading(read))
+    }
+    static func reply(_ reply: Reply) -> EventPublisherInput { .answered(.reply(reply)) }
     static func answer(_ answer: some Codable & Sendable, to sink: ReplySink) -> EventPublisherInput {
         .reply(Reply(content: .answer { try WireJSON.encode(answer) }, sink: sink))
     }

@@ -4,12 +4,10 @@ import PhiAccrual
 /// What only the event publisher knows. It lends this to answers that need it; one that kept it would make the next event copy the log.
 struct FeedState: ~Copyable {
     let log: EventLog
-    let labels: NodeLabels
     let levels: [Level]
     let mistakes: MistakeCount
 
     func complete(_ node: inout NodesAnswer.Node) {
-        node.labels = labels[node.group, node.node]
         log.complete(&node, levels: levels)
     }
 

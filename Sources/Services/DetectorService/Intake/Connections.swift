@@ -108,13 +108,6 @@ struct Connections {
         }
     }
 
-    /// The same for the nodes of a detector. It is not changed: `inout` saves a copy.
-    mutating func update<Model>(
-        after changes: [Change], isDrained: Bool, watchedBy detector: inout RecordingDetector<Model>
-    ) -> [ClosedConnection] {
-        update(after: changes, isDrained: isDrained) { detector.detector.knows($0) }
-    }
-
     /// How many connections had each descriptor that occurs in these changes.
     private func countOwners(of changes: [Change]) -> [ConnectionID: Int] {
         var owners: [ConnectionID: Int] = [:]

@@ -11,6 +11,7 @@ struct HeartbeatSockets: ~Copyable {
     let count = 2
     private var listening: NodeListener
     private let connecting: Socket
+    private var connectingSkipper = FrameSkipper()
     private let connector: Connector
     /// The shards that a cluster has assigned.
     private var assigned: Set<UInt8> = []
@@ -85,7 +86,9 @@ struct HeartbeatSockets: ~Copyable {
         return isOpen ? .opened(id) : .closed(id)
     }
 
-    borrowing func receive(from index: Int, into message: inout Message) throws(ZeroMQError) -> Bool {
-        try index == 0 ? listening.receive(into: &message) : connecting.receive(into: &message)
+    /// Nil if no frame has arrived.
+    mutating func receive(from index: Int, into message: inout Message) throws(ZeroMQError) -> FrameSkipper.Frame? {
+        if index == 0 { return try listening.receive(into: &message) }
+        return try connecting.receive(into: &message) ? connectingSkipper.note(message) : nil
     }
 }

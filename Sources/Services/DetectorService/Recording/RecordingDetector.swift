@@ -52,18 +52,6 @@ struct RecordingDetector<Model: ArrivalModel> {
         if isRecording { records.append(.announcement(identity, key, at: now)) }
         return detector.announce(identity, key: key, at: now, into: &events)
     }
-    mutating func setTimestampUncertainty(_ nanoseconds: Int64) {
-        // It decays continuously; a change of less than a sixteenth makes no difference.
-        guard abs(nanoseconds - detector.timestampUncertainty) > max(detector.timestampUncertainty, nanoseconds) / 16
-        else { return }
-        if isRecording { records.append(.timestampUncertainty(nanoseconds)) }
-        detector.timestampUncertainty = nanoseconds
-    }
-    mutating func setBacklog(_ hasBacklog: Bool) {
-        guard hasBacklog != detector.hasBacklog else { return }
-        if isRecording { records.append(.backlog(hasBacklog)) }
-        detector.hasBacklog = hasBacklog
-    }
     mutating func setWallOffset(_ offset: Int64) {
         if isRecording { records.append(wallOffset: offset) }
     }

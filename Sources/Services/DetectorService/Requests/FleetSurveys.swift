@@ -5,37 +5,10 @@ import PhiAccrual
 /// A request that glances at every node, some in each turn of the detector loop.
 protocol FleetSurvey: Sendable {
     /// - Returns: The slot at which the survey ends early; nil if it needs more nodes.
-    mutating func add<Model>(_ page: [NodeGlance], in loop: borrowing DetectorLoop<Model>, at now: Instant) -> Int?
+    mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int?
     /// - Parameter cursor: What `add` returned last.
-    func answer<Model>(endingAt cursor: Int?, in loop: borrowing DetectorLoop<Model>, at now: Instant)
-}
-
-extension DetectorLoop {
-    private static var maxSurveys: Int { 32 }
-
-    mutating func begin(_ survey: some FleetSurvey, from cursor: Int = 0) throws(ControlError) {
-        guard longRequests.count(where: \.isFleetSurvey) < Self.maxSurveys else {
-            throw ControlError(.busy, "\(Self.maxSurveys) requests about all nodes are waiting: try again in a second")
-        }
-        longRequests.append(.fleet(survey, from: cursor))
-    }
-
-    /// One step. It ends by the clock, because the client's filter decides what a node costs.
-    mutating func proceed(with survey: inout any FleetSurvey, from first: Int) {
-        var (cursor, now) = (first, MonotonicClock.now)
-        let limit = now + .microseconds(150)
-        while now < limit {
-            let (page, next) = detector.detector.glances(from: cursor, limit: 64, at: now)
-            let end = survey.add(page, in: self, at: now)
-            guard end == nil, let next else { return survey.answer(endingAt: end, in: self, at: now) }
-            (cursor, now) = (next, MonotonicClock.now)
-        }
-        longRequests.prepend(.fleet(survey, from: cursor))
-    }
-
-    fileprivate func isSelected(_ node: NodeIdentity, by selection: NodeSelection) -> Bool {
-        selection.contains(group: node.group, node: node.name, labels: selection.labels.isEmpty ? [:] : labels[node])
-    }
+    func answer<Model>(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant)
 }
 
 /// Counts all nodes, and keeps the first ones in some order.
@@ -61,15 +34,15 @@ struct OverviewSurvey: FleetSurvey {
         (self.request, self.cells, self.deliver) = (request, cells?.next, deliver)
     }
 
-    mutating func add<Model>(_ page: [NodeGlance], in loop: borrowing DetectorLoop<Model>, at now: Instant) -> Int? {
+    mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
         let (last, selectsAll) = (first.count < request.limit ? nil : first.last, request.nodes == NodeSelection())
         var found: [Candidate] = []
         for glance in page {
             count(glance)
-            guard selectsAll || loop.isSelected(glance.identity, by: request.nodes) else { continue }
+            guard selectsAll || fleet.isSelected(glance.identity, by: request.nodes) else { continue }
             selected += 1
             if glance.urgency > 0 { problems += 1 }
-            let candidate = (score(glance) { loop.detector.detector.phi(of: glance.key, at: now) } ?? -1, glance)
+            let candidate = (score(glance) { fleet.detector.phi(of: glance.key, at: now) } ?? -1, glance)
             if last.map({ Self.precedes(candidate, $0) }) ?? true { found.append(candidate) }
         }
         if !found.isEmpty { first = Array((first + found).sorted(by: Self.precedes).prefix(request.limit)) }
@@ -101,18 +74,20 @@ struct OverviewSurvey: FleetSurvey {
         return (a.glance.identity.group, a.glance.identity.name) < (b.glance.identity.group, b.glance.identity.name)
     }
 
-    func answer<Model>(endingAt cursor: Int?, in loop: borrowing DetectorLoop<Model>, at now: Instant) {
-        var overview = OverviewAnswer(at: loop.civilTime(of: now))
+    func answer<Model>(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant
+    ) {
+        var overview = OverviewAnswer(at: fleet.civilTime(of: now))
         (overview.states, overview.budgetPerDay, overview.warnings) = (
-            states.byName, budget * 86_400, loop.report.turn(at: now).warnings
+            states.byName, budget * 86_400, links.report.turn(at: now).warnings
         )
         (overview.selected, overview.problems) = (selected, problems)
         // Once more, so that all figures of a row are of the same instant.
-        let rows = first.flatMap { loop.detector.detector.glances(from: $0.glance.slot, limit: 1, at: now).page }
+        let rows = first.flatMap { fleet.detector.glances(from: $0.glance.slot, limit: 1, at: now).page }
             .compactMap { glance in
-                loop.detector.detector.status(of: glance.key, at: now).map { (glance, loop.describe($0, at: now)) }
+                fleet.detector.status(of: glance.key, at: now).map { (glance, fleet.describe($0, at: now)) }
             }
-        loop.publisher.put(
+        links.publisher.put(
             .reading { [overview] feed in
                 var overview = overview
                 (overview.epoch, overview.sequence, overview.mistakes) = (
@@ -137,19 +112,21 @@ struct NodeSearch: FleetSurvey {
     let sink: ReplySink
     var found: [NodesAnswer.Node] = []
 
-    mutating func add<Model>(_ page: [NodeGlance], in loop: borrowing DetectorLoop<Model>, at now: Instant) -> Int? {
+    mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
         for glance in page where (filter.state ?? glance.state) == glance.state {
-            guard loop.isSelected(glance.identity, by: filter.nodes),
-                let status = loop.detector.detector.status(of: glance.key, at: now)
+            guard fleet.isSelected(glance.identity, by: filter.nodes),
+                let status = fleet.detector.status(of: glance.key, at: now)
             else { continue }
             guard found.count < limit else { return glance.slot }
-            found.append(loop.describe(status, at: now))
+            found.append(fleet.describe(status, at: now))
         }
         return nil
     }
 
-    func answer<Model>(endingAt cursor: Int?, in loop: borrowing DetectorLoop<Model>, at now: Instant) {
-        loop.publisher.put(.nodes(NodesAnswer(nodes: found, cursor: cursor), fields: filter.fields, to: sink))
+    func answer<Model>(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant
+    ) {
+        links.publisher.put(.nodes(NodesAnswer(nodes: found, cursor: cursor), fields: filter.fields, to: sink))
     }
 }
 
@@ -160,13 +137,15 @@ struct GroupSurvey: FleetSurvey {
     /// By bytes: names that only look alike are different groups.
     var groups: [[UInt8]: StateCounts] = [:]
 
-    mutating func add<Model>(_ page: [NodeGlance], in loop: borrowing DetectorLoop<Model>, at now: Instant) -> Int? {
+    mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
         for glance in page { groups[Array(glance.identity.group.utf8), default: StateCounts()].add(glance.state) }
         return nil
     }
 
-    func answer<Model>(endingAt cursor: Int?, in loop: borrowing DetectorLoop<Model>, at now: Instant) {
-        loop.publisher.answerInBackground([sink]) {
+    func answer<Model>(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant
+    ) {
+        links.publisher.answerInBackground([sink]) {
             let rest = groups.sorted { $0.key.lexicographicallyPrecedes($1.key) }.dropFirst(offset)
             let page = rest.prefix(limit).map {
                 GroupsAnswer.Group(name: String(decoding: $0.key, as: UTF8.self), states: $0.value.byName)

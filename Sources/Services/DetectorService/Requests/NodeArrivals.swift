@@ -24,37 +24,40 @@ struct ArrivalsRequest: Sendable {
     var earlier: [JudgedGap]?
 }
 
-extension DetectorLoop {
+extension ArrivalsRequest {
     /// Follows the node. If it was not followed, a replay finds its earlier gaps first.
-    mutating func answer(_ request: ArrivalsRequest, at now: Instant) throws(ControlError) {
-        let status = try status(of: request.node, at: now)
-        let (key, end) = (status.key, now + request.time)
-        if detector.followed[key] == nil, request.earlier == nil, let recent = recentInputs(at: now) {
-            try arrivalsThread.run(
+    func answer<Model>(
+        _ fleet: inout WatchedFleet<Model>, _ recording: inout LoopRecording, on thread: BackgroundThread,
+        _ links: ServiceLinks, at now: Instant
+    ) throws(ControlError) {
+        let status = try fleet.status(of: node, at: now)
+        let (key, end) = (status.key, now + time)
+        if fleet.recorded.followed[key] == nil, earlier == nil, let recent = recording.recentInputs(of: &fleet, at: now)
+        {
+            try thread.run(
                 { recent.gaps(of: key) },
-                then: { [requests] in
+                then: { [requests = links.requests] in
                     requests.put(
-                        .arrivals(
-                            ArrivalsRequest(
-                                node: request.node, time: request.time, deliver: request.deliver, earlier: $0)))
+                        .request(.arrivals(ArrivalsRequest(node: node, time: time, deliver: deliver, earlier: $0))))
                 })
-            return detector.followed.follow(key, until: end)
+            return fleet.recorded.followed.follow(key, until: end)
         }
-        detector.followed.follow(key, until: end)
-        detector.followed.prepend(request.earlier ?? [], of: key)
-        var gaps = detector.followed[key] ?? []
-        for index in gaps.indices { gaps[index].end = gaps[index].end.addingSaturated(wallOffset) }
+        fleet.recorded.followed.follow(key, until: end)
+        fleet.recorded.followed.prepend(earlier ?? [], of: key)
+        var gaps = fleet.recorded.followed[key] ?? []
+        for index in gaps.indices { gaps[index].end = gaps[index].end.addingSaturated(fleet.wallOffset) }
         let histogram = GapHistogram(of: gaps.map(\.seconds), timeout: status.levels.first?.timeout?.seconds) {
-            detector.detector.phi(of: key, at: (status.lastArrival ?? now) + .nanoseconds(Int64(saturating: $0 * 1e9)))
+            fleet.detector.phi(of: key, at: (status.lastArrival ?? now) + .nanoseconds(Int64(saturating: $0 * 1e9)))
         }
         let arrivals = NodeArrivals(
-            explanation: explain(status, at: now), model: recording.detector, gaps: gaps, histogram: histogram,
-            hasEarlierGaps: detector.recent != nil)
-        publisher.put(
+            explanation: fleet.explain(status, at: now), model: recording.session.detector, gaps: gaps,
+            histogram: histogram,
+            hasEarlierGaps: fleet.recorded.recent != nil)
+        links.publisher.put(
             .reading { feed in
                 var arrivals = arrivals
-                feed.complete(&arrivals.explanation, of: request.node)
-                request.deliver(.success(arrivals))
+                feed.complete(&arrivals.explanation, of: node)
+                deliver(.success(arrivals))
             })
     }
 }

@@ -5,6 +5,8 @@ import Testing
 @testable import PhiAccrual
 
 @Suite struct `What waits for the event publisher` {
+    private let refusal = EventPublisherInput.Answered.reply(
+        Reply(content: .refusal(ControlError(.refused, "no")), sink: ReplySink { _ in }))
     private func event(_ code: Notice.Code) -> Event {
         .notice(Notice(code: code, key: NodeKey(rawValue: 1), node: nil, incarnation: 1, at: .seconds(0)))
     }
@@ -34,11 +36,11 @@ import Testing
 
     @Test func `leaves verdicts first, and a reply after everything that came before it`() {
         var lanes = EventLanes()
-        let sink = ReplySink { _ in }
         lanes.append(.notice(.reloaded("x"), at: .seconds(0)))
-        lanes.append(.events([event(.unnamed), event(.restarted), hold()], wallOffset: 0, decided: .seconds(0)))
-        lanes.append(.refusal(ControlError(.refused, "no"), to: sink))
-        lanes.append(.events([hold(), event(.duplicateNode)], wallOffset: 0, decided: .seconds(0)))
+        lanes.append(
+            DetectorEvents(events: [event(.unnamed), event(.restarted), hold()], wallOffset: 0, decided: .seconds(0)))
+        lanes.append(refusal)
+        lanes.append(DetectorEvents(events: [hold(), event(.duplicateNode)], wallOffset: 0, decided: .seconds(0)))
         #expect(
             names(&lanes) == ["restarted", "hold", "hold", "service notice", "unnamed", "reply", "duplicate-node"])
         #expect(lanes.isEmpty)
@@ -46,8 +48,8 @@ import Testing
 
     @Test func `keeps a reply until the verdict before it is published`() {
         var lanes = EventLanes()
-        lanes.append(.events([hold()], wallOffset: 0, decided: .seconds(0)))
-        lanes.append(.refusal(ControlError(.refused, "no"), to: ReplySink { _ in }))
+        lanes.append(DetectorEvents(events: [hold()], wallOffset: 0, decided: .seconds(0)))
+        lanes.append(refusal)
         #expect(lanes.nextReply() == nil)
         _ = lanes.next()
         #expect(lanes.nextReply() != nil)

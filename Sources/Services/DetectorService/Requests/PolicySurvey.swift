@@ -2,8 +2,6 @@ import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
 
-// What operators ask of policies, and change in them.
-
 /// A request whose answer depends on the timeouts of all nodes.
 struct PolicySurvey: Sendable {
     enum Subject: Hashable, Sendable {
@@ -97,88 +95,5 @@ struct PolicySurvey: Sendable {
                 allows: allowed(at: entry.level, by: entry.origin))
         }
         return PoliciesAnswer(levels: levels, overrides: overrides)
-    }
-}
-
-extension DetectorLoop {
-    /// Answers with the policies and the timeouts of all nodes.
-    mutating func survey(to sink: ReplySink) {
-        let policies = detector.detector.policies
-        if case .survey(var last)? = longRequests.last, last.add(sink, about: .policies, of: policies) {
-            longRequests[longRequests.count - 1] = .survey(last)
-        } else {
-            longRequests.append(.survey(PolicySurvey(.policies, policies, to: sink)))
-        }
-    }
-
-    func policies(of identity: NodeIdentity, at now: Instant) throws(ControlError) -> PoliciesAnswer {
-        let policies = detector.detector.policies
-        let overrides = policies.entries.filter { $0.origin.scope.covers(identity) }.map { entry in
-            PoliciesAnswer.Override(
-                level: policies.levels[entry.level].name, policy: entry.policy, origin: entry.origin)
-        }
-        return PoliciesAnswer(
-            levels: levelStatuses(try status(of: identity, at: now), at: now), overrides: overrides, node: identity)
-    }
-
-    mutating func tune(_ request: TuneRequest, to sink: ReplySink, at now: Instant) throws(ControlError) {
-        var policies = detector.detector.policies
-        let level = try level(named: request.level, in: policies)
-        if request.policy != nil {
-            try check(request.scope)
-        } else if !policies.entries.contains(where: {
-            $0.level == level && $0.origin == Origin(.tune, for: request.scope)
-        }) {
-            throw ControlError(
-                .refused,
-                "nothing to remove: 'phi tune' has set no policy of level \(request.level) for \(request.scope)")
-        }
-        policies.set(request.policy, level: level, from: Origin(.tune, for: request.scope))
-        try check(policies)
-        if let contradiction = policies.contradiction(within: request.scope) {
-            throw ControlError(.invalidPolicy, contradiction)
-        }
-        let effectivePolicy = policies.effectivePolicy(within: request.scope, level: level)
-        // Before the events that follow from it.
-        publisher.put(
-            .tuned(level: request.level, request.scope, request.policy, effectivePolicy: effectivePolicy, at: now))
-        detector.apply(.policies(policies, isGradual: true, at: now), into: &events)
-        longRequests.append(.survey(PolicySurvey(.tuned(effectivePolicy, level: level), policies, to: sink)))
-    }
-
-    /// Throws if a policy for this scope would change nothing.
-    func check(_ scope: PolicyScope) throws(ControlError) {
-        let hasNodes =
-            switch scope {
-            case .everyone: true
-            case .group(let name): detector.detector.hasNodes(inGroup: name)
-            case .node(let identity): detector.detector.knows(NodeKey(of: identity))
-            }
-        guard !hasNodes else { return }
-        throw ControlError(
-            .noMatch,
-            "no node matches \(scope), so nothing was changed: 'phi status --all' lists the watched nodes; "
-                + "for nodes to come, set the policy in the configuration")
-    }
-
-    /// Throws if the detector cannot apply these policies.
-    func check(_ policies: PolicyTable) throws(ControlError) {
-        if let refusal = detector.detector.refusal(of: policies) {
-            throw ControlError(.invalidPolicy, refusal.description)
-        }
-        guard !policies.isTooLarge else {
-            throw ControlError(
-                .refused,
-                "cannot set the policy: \(PolicyTable.maxScopes) groups and nodes, the maximum, "
-                    + "already have their own policies"
-            )
-        }
-    }
-
-    func level(named name: String, in policies: PolicyTable) throws(ControlError) -> Int {
-        if let level = policies.level(named: name) { return level }
-        let known = policies.levels.map(\.name).joined(separator: ", ")
-        throw ControlError(
-            .unknownLevel, "unknown level \"\(name.escapingControls)\": expected one of \(known)")
     }
 }

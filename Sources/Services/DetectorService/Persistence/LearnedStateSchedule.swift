@@ -1,6 +1,4 @@
-import EventLoop
 import PhiAccrual
-import StateStore
 
 /// When learned state is persisted: of new nodes soon, of all other nodes gradually, in passes.
 struct LearnedStateSchedule {
@@ -37,7 +35,7 @@ struct LearnedStateSchedule {
     private var isTurnOfPass = false
     /// Where the next page of a pass begins. The first pass begins at a random slot: a service that is killed again and
     /// again then persists every node eventually.
-    fileprivate var cursor: Int
+    var cursor: Int
     /// Pages left in the present pass.
     private var pagesLeft = 0
     private var nextPage: Instant
@@ -103,91 +101,5 @@ struct LearnedStateSchedule {
         nextPass = now + min(max((now - start) / 8, Self.passIntervals.lowerBound), Self.passIntervals.upperBound)
         pagesLeft = pages
         return .groups
-    }
-}
-
-extension DetectorLoop {
-    mutating func persistLearnedState(at now: Instant) {
-        guard learnedStateSchedule?.isDue(at: now) == true else { return }
-        let (pages, nextDeadline) = (pagesOfAll, detector.nextDeadline)
-        switch learnedStateSchedule?.next(ofPassWith: pages, at: now, nextDeadline: nextDeadline) {
-        case .unpersisted(let keys):
-            persist(keys.compactMap { detector.detector.persistedNode(of: $0, at: selfObservation.receivedUntil) })
-        case .pass(let cursor):
-            let next = persistPage(from: cursor)
-            learnedStateSchedule?.cursor = next
-        case .groups: persistGroups()
-        case nil: break
-        }
-    }
-
-    /// Begins where the present pass is, with the nodes that were persisted longest ago.
-    mutating func persistAllLearnedState() {
-        guard var cursor = learnedStateSchedule?.cursor else { return }
-        let end = MonotonicClock.now + LearnedStateSchedule.lastPass
-        persistGroups()
-        for _ in 0..<pagesOfAll where MonotonicClock.now < end { cursor = persistPage(from: cursor) }
-    }
-
-    /// One more than the nodes fill: the last nodes, and the first ones of the next round.
-    private var pagesOfAll: Int { detector.detector.nodeCount / LearnedStateSchedule.pageSize + 2 }
-
-    /// - Returns: The cursor of the next page.
-    private func persistPage(from cursor: Int) -> Int {
-        let (page, next) = detector.detector.persistedNodes(
-            from: cursor, limit: LearnedStateSchedule.pageSize, at: selfObservation.receivedUntil)
-        persist(page)
-        return next ?? 0
-    }
-
-    private func persist(_ persistedNodes: [PersistedNode]) {
-        guard !persistedNodes.isEmpty else { return }
-        let (offset, version) = (clocks.civilOffset, Detector<Model>.persistedVersion)
-        let nodes = persistedNodes.map { node in
-            StoredNode(
-                key: node.key, identity: node.identity, model: version, state: node.bytes,
-                lastArrival: node.lastArrival?.nanoseconds.addingSaturated(offset) ?? 0)
-        }
-        publisher.put(.learned(.nodes(nodes)))
-    }
-
-    private mutating func persistGroups() {
-        let (version, groups) = (Detector<Model>.persistedVersion, detector.detector.persistedGroups)
-        for (group, bytes) in groups {
-            publisher.put(.learned(.group(StoredGroup(group: group, model: version, state: bytes))))
-        }
-        // Their numbers were given to others.
-        for former in learnedStateSchedule?.replaceGroups(with: Set(groups.map(\.0))) ?? [] {
-            publisher.put(.learned(.formerGroup(former)))
-        }
-    }
-
-    /// A maximum timeout can be compared with the interval once a node is trusted.
-    mutating func warnOfShortMaximum(_ transition: Transition) {
-        guard transition.to == .trusted, transition.from == .learning,
-            let warning = transition.effectivePolicy.policy.warning(
-                level: detector.detector.levels[transition.level].name, interval: transition.evidence.expected)
-        else { return }
-        policyLog.count("within", at: transition.at) { [logger] count in
-            logger.warning("\(warning)", metadata: ["node": "\(transition.node)", "count": "\(count)"])
-        }
-    }
-
-    /// A node that sends less often than once in the retention time is forgotten between two heartbeats, and starts anew
-    /// each time.
-    mutating func warnOfRetention(_ transition: Transition) {
-        guard transition.level == 0, transition.from == .suspected,
-            let retention = detector.detector.configuration.rules[transition.node.group].retention,
-            let interval = transition.evidence.expected,
-            interval > retention, transition.evidence.silence < interval
-        else { return }
-        policyLog.count("interval", at: transition.at) { [logger] count in
-            logger.warning(
-                "node forgotten between two heartbeats: its interval is longer than the retention time",
-                metadata: [
-                    "node": "\(transition.node)", "interval": "\(interval.seconds)",
-                    "retention": "\(retention.seconds)", "count": "\(count)",
-                ])
-        }
     }
 }

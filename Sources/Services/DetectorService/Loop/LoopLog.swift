@@ -1,9 +1,16 @@
 import HeartbeatProtocol
+import Logging
 import PhiAccrual
+import ReceivingService
 
-// What self-observation found, in the log.
+/// What the detector loop logs about itself and its policies, at a limited rate.
+struct LoopLog {
+    private let logger: Logger
+    private var findingLog = RateLimitedLog<String>()
+    private var policyLog = RateLimitedLog<String>()
 
-extension DetectorLoop {
+    init(_ logger: Logger) { self.logger = logger }
+
     mutating func log(_ finding: SelfObservation.Finding, at now: Instant) {
         switch finding {
         case .paused(let time):
@@ -43,6 +50,35 @@ extension DetectorLoop {
                 "heartbeats of a large connection have been unread for a second; its nodes may be suspected although they are alive",
                 metadata: [
                     "count": "\(count)", "advice": "give the detector more processor time, or use more shards",
+                ])
+        }
+    }
+
+    /// A maximum timeout can be compared with the interval once a node is trusted.
+    mutating func warnOfShortMaximum<Model>(_ transition: Transition, in fleet: borrowing WatchedFleet<Model>) {
+        guard transition.to == .trusted, transition.from == .learning,
+            let warning = transition.effectivePolicy.policy.warning(
+                level: fleet.detector.levels[transition.level].name, interval: transition.evidence.expected)
+        else { return }
+        policyLog.count("within", at: transition.at) { [logger] count in
+            logger.warning("\(warning)", metadata: ["node": "\(transition.node)", "count": "\(count)"])
+        }
+    }
+
+    /// A node that sends less often than once in the retention time is forgotten between two heartbeats, and starts anew
+    /// each time.
+    mutating func warnOfRetention<Model>(_ transition: Transition, in fleet: borrowing WatchedFleet<Model>) {
+        guard transition.level == 0, transition.from == .suspected,
+            let retention = fleet.detector.configuration.rules[transition.node.group].retention,
+            let interval = transition.evidence.expected,
+            interval > retention, transition.evidence.silence < interval
+        else { return }
+        policyLog.count("interval", at: transition.at) { [logger] count in
+            logger.warning(
+                "node forgotten between two heartbeats: its interval is longer than the retention time",
+                metadata: [
+                    "node": "\(transition.node)", "interval": "\(interval.seconds)",
+                    "retention": "\(retention.seconds)", "count": "\(count)",
                 ])
         }
     }

@@ -1,0 +1,262 @@
+import EventLoop
+import HeartbeatProtocol
+import PhiAccrual
+import PhiConfiguration
+import ReceivingService
+import ZeroMQ
+
+/// Receives frames from the heartbeat sockets in batches, checks them and their senders, and follows the connections of nodes.
+struct HeartbeatIntake: ~Copyable {
+    /// Heartbeats per reading of the clock: a reading costs as much as several cache misses.
+    static var batch: Int { 256 }
+    /// What the loop keeps of a node, with a copy of the detector for `phi tune --what-if` (`docs/explanation/performance.md`).
+    private static var bytesPerNode: Int { 2500 }
+
+    private let links: ServiceLinks
+    private var sockets: HeartbeatSockets
+    /// Whether to close the socket to which nodes connect, and to bind it anew.
+    private var mustReset = false
+    /// When the loop was last told that nodes cannot connect.
+    private var disconnectedAt = MonotonicClock.now
+    private var message = Message()
+    /// Nil without keys.
+    private var publishers: PublisherGate?
+    private var refused = RefusedHeartbeats()
+    private var heartbeats: [Heartbeat] = []
+    /// Announcements in the present batch.
+    private var announced: [NodeAnnouncement] = []
+    private var announcements = NodeAnnouncements()
+    private(set) var malformed = RateLimitedLog<MalformedHeartbeat>()
+    private var connections = Connections()
+    /// Their descriptors, as of the last `noteUsage`.
+    private var largestConnections: [Int32] = []
+    private let queueReader: SystemQueueReader
+    private var refusalLog = RateLimitedLog<Int32>()
+    private var newNodes: NewNodeGate
+    /// The connections of the present batch's heartbeats, while new nodes are checked.
+    private var sources: [Connections.ConnectionID?] = []
+    /// The highest number of nodes so far.
+    private var mostNodes = 0
+    /// Number of heartbeats without room for their node that `limits` knows of.
+    private var notedRefusals: Int64 = 0
+    /// Received in this turn, by descriptor, while this is counted.
+    private var received: [Int32: Int]?
+
+    init(
+        _ sockets: consuming HeartbeatSockets, newNodes: ServiceConfiguration.NewNodeRate?,
+        queueReader: SystemQueueReader,
+        _ links: ServiceLinks
+    ) {
+        self.sockets = sockets
+        self.links = links
+        self.queueReader = queueReader
+        self.newNodes = NewNodeGate(newNodes, at: MonotonicClock.now)
+        publishers = PublisherGate(links.access)
+        heartbeats.reserveCapacity(Self.batch)
+    }
+
+    var socketCount: Int { sockets.count }
+    borrowing func add(to loop: inout EventLoop) { sockets.add(to: &loop) }
+
+    /// Changes the shards that a cluster has assigned.
+    mutating func receiveOnly(_ shards: Set<UInt8>) {
+        // It fails only if the context was shut down, and then so does the next turn.
+        try? sockets.receiveOnly(shards)
+    }
+
+    /// Drops what it keeps of a node that the detector has forgotten.
+    mutating func forget(_ key: NodeKey) {
+        announcements.forget(key)
+        connections.forget(key)
+        publishers?.forget(key)
+    }
+
+    // MARK: Heartbeats
+
+    /// - Returns: What waits in the system's queues of the largest connections.
+    mutating func beginTurn() -> [UnreadBytes] {
+        received = links.delivered.isCounting ? [:] : nil
+        return largestConnections.compactMap { descriptor in
+            queueReader.unreadBytes(descriptor).map { UnreadBytes(connection: descriptor, positions: $0) }
+        }
+    }
+
+    /// Receives the next batch from one of the sockets. Returns whether the socket had fewer messages than a batch.
+    mutating func receiveBatch<Model>(from index: Int, for fleet: inout WatchedFleet<Model>) throws(ZeroMQError) -> Bool
+    {
+        let hasKeys = publishers?.followRules() != nil
+        for _ in 0..<Self.batch {
+            guard let frame = try sockets.receive(from: index, into: &message) else { return true }
+            if received != nil { message.count(in: &received) }
+            switch frame {
+            case .whole: read(from: index, hasKeys: hasKeys, for: &fleet)
+            case .first: malformed.dropped(for: .multipart, at: MonotonicClock.now, logger: links.logger)
+            case .skipped: break
+            }
+        }
+        return false
+    }
+
+    var hasBatch: Bool { !heartbeats.isEmpty }
+
+    /// Gives the batch to the detector.
+    mutating func applyBatch<Model>(to fleet: inout WatchedFleet<Model>, at now: Instant) {
+        if newNodes.isChecking { refuseNewNodes(of: &fleet, at: now) }
+        let nodesBefore = fleet.detector.nodeCount
+        for announcement in announced where fleet.announce(announcement, at: now) { announcements.keep(announcement) }
+        fleet.receive(heartbeats.span, at: now)
+        heartbeats.removeAll(keepingCapacity: true)
+        announced.removeAll(keepingCapacity: true)
+        newNodes.began(newNodes.isChecking ? 0 : fleet.detector.nodeCount - nodesBefore, at: now)
+    }
+
+    /// After the last batch of the turn that began at `start`.
+    mutating func endTurn<Model>(since start: Instant, _ fleet: inout WatchedFleet<Model>) {
+        if let received { links.delivered.add(received) }
+        for input in refused.dequeue(at: start) { fleet.apply(input) }
+    }
+
+    // Here and below, the fleet is not changed: `inout` saves a copy.
+    private mutating func read<Model>(from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet<Model>) {
+        do throws(MalformedHeartbeat) {
+            // Accesses no other property: each access would count references, for every heartbeat.
+            let (heartbeat, announces) = try message.withUnsafeBytes {
+                (bytes) throws(MalformedHeartbeat) in try HeartbeatFrame.decode(bytes)
+            }
+            let announcement = announces ? try announcement(of: heartbeat.key) : nil
+            if hasKeys, !isAuthorized(for: heartbeat.key, announced: announcement?.identity, in: &fleet) { return }
+            heartbeats.append(heartbeat)
+            if newNodes.isChecking {
+                sources.append(message.sourceFileDescriptor.map { .init(socket: index, descriptor: $0) })
+            }
+            guard announces else { return }
+            if let descriptor = message.sourceFileDescriptor {
+                let id = Connections.ConnectionID(socket: index, descriptor: descriptor)
+                if !connections.isKnown(heartbeat.key, at: id) {
+                    connections.note(heartbeat.key, at: id, address: message.property("Peer-Address"))
+                }
+            }
+            // A goodbye from an unknown node needs no slot.
+            if let announcement, !heartbeat.isLeaving || fleet.detector.knows(heartbeat.key) {
+                announced.append(announcement)
+            }
+        } catch {
+            malformed.dropped(for: error, at: MonotonicClock.now, logger: links.logger)
+        }
+    }
+
+    private func announcement(of key: NodeKey) throws(MalformedHeartbeat) -> NodeAnnouncement? {
+        try message.withUnsafeBytes { (frame) throws(MalformedHeartbeat) in
+            try announcements.parseIfChanged(in: frame, of: key)
+        }
+    }
+
+    // MARK: Limits
+
+    /// Notes how many nodes there are, heartbeats of new ones for which there was no room, and the largest connections.
+    mutating func noteUsage<Model>(of fleet: inout WatchedFleet<Model>, at now: Instant) {
+        largestConnections = connections.largest
+        links.limits.note(.nodes, used: fleet.detector.nodeCount)
+        // Places of forgotten nodes are used again, and not given back.
+        mostNodes = max(mostNodes, fleet.detector.nodeCount)
+        links.limits.note(kept: mostNodes * Self.bytesPerNode + fleet.recorded.recentBytes, by: .detector)
+        let refused = fleet.detector.heartbeatCounts[.tooManyNodes]
+        links.limits.refused(Int(refused - notedRefusals), by: .nodes, at: now)
+        notedRefusals = refused
+    }
+
+    /// Whether the sender of the present message may publish for a node.
+    /// - Parameter announced: The name in the message, if the announcement has changed.
+    @inline(__always) private mutating func isAuthorized<Model>(
+        for node: NodeKey, announced name: NodeIdentity?, in fleet: inout WatchedFleet<Model>
+    ) -> Bool {
+        guard let peer = Peer(of: message) else { return true }  // the prober or the agent of this process
+        if name == nil, publishers?.hasAdmitted(peer, for: node) == true { return true }
+        let (known, address) = (fleet.detector.identity(of: node), message.property("Peer-Address"))
+        let name = name ?? known ?? announced.last { $0.key == node }?.identity
+        if publishers?.admits(peer, for: node, known: known, announced: name, address: address) == true { return true }
+        if known != nil { refused.add(node, publishers?.hasLapsed(peer) == true ? .keyNotValid : .keyNotAllowed) }
+        return false
+    }
+
+    /// Removes heartbeats of new nodes from the batch if there are too many of them.
+    private mutating func refuseNewNodes<Model>(of fleet: inout WatchedFleet<Model>, at now: Instant) {
+        var admitted: Set<NodeKey> = []
+        var kept: [Heartbeat] = []
+        var gate = NewNodeGate(nil, at: now)
+        swap(&gate, &newNodes)  // it asks for connections, which are this value's as well
+        for (heartbeat, source) in zip(heartbeats, sources) {
+            let key = heartbeat.key
+            if heartbeat.isLeaving || fleet.detector.knows(key) || admitted.contains(key) {
+                kept.append(heartbeat)
+            } else if gate.admits(from: source, at: now, isRelay: { isRelay(source, in: &fleet) }) {
+                admitted.insert(key)
+                kept.append(heartbeat)
+            }
+        }
+        swap(&gate, &newNodes)
+        links.limits.refused(heartbeats.count - kept.count, by: .newNodes, at: now)
+        heartbeats = kept
+        announced.removeAll { !admitted.contains($0.key) && !fleet.detector.knows($0.key) }
+        sources.removeAll(keepingCapacity: true)
+    }
+
+    /// Whether a connection carries more trusted nodes than one program runs.
+    private func isRelay<Model>(_ id: Connections.ConnectionID?, in fleet: inout WatchedFleet<Model>) -> Bool {
+        guard let id else { return false }
+        let nodes = connections.nodes(at: id)
+        return nodes.count > 64 && nodes.prefix(1000).count(where: fleet.detector.trusts) > 64
+    }
+
+    // MARK: Connections
+
+    /// Whether a connection has closed that the detector does not know of yet.
+    var hasClosedConnections: Bool { connections.hasClosed }
+
+    /// Reads which connections opened and closed. The detector is given a closed connection in the next turn, after
+    /// everything that was sent through it has been received.
+    mutating func updateConnections<Model>(of fleet: inout WatchedFleet<Model>, isDrained: Bool, isReliable: Bool)
+        throws(ZeroMQError)
+    {
+        var changes: [Connections.Change] = []
+        // Bounded, so that heartbeats get their turn.
+        for _ in 0..<1000 {
+            guard let event = try sockets.connectionEvent() else { break }
+            switch event {
+            case .changed(let change): changes.append(change)
+            case .failedHandshake: links.access.audit.refuseHandshakeWithoutKey()
+            case .refused(let code):
+                refusalLog.refused(
+                    for: code, at: MonotonicClock.now, alternative: "let nodes share connections", logger: links.logger)
+            }
+        }
+        let closed = connections.update(after: changes, isDrained: isDrained) { fleet.detector.knows($0) }
+        guard !closed.isEmpty else { return }
+        let now = MonotonicClock.now
+        for var connection in closed {
+            connection.isReliable = isReliable
+            fleet.apply(.closing(connection, at: now))
+        }
+    }
+
+    /// Makes the next `renewSocket` close the socket to which nodes connect.
+    mutating func requestReset() { mustReset = true }
+
+    /// Closes the socket to which nodes connect, or binds it again, if that is due.
+    /// - Returns: Whether nodes must connect again. Until they have, their silence says nothing.
+    mutating func renewSocket(at now: Instant, in loop: inout EventLoop) -> Bool {
+        if mustReset {
+            mustReset = false
+            // Without a file descriptor for another socket, this one stays.
+            guard (try? sockets.reset(at: now, in: &loop)) != nil else { return false }
+            connections.removeAll(at: 0)
+            links.publisher.put(.notice(.socketReset("heartbeats"), at: now))
+        } else if sockets.isBound {
+            return false
+        } else if !sockets.bindAgain(at: now), now - disconnectedAt < SelfObservation.reconnectionTime / 2 {
+            return false
+        }
+        disconnectedAt = now
+        return true
+    }
+}

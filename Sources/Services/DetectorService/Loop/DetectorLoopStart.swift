@@ -1,0 +1,73 @@
+import EventLoop
+import PhiAccrual
+import PhiConfiguration
+import ReceivingService
+import ZeroMQ
+
+/// Binds the heartbeat sockets and starts their thread, for any model.
+struct DetectorLoopStart: ModelVisitor {
+    typealias Outcome = (SocketThread, bound: [Endpoint])
+
+    let configuration: ServiceConfiguration
+    let recovered: RecoveredState
+    let labels: NodeLabels
+    let context: Context
+    let source: LocalSource?
+    let queueReader: SystemQueueReader
+    let links: ServiceLinks
+    let stop: WakeUp
+    let failure: ThreadFailure
+
+    mutating func visit<Model: ArrivalModel>(
+        _ model: Model.Type, _ parameters: Model.Parameters
+    ) throws -> (SocketThread, bound: [Endpoint]) {
+        let (access, clocks, logger) = (links.access, links.clocks, links.logger)
+        var detectorConfiguration = Detector<Model>.Configuration(
+            levels: configuration.levels, model: parameters, capacity: configuration.limits.nodes,
+            seed: UInt64.random(in: .min ... .max))
+        detectorConfiguration.policies = recovered.policies(over: configuration.policies, for: model, logger: logger)
+        detectorConfiguration.rules = configuration.rules
+        if let refusal = detectorConfiguration.refusal { throw refusal }
+        let shard = configuration.cluster.name == nil ? configuration.shard : nil
+        let sockets = try HeartbeatSockets(
+            bind: access.secured(configuration.heartbeats, as: .heartbeats),
+            connect: access.secured(configuration.connect, as: .heartbeats) + (source.map { [$0.endpoint] } ?? []),
+            shard: shard, in: context)
+        let bound = sockets.bound
+        var detector = Detector<Model>(detectorConfiguration)
+        let (unpersisted, away, events) = recovered.restore(
+            into: &detector, of: configuration, clocks: clocks, logger: logger)
+        links.publisher.put(.notice(.started(away: away), at: MonotonicClock.now))
+        if !events.isEmpty {
+            links.publisher.put(
+                .events(
+                    DetectorEvents(
+                        events: events, labels: labels.of(events), wallOffset: clocks.civilOffset,
+                        decided: MonotonicClock.now)))
+        }
+        let now = MonotonicClock.now
+        let learnedState = recovered.store.map { _ in
+            LearnedStateWriter(
+                LearnedStateSchedule(unpersisted: unpersisted, nodes: detector.nodeCount, at: now), links)
+        }
+        let pauses = SelectionPauses(
+            recovered.selectionPauses(civilOffset: clocks.civilOffset), windows: configuration.maintenance)
+        var fleet = WatchedFleet(detector, labels: labels, pauses: pauses, wallOffset: clocks.civilOffset, at: now)
+        fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
+        let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)
+        var recording = LoopRecording(session)
+        try recording.start(&fleet, at: MonotonicClock.now)
+        let detectorLoop = try DetectorLoop(
+            fleet, HeartbeatIntake(sockets, newNodes: configuration.limits.newNodes, queueReader: queueReader, links),
+            recording: recording, learnedState: learnedState, source: source, links, stop: stop)
+        let failure = failure
+        let thread = try SocketThread(
+            name: "phi-ingest", owning: detectorLoop
+        ) { detectorLoop in
+            var detectorLoop = detectorLoop
+            failure.catching { try detectorLoop.run() }
+            session.ending.join()
+        }
+        return (thread, bound)
+    }
+}

@@ -1,0 +1,69 @@
+import EventLoop
+import PhiAccrual
+import StateStore
+
+/// Encodes learned state as its schedule says, and sends it to the state store.
+struct LearnedStateWriter {
+    private var schedule: LearnedStateSchedule
+    private let links: ServiceLinks
+
+    init(_ schedule: LearnedStateSchedule, _ links: ServiceLinks) { (self.schedule, self.links) = (schedule, links) }
+
+    mutating func note(_ transition: Transition) { schedule.note(transition) }
+
+    /// Persists the next page, if one is due.
+    /// - Parameter receivedUntil: Until when silence was observed.
+    mutating func proceed<Model>(with fleet: inout WatchedFleet<Model>, receivedUntil: Instant, at now: Instant) {
+        guard schedule.isDue(at: now) else { return }
+        switch schedule.next(ofPassWith: pagesOfAll(fleet), at: now, nextDeadline: fleet.recorded.nextDeadline) {
+        case .unpersisted(let keys):
+            persist(keys.compactMap { fleet.detector.persistedNode(of: $0, at: receivedUntil) }, of: Model.self)
+        case .pass: persistPage(of: fleet, receivedUntil: receivedUntil)
+        case .groups: persistGroups(of: fleet)
+        case nil: break
+        }
+    }
+
+    /// Begins where the present pass is, with the nodes that were persisted longest ago.
+    mutating func persistAll<Model>(of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant) {
+        let end = MonotonicClock.now + LearnedStateSchedule.lastPass
+        persistGroups(of: fleet)
+        for _ in 0..<pagesOfAll(fleet) where MonotonicClock.now < end {
+            persistPage(of: fleet, receivedUntil: receivedUntil)
+        }
+    }
+
+    /// One more than the nodes fill: the last nodes, and the first ones of the next round.
+    private func pagesOfAll<Model>(_ fleet: borrowing WatchedFleet<Model>) -> Int {
+        fleet.detector.nodeCount / LearnedStateSchedule.pageSize + 2
+    }
+
+    private mutating func persistPage<Model>(of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant) {
+        let (page, next) = fleet.detector.persistedNodes(
+            from: schedule.cursor, limit: LearnedStateSchedule.pageSize, at: receivedUntil)
+        persist(page, of: Model.self)
+        schedule.cursor = next ?? 0
+    }
+
+    private func persist<Model: ArrivalModel>(_ persistedNodes: [PersistedNode], of model: Model.Type) {
+        guard !persistedNodes.isEmpty else { return }
+        let (offset, version) = (links.clocks.civilOffset, Detector<Model>.persistedVersion)
+        let nodes = persistedNodes.map { node in
+            StoredNode(
+                key: node.key, identity: node.identity, model: version, state: node.bytes,
+                lastArrival: node.lastArrival?.nanoseconds.addingSaturated(offset) ?? 0)
+        }
+        links.publisher.put(.learned(.nodes(nodes)))
+    }
+
+    private mutating func persistGroups<Model>(of fleet: borrowing WatchedFleet<Model>) {
+        let (version, groups) = (Detector<Model>.persistedVersion, fleet.detector.persistedGroups)
+        for (group, bytes) in groups {
+            links.publisher.put(.learned(.group(StoredGroup(group: group, model: version, state: bytes))))
+        }
+        // Their numbers were given to others.
+        for former in schedule.replaceGroups(with: Set(groups.map(\.0))) {
+            links.publisher.put(.learned(.formerGroup(former)))
+        }
+    }
+}

@@ -1,0 +1,98 @@
+import BinaryCoding
+import HeartbeatProtocol
+import PhiAccrual
+import PhiConfiguration
+import Recordings
+
+/// Where the service records, and how its recordings name their writer.
+struct RecordingSession: Sendable {
+    /// Nil: it cannot record.
+    var bounds: RecordingBounds?
+    /// The detector, in the notation of `DetectorSpec`.
+    var detector: String
+    /// Recorders that are ending.
+    let ending = RecorderShutdown()
+
+    /// Program name and version in the header of recordings.
+    static let program = "phi \(ProgramVersion.current)"
+}
+
+/// Passes the inputs of the detector to a recorder, while the service records.
+struct LoopRecording {
+    let session: RecordingSession
+    private var recorder: Recorder?
+
+    init(_ session: RecordingSession) { self.session = session }
+
+    mutating func start<Model>(_ fleet: inout WatchedFleet<Model>, at now: Instant) throws {
+        guard let bounds = session.bounds else { return }
+        // Earlier inputs are part of the checkpoint.
+        _ = fleet.recorded.dequeueRecords(at: now)
+        recorder = try Recorder(bounds, makeSegmentHeader(of: fleet, at: now)())
+        fleet.recorded.isRecorded = true
+    }
+
+    mutating func stop<Model>(_ fleet: inout WatchedFleet<Model>) {
+        fleet.recorded.isRecorded = false
+        if let recorder { session.ending.add(recorder) }
+        recorder = nil
+    }
+
+    /// Passes the inputs so far on, begins a new file if one is due, and reports a recorder that has failed.
+    mutating func flush<Model>(_ fleet: inout WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant) {
+        write(&fleet, at: now)
+        guard let recorder else { return }
+        if let reason = recorder.failure {
+            stop(&fleet)
+            links.logger.error(
+                "recording stopped; heartbeats from now on are not recorded", metadata: ["reason": "\(reason)"])
+            links.publisher.put(.notice(.recordingStopped(reason), at: now))
+        } else if recorder.wantsBeginning, !fleet.detector.isChangingPolicies {
+            recorder.begin(makeSegmentHeader(of: fleet, at: now))
+        }
+    }
+
+    /// Up to the present; nil if none are kept.
+    func recentInputs<Model>(of fleet: inout WatchedFleet<Model>, at now: Instant) -> RecentInputs<Model>? {
+        write(&fleet, at: now)
+        return fleet.recorded.recent
+    }
+
+    mutating func record<Model>(_ isOn: Bool, _ fleet: inout WatchedFleet<Model>, at now: Instant) throws(ControlError)
+        -> RecordAnswer
+    {
+        guard let bounds = session.bounds else {
+            throw ControlError(
+                .refused, "cannot record: this detector has no recording folder; start it with --record DIR")
+        }
+        if !isOn {
+            write(&fleet, at: now)
+            stop(&fleet)
+        } else if fleet.detector.isChangingPolicies {
+            throw ControlError(.refused, "policies are being changed at all nodes: record in some seconds")
+        } else if recorder == nil {
+            do { try start(&fleet, at: now) } catch { throw ControlError(.refused, "\(error)") }
+        }
+        return RecordAnswer(folder: bounds.folder, file: recorder?.path)
+    }
+
+    private func write<Model>(_ fleet: inout WatchedFleet<Model>, at now: Instant) {
+        if let records = fleet.recorded.dequeueRecords(at: now) { recorder?.write(records) }
+    }
+
+    /// Makes the beginning of a file. Copies the detector at once; the returned closure encodes it.
+    private func makeSegmentHeader<Model>(of fleet: borrowing WatchedFleet<Model>, at now: Instant)
+        -> @Sendable () -> SegmentStart
+    {
+        let header = RecordingHeader(
+            createdAt: now.nanoseconds.addingSaturated(fleet.wallOffset), start: now, wallOffset: fleet.wallOffset,
+            program: RecordingSession.program, detector: session.detector)
+        let detector = fleet.detector
+        return {
+            var checkpoint = BinaryWriter()
+            detector.write(to: &checkpoint)
+            let names = detector.identities.map { KnownName($0.identity, key: $0.key) }
+            return SegmentStart(header, checkpoint: checkpoint.bytes, names: names)
+        }
+    }
+}

@@ -1,0 +1,91 @@
+import DequeModule
+import EventLoop
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Requests that concern many nodes, and so take many turns of the detector loop.
+struct LongRequests {
+    private static let maxSurveys = 32
+
+    private let links: ServiceLinks
+    /// Begun, in order.
+    private var requests: Deque<LongRequest> = []
+
+    init(_ links: ServiceLinks) { self.links = links }
+
+    var count: Int { requests.count }
+
+    mutating func append(_ change: BulkChange) { requests.append(.change(change)) }
+    mutating func append(_ survey: PolicySurvey) { requests.append(.survey(survey)) }
+    /// For the service's own surveys, which are few.
+    mutating func append(_ survey: OverviewSurvey) { requests.append(.fleet(survey)) }
+
+    /// Appends a client's survey, unless too many wait.
+    mutating func begin(_ survey: some FleetSurvey, from cursor: Int = 0) throws(ControlError) {
+        guard requests.count(where: \.isFleetSurvey) < Self.maxSurveys else {
+            throw ControlError(.busy, "\(Self.maxSurveys) requests about all nodes are waiting: try again in a second")
+        }
+        requests.append(.fleet(survey, from: cursor))
+    }
+
+    /// Answers with the policies and the timeouts of all nodes.
+    mutating func survey(_ policies: PolicyTable, to sink: ReplySink) {
+        if case .survey(var last)? = requests.last, last.add(sink, about: .policies, of: policies) {
+            requests[requests.count - 1] = .survey(last)
+        } else {
+            append(PolicySurvey(.policies, policies, to: sink))
+        }
+    }
+
+    /// Does the next step of the first request that can go on. Views of the fleet come last.
+    /// - Returns: The answer to a change that is complete.
+    mutating func proceed<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant) -> EventPublisherInput? {
+        guard !requests.isEmpty else { return nil }
+        let isChanging = fleet.detector.isChangingPolicies
+        let urgent = requests.firstIndex { !$0.isFleetSurvey && (!isChanging || !$0.needsPolicies(at: now)) }
+        guard let index = urgent ?? requests.firstIndex(where: \.isFleetSurvey) else { return nil }
+        switch requests.remove(at: index) {
+        case .change(var change):
+            guard change.proceed(in: &fleet, at: now) else {
+                return change.finish(in: &fleet, civilOffset: links.clocks.civilOffset)
+            }
+            requests.prepend(.change(change))
+        case .fleet(var survey, let cursor): proceed(with: &survey, from: cursor, in: fleet)
+        case .survey(var survey):
+            if survey.advance(in: fleet.detector) {
+                requests.prepend(.survey(survey))
+            } else {
+                survey.answer(through: links.publisher)
+            }
+        }
+        return nil
+    }
+
+    /// One step. It ends by the clock, because the client's filter decides what a node costs.
+    private mutating func proceed<Model>(
+        with survey: inout any FleetSurvey, from first: Int, in fleet: borrowing WatchedFleet<Model>
+    ) {
+        var (cursor, now) = (first, MonotonicClock.now)
+        let limit = now + .microseconds(150)
+        while now < limit {
+            let (page, next) = fleet.detector.glances(from: cursor, limit: 64, at: now)
+            let end = survey.add(page, in: fleet, at: now)
+            guard end == nil, let next else { return survey.answer(endingAt: end, in: fleet, links, at: now) }
+            (cursor, now) = (next, MonotonicClock.now)
+        }
+        requests.prepend(.fleet(survey, from: cursor))
+    }
+}
+
+private enum LongRequest: Sendable {
+    case change(BulkChange)
+    case survey(PolicySurvey)
+    case fleet(any FleetSurvey, from: Int = 0)
+
+    var isFleetSurvey: Bool { if case .fleet = self { true } else { false } }
+
+    /// Whether all nodes must have their new policies first.
+    func needsPolicies(at now: Instant) -> Bool {
+        if case .survey(let survey) = self { survey.isWaiting(at: now) } else { false }
+    }
+}

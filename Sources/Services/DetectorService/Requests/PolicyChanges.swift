@@ -1,0 +1,74 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+// What operators may change in policies.
+
+extension WatchedFleet {
+    /// The policies after a request of `phi tune`, and the index of its level. Nothing is applied.
+    func policies(after request: TuneRequest) throws(ControlError) -> (policies: PolicyTable, level: Int) {
+        var policies = detector.policies
+        let level = try level(named: request.level, in: policies)
+        if request.policy != nil {
+            try check(request.scope)
+        } else if !policies.entries.contains(where: {
+            $0.level == level && $0.origin == Origin(.tune, for: request.scope)
+        }) {
+            throw ControlError(
+                .refused,
+                "nothing to remove: 'phi tune' has set no policy of level \(request.level) for \(request.scope)")
+        }
+        policies.set(request.policy, level: level, from: Origin(.tune, for: request.scope))
+        try check(policies)
+        if let contradiction = policies.contradiction(within: request.scope) {
+            throw ControlError(.invalidPolicy, contradiction)
+        }
+        return (policies, level)
+    }
+
+    /// The same for a question of `phi tune --what-if`.
+    func policies(after request: WhatIfRequest) throws(ControlError) -> (policies: PolicyTable, level: Int) {
+        var policies = detector.policies
+        let level =
+            try request.level.map { name throws(ControlError) in try self.level(named: name, in: policies) } ?? 0
+        try check(request.scope)
+        policies.set(request.policy, level: level, from: Origin(.tune, for: request.scope))
+        try check(policies)
+        return (policies, level)
+    }
+
+    /// Throws if a policy for this scope would change nothing.
+    private func check(_ scope: PolicyScope) throws(ControlError) {
+        let hasNodes =
+            switch scope {
+            case .everyone: true
+            case .group(let name): detector.hasNodes(inGroup: name)
+            case .node(let identity): detector.knows(NodeKey(of: identity))
+            }
+        guard !hasNodes else { return }
+        throw ControlError(
+            .noMatch,
+            "no node matches \(scope), so nothing was changed: 'phi status --all' lists the watched nodes; "
+                + "for nodes to come, set the policy in the configuration")
+    }
+
+    /// Throws if the detector cannot apply these policies.
+    private func check(_ policies: PolicyTable) throws(ControlError) {
+        if let refusal = detector.refusal(of: policies) {
+            throw ControlError(.invalidPolicy, refusal.description)
+        }
+        guard !policies.isTooLarge else {
+            throw ControlError(
+                .refused,
+                "cannot set the policy: \(PolicyTable.maxScopes) groups and nodes, the maximum, "
+                    + "already have their own policies"
+            )
+        }
+    }
+
+    private func level(named name: String, in policies: PolicyTable) throws(ControlError) -> Int {
+        if let level = policies.level(named: name) { return level }
+        let known = policies.levels.map(\.name).joined(separator: ", ")
+        throw ControlError(
+            .unknownLevel, "unknown level \"\(name.escapingControls)\": expected one of \(known)")
+    }
+}

@@ -1,0 +1,254 @@
+import DequeModule
+import EventLoop
+import HeartbeatProtocol
+import PhiAccrual
+import PhiConfiguration
+
+/// Answers the requests that need the detector, in the time that heartbeats and deadlines leave.
+///
+/// It returns its replies: the loop first publishes what follows from a request, so that a client may rely on the reply.
+struct RequestHandler {
+    /// Nodes on one page: two or three milliseconds, in which no deadline is handled. More would count as an expensive request.
+    private static let maxDescribed = 100
+
+    /// What the agent of this process last reported, if there is one.
+    var gossip: GossipStatus?
+    private let links: ServiceLinks
+    /// Drained from the mailbox, and not answered yet.
+    private var pendingRequests: Deque<DetectorLoopInput.Request> = []
+    private var answersFrom = MonotonicClock.now
+    private var longRequests: LongRequests
+    private var pendingCensus: PendingCensus?
+    private let whatIfThread = BackgroundThread(), arrivalsThread = BackgroundThread()
+
+    init(_ links: ServiceLinks) { (self.links, longRequests) = (links, LongRequests(links)) }
+
+    private var requestCount: Int { pendingRequests.count + longRequests.count }
+
+    /// When it has something to do; nil if nothing waits.
+    func workDue(at now: Instant) -> Instant? {
+        if longRequests.count > 0 || pendingCensus != nil { return now }
+        return pendingRequests.isEmpty ? nil : answersFrom
+    }
+
+    mutating func enqueue(_ request: DetectorLoopInput.Request) {
+        if case .control(_, let sink) = request, requestCount >= DetectorLoopInput.maxPending {
+            links.publisher.put(.refusal(.tooManyRequests, to: sink))
+        } else {
+            pendingRequests.append(request)
+        }
+    }
+
+    /// The next request, unless heartbeats and deadlines have their turn.
+    mutating func dequeue(at now: Instant) -> DetectorLoopInput.Request? {
+        now >= answersFrom ? pendingRequests.popFirst() : nil
+    }
+
+    /// After expensive requests, heartbeats and deadlines get three times as long: clients that ask without pause must not delay a
+    /// suspicion.
+    mutating func giveWay(after time: Duration, at now: Instant) { answersFrom = now + time * 3 }
+
+    /// - Returns: The reply; nil if there is none, or it is sent later.
+    mutating func answer<Model>(
+        _ request: DetectorLoopInput.Request, _ fleet: inout WatchedFleet<Model>, _ intake: inout HeartbeatIntake,
+        _ recording: inout LoopRecording, at now: Instant
+    ) -> EventPublisherInput? {
+        switch request {
+        case .reload(let reload): apply(reload, to: &fleet, at: now)
+        case .overview(let survey): longRequests.append(survey)
+        case .arrivals(let request):
+            do { try request.answer(&fleet, &recording, on: arrivalsThread, links, at: now) } catch {
+                request.deliver(.failure(error))
+            }
+        case .cluster(let requests, let replies):
+            for request in requests { apply(request, replies: replies, &fleet, &intake, at: now) }
+        case .control(let request, let sink):
+            do { return try perform(request, for: sink, &fleet, intake, &recording, at: now) } catch {
+                return .refusal(error, to: sink)
+            }
+        }
+        return nil
+    }
+
+    private mutating func perform<Model>(
+        _ request: DetectorRequest, for sink: ReplySink, _ fleet: inout WatchedFleet<Model>,
+        _ intake: borrowing HeartbeatIntake, _ recording: inout LoopRecording, at now: Instant
+    ) throws(ControlError) -> EventPublisherInput? {
+        switch request {
+        case .status: return .answered(.status(status(fleet, intake), to: sink))
+        case .nodes(let cursor, let limit):
+            let (page, next) = fleet.detector.statuses(from: cursor, limit: min(limit, Self.maxDescribed), at: now)
+            return .nodes(NodesAnswer(nodes: page.map { fleet.describe($0, at: now) }, cursor: next), to: sink)
+        case .matchingNodes(let filter, let cursor, let limit):
+            try longRequests.begin(
+                NodeSearch(filter: filter, limit: min(limit, Self.maxDescribed), sink: sink), from: cursor)
+        case .groups(let offset, let limit):
+            try longRequests.begin(GroupSurvey(offset: offset, limit: limit, sink: sink))
+        case .overview(let request):
+            let survey = OverviewSurvey(request) { [publisher = links.publisher] overview, _ in
+                publisher.answerInBackground([sink]) { try WireJSON.encode(overview) }
+            }
+            try longRequests.begin(survey)
+        case .node(let identity):
+            let status = try fleet.status(of: identity, at: now)
+            return .nodes(NodesAnswer(nodes: [fleet.describe(status, at: now)], cursor: nil), to: sink)
+        case .explain(let identity):
+            return .explanation(fleet.explain(try fleet.status(of: identity, at: now), at: now), of: identity, to: sink)
+        case .policies(nil): longRequests.survey(fleet.detector.policies, to: sink)
+        case .policies(let identity?): return .answer(try fleet.policies(of: identity, at: now), to: sink)
+        case .tune(let request): try tune(request, to: sink, &fleet, at: now)
+        case .pause(let request): return try pause(request, to: sink, &fleet, at: now)
+        case .resume(.all(let selection)):
+            longRequests.append(BulkChange(action: .resume, selection: selection, sink: sink))
+        case .forget(.all(let selection)):
+            longRequests.append(BulkChange(action: .forget, selection: selection, sink: sink))
+        case .resume(.node(let identity)):
+            let wasPaused = try fleet.status(of: identity, at: now).pause != nil
+            fleet.apply(.resumption(NodeKey(of: identity), at: now))
+            return .answer(ResumeAnswer(node: identity.description, wasPaused: wasPaused), to: sink)
+        case .forget(.node(let identity)):
+            _ = try fleet.status(of: identity, at: now)
+            fleet.apply(.forgetting(NodeKey(of: identity), at: now))
+            return .answer(ForgetAnswer(node: identity.description), to: sink)
+        case .whatIf(let request): try whatIf(request, to: sink, &fleet, &recording, at: now)
+        case .record(let isOn): return .answer(try recording.record(isOn, &fleet, at: now), to: sink)
+        }
+        return nil
+    }
+
+    // MARK: Requests that take many turns
+
+    /// Pauses the nodes of the maintenance windows that begin.
+    mutating func beginMaintenance<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant) {
+        for pause in fleet.pauses.beginWindows(at: now, civilOffset: links.clocks.civilOffset) {
+            longRequests.append(BulkChange(action: .pause(pause), selection: pause.selection, sink: nil))
+        }
+    }
+
+    /// Does one step. Returns the reply if it was the last one.
+    mutating func continueLongRequest<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant)
+        -> EventPublisherInput?
+    {
+        longRequests.proceed(in: &fleet, at: now)
+    }
+
+    mutating func begin(_ census: PendingCensus) { pendingCensus = census }
+
+    mutating func continueCensus<Model>(of fleet: borrowing WatchedFleet<Model>, _ intake: borrowing HeartbeatIntake) {
+        guard var pending = pendingCensus.take() else { return }  // so that its arrays change in place
+        guard fleet.detector.proceed(with: &pending.census, at: MonotonicClock.now) else {
+            return pendingCensus = pending
+        }
+        pending.deliver(
+            .init(
+                status: status(fleet, intake), census: pending.census, pendingRequests: requestCount,
+                wallOffset: fleet.wallOffset))
+    }
+
+    // MARK: Queries
+
+    private func status<Model>(_ fleet: borrowing WatchedFleet<Model>, _ intake: borrowing HeartbeatIntake)
+        -> DetectorStatus
+    {
+        let counts = fleet.detector.heartbeatCounts
+        return DetectorStatus(
+            nodes: fleet.detector.nodeCount,
+            heartbeats: Dictionary(uniqueKeysWithValues: HeartbeatOutcome.ofReceived.map { ($0.name, counts[$0]) }),
+            malformed: Dictionary(uniqueKeysWithValues: intake.malformed.counts.map { ($0.rawValue, $1) }),
+            timestampUncertaintySeconds: fleet.detector.timestampUncertainty.seconds,
+            policies: fleet.detector.policies, gossip: gossip)
+    }
+
+    /// Answers from another thread, since the answer takes long.
+    private func whatIf<Model>(
+        _ request: WhatIfRequest, to sink: ReplySink, _ fleet: inout WatchedFleet<Model>,
+        _ recording: inout LoopRecording,
+        at now: Instant
+    ) throws(ControlError) {
+        let (proposed, level) = try fleet.policies(after: request)
+        guard let recent = recording.recentInputs(of: &fleet, at: now) else {
+            throw ControlError(
+                .refused,
+                "cannot answer what-if: the detector watches too many nodes to keep their recent heartbeats; "
+                    + "record them with --record DIR, and use 'phi replay DIR --policy \(request.policy)'")
+        }
+        let question = WhatIf(
+            recent: recent, request: request, level: level, policies: fleet.detector.policies, proposed: proposed,
+            now: now)
+        try whatIfThread.run(question.answer) { [publisher = links.publisher] in publisher.put(.answer($0, to: sink)) }
+    }
+
+    // MARK: Changes
+
+    private mutating func tune<Model>(
+        _ request: TuneRequest, to sink: ReplySink, _ fleet: inout WatchedFleet<Model>, at now: Instant
+    ) throws(ControlError) {
+        let (policies, level) = try fleet.policies(after: request)
+        let effectivePolicy = policies.effectivePolicy(within: request.scope, level: level)
+        // Before the events that follow from it.
+        links.publisher.put(
+            .numbered(
+                .tuned(level: request.level, request.scope, request.policy, effectivePolicy: effectivePolicy, at: now)))
+        fleet.apply(.policies(policies, isGradual: true, at: now))
+        longRequests.append(PolicySurvey(.tuned(effectivePolicy, level: level), policies, to: sink))
+    }
+
+    private mutating func pause<Model>(
+        _ request: PauseRequest, to sink: ReplySink, _ fleet: inout WatchedFleet<Model>, at now: Instant
+    ) throws(ControlError) -> EventPublisherInput? {
+        let until = now + request.duration
+        switch request.target {
+        case .node(let identity):
+            _ = try fleet.status(of: identity, at: now)
+            fleet.pause(NodeKey(of: identity), request, until: until, at: now)
+            return .answer(PauseAnswer(node: identity.description, until: fleet.civilTime(of: until)), to: sink)
+        case .all(let selection):
+            try fleet.pauses.checkRoom(for: selection, at: now)
+            let announced = SelectionPause(id: WallClock.now, request, of: selection, until: until)
+            longRequests.append(BulkChange(action: .pause(announced), selection: selection, sink: sink))
+            return nil
+        }
+    }
+
+    private mutating func apply<Model>(
+        _ request: ClusterLink.Request, replies: Mailbox<ClusterLink.Report>, _ fleet: inout WatchedFleet<Model>,
+        _ intake: inout HeartbeatIntake, at now: Instant
+    ) {
+        switch request {
+        case .watch(let shards):
+            intake.receiveOnly(shards)
+            fleet.updateExpectations(shards: shards, at: now)
+            longRequests.append(BulkChange(action: .release(keeping: shards), selection: NodeSelection(), sink: nil))
+        case .expect(let node, let time): fleet.expect(node, within: time, at: now)
+        case .reportHeartbeat(let node):
+            let arrival = fleet.detector.status(of: NodeKey(of: node), at: now)?.lastArrival
+            if let arrival { replies.put(.heard(node, at: arrival)) }
+        case .expectNoLonger(let node): fleet.expectNoLonger(node, at: now)
+        }
+    }
+
+    private func apply<Model>(_ reload: Reload, to fleet: inout WatchedFleet<Model>, at now: Instant) {
+        let configuration = reload.configuration
+        fleet.apply(.rules(configuration.rules, at: now))
+        fleet.updateExpectations(configured: configuration.expected, at: now)
+        fleet.pauses.reload(windows: configuration.maintenance)
+        // Tuned policies are not in the configuration. They stay.
+        var policies = configuration.policies
+        for entry in fleet.detector.policies.entries where entry.origin.source == .tune {
+            policies.set(entry.policy, level: entry.level, from: entry.origin)
+        }
+        if policies.isTooLarge {
+            links.logger.error(
+                """
+                reloaded policies not applied: with those set by 'phi tune', \
+                too many groups and nodes have their own policies
+                """,
+                metadata: ["max_overrides": "\(PolicyTable.maxScopes)"])
+        } else {
+            fleet.apply(.policies(policies, isGradual: true, at: now))
+        }
+        if !reload.applied.isEmpty {
+            links.publisher.put(.notice(.reloaded(reload.applied.joined(separator: "; ")), at: now))
+        }
+    }
+}

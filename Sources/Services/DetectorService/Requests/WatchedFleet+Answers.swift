@@ -1,0 +1,85 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+// The detector's nodes in the words of the protocol.
+
+extension WatchedFleet {
+    func status(of identity: NodeIdentity, at now: Instant) throws(ControlError) -> NodeStatus {
+        guard let status = detector.status(of: NodeKey(of: identity), at: now) else {
+            throw ControlError(.unknownNode, "unknown node \(identity): 'phi status' lists the watched nodes")
+        }
+        return status
+    }
+
+    func explain(_ status: NodeStatus, at now: Instant) -> ExplainAnswer {
+        let node = describe(status, at: now)
+        return ExplainAnswer(
+            node: node, levels: levelStatuses(status, at: now), verdicts: [],
+            at: civilTime(of: now), disconnectedSeconds: status.disconnectedAt.map { (now - $0).nanoseconds.seconds },
+            pause: node.pause, heldSeconds: status.heldSince.map { (now - $0).nanoseconds.seconds },
+            discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
+    }
+
+    private func levelStatuses(_ status: NodeStatus, at now: Instant) -> [LevelPolicyStatus] {
+        zip(detector.levels, status.levels).enumerated().map { index, element in
+            let (level, state) = element
+            let policy = state.effectivePolicy.policy
+            return LevelPolicyStatus(
+                name: level.name, policy: policy.description, origin: state.effectivePolicy.origin.description,
+                state: state.state.rawValue, since: state.since.map { civilTime(of: $0) },
+                thresholdSeconds: state.timeout?.seconds,
+                secondsLeft: state.secondsLeft(at: now),
+                budgetInForce: policy.budgetInForce(state.provisionalBudget),
+                budgetSchedule: state.provisionalBudget.flatMap(policy.schedule(of:)))
+        }
+    }
+
+    /// As events say it.
+    func civilTime(of instant: Instant) -> Timestamp {
+        Timestamp(unixNanoseconds: instant.nanoseconds.addingSaturated(wallOffset))
+    }
+
+    func describe(_ status: NodeStatus, at now: Instant) -> NodesAnswer.Node {
+        var node = NodesAnswer.Node(
+            group: status.identity?.group, node: status.identity?.name, key: status.key.description,
+            state: status.levels[status.mainLevel].state.rawValue, late: status.isLate(at: now),
+            incarnation: status.incarnation, life: status.life,
+            restarts: status.restarts, sequence: status.sequence, phi: status.phi,
+            silenceSeconds: status.lastArrival.map { (now - $0).nanoseconds.seconds },
+            silenceIsMinimum: status.isSilenceMinimum ? true : nil, expectedSeconds: status.expected?.seconds,
+            missing: status.missing, lost: status.lost, discarded: status.discarded,
+            samples: status.samples, labels: status.identity.map { labels[$0] } ?? [:],
+            levels: Dictionary(
+                uniqueKeysWithValues: status.levels.enumerated().map { index, state in
+                    (
+                        detector.levels[index].name,
+                        NodesAnswer.Node.AtLevel(
+                            state: state.state.rawValue, verdict: state.verdict.rawValue,
+                            since: state.since.map { civilTime(of: $0) }, secondsLeft: state.secondsLeft(at: now),
+                            thresholdSeconds: state.timeout?.seconds)
+                    )
+                }))
+        node.pause = status.pause.map {
+            NodesAnswer.Pause(secondsLeft: ($0.until - now).nanoseconds.seconds, reason: $0.reason)
+        }
+        return node
+    }
+
+    func policies(of identity: NodeIdentity, at now: Instant) throws(ControlError) -> PoliciesAnswer {
+        let policies = detector.policies
+        let overrides = policies.entries.filter { $0.origin.scope.covers(identity) }.map { entry in
+            PoliciesAnswer.Override(
+                level: policies.levels[entry.level].name, policy: entry.policy, origin: entry.origin)
+        }
+        return PoliciesAnswer(
+            levels: levelStatuses(try status(of: identity, at: now), at: now), overrides: overrides, node: identity)
+    }
+}
+
+extension NodeStatus.AtLevel {
+    /// Nil if the node cannot be suspected now.
+    fileprivate func secondsLeft(at now: Instant) -> Double? {
+        guard [.trusted, .learning, .new, .left].contains(state) else { return nil }
+        return deadline.map { ($0 - now).nanoseconds.seconds }
+    }
+}

@@ -1,0 +1,17 @@
+import EventLoop
+import Logging
+import ReceivingService
+
+/// What the threads of a service share.
+struct ServiceLinks: Sendable {
+    /// To the detector loop.
+    let requests: Mailbox<DetectorLoopInput>
+    /// To the event publisher.
+    let publisher: Mailbox<EventPublisherInput>
+    let report: LoopReport
+    let limits: LimitLedger
+    let delivered: DeliveredBytes
+    let access: AccessControl
+    let clocks: ServiceClocks
+    let logger: Logger
+}

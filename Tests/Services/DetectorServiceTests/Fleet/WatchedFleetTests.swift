@@ -1,0 +1,88 @@
+import HeartbeatProtocol
+import PhiAccrual
+import PhiConfiguration
+import StateStore
+import TestSupport
+import Testing
+
+@testable import DetectorService
+
+private let now = Instant.seconds(1)
+
+private func makeFleet() -> WatchedFleet<NormalModel> {
+    WatchedFleet(
+        Watch().detector, labels: NodeLabels(), pauses: SelectionPauses([], windows: []), wallOffset: 0, at: now)
+}
+
+extension WatchedFleet {
+    @discardableResult
+    fileprivate mutating func join(_ name: String, zone: String = "a") throws -> NodeIdentity {
+        let announcement = try NodeAnnouncement(identity: NodeIdentity(group: "db", name: name), labels: ["zone": zone])
+        _ = announce(announcement, at: now)
+        apply(.heartbeats([Heartbeat(key: announcement.key, sequence: 0, announcedInterval: .seconds(1))], at: now))
+        return announcement.identity
+    }
+
+    /// Pauses the group as an operator does. Returns whether that was accepted.
+    fileprivate mutating func pauseGroup(for seconds: Int, id: Int64) throws -> Bool {
+        let selection = NodeSelection(groups: ["db"])
+        let request = try PauseRequest(.all(selection), for: .seconds(seconds))
+        try pauses.checkRoom(for: selection, at: now)
+        var change = BulkChange(
+            action: .pause(SelectionPause(id: id, request, of: selection, until: now + request.duration)),
+            selection: selection, sink: ReplySink { _ in })
+        while change.proceed(in: &self, at: now) {}
+        guard case .answered(.reply(let reply))? = change.finish(in: &self, civilOffset: 0),
+            case .answer = reply.content
+        else { return false }
+        return true
+    }
+
+    fileprivate func pausedUntil(_ node: NodeIdentity) -> Instant? {
+        detector.status(of: NodeKey(of: node), at: now)?.pause?.until
+    }
+}
+
+@Suite struct `The labels of a forgotten node` {
+    @Test(arguments: [true, false])
+    func `are in its last events, and do not replace those of its return`(isPublishedBefore: Bool) throws {
+        var fleet = makeFleet()
+        let node = try fleet.join("n1")
+        _ = fleet.dequeueEvents(at: now)
+        fleet.apply(.forgetting(NodeKey(of: node), at: now))
+        if isPublishedBefore {
+            let (last, left) = (fleet.dequeueEvents(at: now), fleet.labels[node])
+            #expect(last?.labels[node] == ["zone": "a"] && left.isEmpty)
+        }
+        try fleet.join("n1", zone: "b")
+        let (first, kept) = (fleet.dequeueEvents(at: now), fleet.labels[node])
+        #expect(first?.labels[node] == ["zone": "b"] && kept == ["zone": "b"])
+    }
+}
+
+@Suite struct `A second pause of a selection` {
+    @Test func `leaves the first one in force if it is refused`() throws {
+        var fleet = makeFleet()
+        let first = try fleet.join("n1")
+        let isAccepted = try fleet.pauseGroup(for: 3600, id: 1)
+        _ = fleet.pauses.dequeueChanges()
+        fleet.apply(.forgetting(NodeKey(of: first), at: now))
+        let (isAcceptedAgain, changes) = (try fleet.pauseGroup(for: 60, id: 2), fleet.pauses.dequeueChanges())
+        #expect(isAccepted && !isAcceptedAgain && changes.isEmpty)
+        let next = try fleet.join("n2")
+        let until = fleet.pausedUntil(next)
+        #expect(until == now + .seconds(3600))
+    }
+
+    @Test func `replaces the first one, also by a shorter time`() throws {
+        var fleet = makeFleet()
+        let first = try fleet.join("n1")
+        _ = try fleet.pauseGroup(for: 3600, id: 1)
+        _ = fleet.pauses.dequeueChanges()
+        _ = try fleet.pauseGroup(for: 60, id: 2)
+        let (next, changes) = (try fleet.join("n2"), fleet.pauses.dequeueChanges())
+        let ends = [fleet.pausedUntil(first), fleet.pausedUntil(next)]
+        #expect(ends == [now + .seconds(60), now + .seconds(60)])
+        #expect(changes.count == 2 && changes.first == .selectionPauseEnd(1))
+    }
+}
