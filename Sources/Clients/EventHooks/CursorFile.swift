@@ -9,6 +9,9 @@ package final class CursorFile: Sendable {
     let path: String
     private let lock: Int32
 
+    /// Enough for millions of events that are done while an earlier one is not.
+    private static let maxSize = 64 << 20
+
     /// Locks the file until this value ends.
     /// - Throws: If another watcher uses it, or if it cannot be written.
     package init(path: String) throws(CursorError) {
@@ -24,21 +27,15 @@ package final class CursorFile: Sendable {
 
     /// Nil if the file does not exist yet.
     package func read() throws(CursorError) -> EventCursor? {
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else {
+        guard let status = FileStatus(of: path) else {
             if errno == ENOENT { return nil }
-            throw CursorError(path: path, reason: String(cString: strerror(errno)))
+            throw CursorError(path: path, reason: lastErrorText)
         }
-        defer { close(file) }
-        var (bytes, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
-        while true {
-            let count = Platform.read(file, &buffer, buffer.count)
-            if count < 0, errno == EINTR { continue }
-            guard count >= 0 else { throw CursorError(path: path, reason: String(cString: strerror(errno))) }
-            guard count > 0 else { break }
-            bytes += buffer[..<count]
+        guard status.isRegular else { throw CursorError(path: path, reason: "it is not a regular file") }
+        guard let text = readText(of: path, size: min(status.size, Self.maxSize)) else {
+            throw CursorError(path: path, reason: lastErrorText)
         }
-        guard let cursor = try? WireJSON.decode(EventCursor.self, from: bytes) else {
+        guard let cursor = try? WireJSON.decode(EventCursor.self, from: text.utf8) else {
             throw CursorError(
                 path: path,
                 reason: "its contents are damaged; remove it to begin at --start, and expect repeated events")
@@ -50,7 +47,8 @@ package final class CursorFile: Sendable {
     func write(_ cursor: EventCursor) throws(CursorError) {
         let new = path + ".new"
         func failure(_ code: Int32) -> CursorError {
-            CursorError(path: path, reason: "cannot write \(new): \(String(cString: strerror(code)))")
+            unlink(new)  // a part of it would keep the last room of a full disk
+            return CursorError(path: path, reason: "cannot write \(new): \(String(cString: strerror(code)))")
         }
         let json: [UInt8]
         do { json = try WireJSON.encode(cursor) } catch { throw CursorError(path: path, reason: "\(error)") }
@@ -59,7 +57,16 @@ package final class CursorFile: Sendable {
         defer { close(file) }
         if let code = writeAll(json + [UInt8(ascii: "\n")], to: file) { throw failure(code) }
         guard fsync(file) == 0 || errno == EINVAL else { throw failure(errno) }
-        guard rename(new, path) == 0 else { throw CursorError(path: path, reason: String(cString: strerror(errno))) }
+        guard rename(new, path) == 0 else { throw CursorError(path: path, reason: lastErrorText) }
+        try syncFolder()
+    }
+
+    /// Without this, a loss of power can undo the renaming. Not every folder can be read, or synchronised.
+    private func syncFolder() throws(CursorError) {
+        let folder = open(path.lastIndex(of: "/").map { String(path[...$0]) } ?? ".", O_RDONLY | O_CLOEXEC)
+        guard folder >= 0 else { return }
+        defer { close(folder) }
+        guard fsync(folder) == 0 || errno == EINVAL else { throw CursorError(path: path, reason: lastErrorText) }
     }
 }
 

@@ -18,17 +18,20 @@ package final class EventHooks: Sendable {
     fileprivate struct Hook: Sendable {
         var message: EventMessage
         var json: [UInt8]
+        /// `State.log` when it was received.
+        var log: Int
     }
     /// The events of one command.
     fileprivate struct Run: Sendable {
         var hooks: [Hook]
         var failures = 0
-        var events: [UInt64] { hooks.map(\.message.place.sequence) }
-        var epoch: UInt64 { hooks[0].message.place.epoch }
+        func events(ofLog log: Int) -> [UInt64] { hooks.filter { $0.log == log }.map(\.message.place.sequence) }
     }
     fileprivate struct State {
         var queue: KeyedSerialQueue<FeedTopic, Run>
         var cursor: EventCursor?
+        /// Counts the event logs. The numbers of an earlier one mean other events, so the cursor must not get them.
+        var log = 0
         var persisted: UInt64 = 0
         /// Waiting for others that come soon.
         var gathered: [Hook] = []
@@ -68,7 +71,7 @@ package final class EventHooks: Sendable {
     /// - Parameters:
     ///   - cursor: The contents of `file`.
     ///   - note: Receives messages for people.
-    ///   - onError: Called if the cursor cannot be persisted any more. No further command starts.
+    ///   - onError: Called if the cursor cannot be persisted any more, also during `stop`. No further command starts.
     package init(
         _ plan: HookPlan, cursor: EventCursor?, in file: CursorFile?, schedule: @escaping Schedule = systemSchedule,
         note: @escaping @Sendable (String) -> Void, onError: @escaping @Sendable (any Error) -> Void
@@ -91,13 +94,14 @@ package final class EventHooks: Sendable {
             if cursor.through >= state.persisted + UInt64(Self.backlog) { persist(&state) }
             guard isOpen else { return }
             guard !state.isStopping else { return state.notStarted += 1 }
-            queue(Hook(message: message, json: json), interrupted: cursor.interrupted(with: place.sequence), in: &state)
+            let hook = Hook(message: message, json: json, log: state.log)
+            queue(hook, interrupted: cursor.interrupted(with: place.sequence), in: &state)
         }
         startReady()
     }
 
     /// The detector lost events that it had published. Its state follows, with numbers that were used before.
-    package func forgetEvents() { state.withLock { $0.cursor = nil } }
+    package func forgetEvents() { state.withLock { $0.forgetLog() } }
 
     /// Everything up to this event was received.
     package func receive(through sequence: UInt64, epoch: UInt64) {
@@ -170,12 +174,19 @@ package final class EventHooks: Sendable {
             let wasFull = state.queue.isFull
             var beginning: [(subject: FeedTopic, run: Run, attempt: Int)] = []
             while !state.isStopping, let next = state.queue.begin() {
-                running.enter()
-                let attempt = state.cursor?.start(next.work.events) ?? 1
-                beginning.append((next.subject, next.work, attempt))
+                beginning.append((next.subject, next.work, state.start(next.work)))
             }
             if !beginning.isEmpty { persist(&state) }
             if wasFull, !state.queue.isFull { room.signal() }
+            // The next watcher would repeat a command that the file does not name, as if it were the first attempt.
+            if state.isBroken {
+                for (subject, run, _) in beginning {
+                    state.queue.end(of: subject)
+                    state.notStarted += run.hooks.count
+                }
+                beginning = []
+            }
+            for _ in beginning { running.enter() }
             return beginning
         }
         for (subject, run, attempt) in beginning {
@@ -204,8 +215,9 @@ package final class EventHooks: Sendable {
         state.withLock { state in
             if !ending.isGood { state.failed += 1 }
             state.queue.end(of: subject)
-            guard state.cursor?.epoch == run.epoch else { return }
-            state.cursor?.finish(run.events)
+            let events = run.events(ofLog: state.log)
+            guard !events.isEmpty else { return }
+            state.cursor?.finish(events)
             persist(&state)
         }
     }
@@ -278,9 +290,21 @@ package final class EventHooks: Sendable {
 
 extension EventHooks.State {
     /// - Parameter sequence: The next event. A cursor for another log begins before it.
-    fileprivate func cursor(ofEpoch epoch: UInt64, before sequence: UInt64) -> EventCursor {
+    fileprivate mutating func cursor(ofEpoch epoch: UInt64, before sequence: UInt64) -> EventCursor {
         if let cursor, cursor.epoch == epoch { return cursor }
+        forgetLog()
         return EventCursor(epoch: epoch, through: sequence - min(1, sequence))
+    }
+
+    fileprivate mutating func forgetLog() {
+        cursor = nil
+        log += 1
+    }
+
+    /// - Returns: How often the run was started, with this time.
+    fileprivate mutating func start(_ run: EventHooks.Run) -> Int {
+        let events = run.events(ofLog: log)
+        return (events.isEmpty ? nil : cursor?.start(events)) ?? run.failures + 1
     }
 }
 

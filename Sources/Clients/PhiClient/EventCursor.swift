@@ -64,7 +64,8 @@ package struct EventCursor: Hashable, Sendable {
         through = max(through, (waiting.first ?? received + 1) - 1)
         finished.removeAll { $0 <= through }
         // Events that are not wanted any more.
-        started.removeAll { run in run.events.allSatisfy { $0 <= through } }
+        for index in started.indices { started[index].events.removeAll { [through] in $0 <= through } }
+        started.removeAll { $0.events.isEmpty }
     }
 }
 

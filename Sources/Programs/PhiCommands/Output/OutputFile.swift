@@ -56,8 +56,6 @@ struct OutputFile: ~Copyable {
         pending += text.utf8
         if pending.count > 65_536 { try flush() }
     }
-    /// Writes the bytes with the next block.
-    mutating func write(_ bytes: [UInt8]) { pending += bytes }
 
     /// Writes the remaining text. Without this call, an error in the last block would go unnoticed.
     mutating func finish() throws(CannotWrite) { try flush() }

@@ -186,24 +186,28 @@ struct WatchCommand: AsyncParsableCommand {
         if let warning = quorum.warning { Console.note(warning) }
         let file = try cursor.map { try CursorFile(path: $0) }
         let known = try file?.read()
-        let (problems, report) = AsyncStream<any Error>.makeStream()
+        let (first, (problems, report)) = (FirstProblem(), AsyncStream<Void>.makeStream())
+        // The cursor is also written after the wait for problems has ended.
+        let onError: @Sendable (any Error) -> Void = { error in
+            first.note(error)
+            report.finish()
+        }
         let hooks = command.map { line in
             let plan = HookPlan(
                 command: HookPlan.shell(line, timeLimit: execTimeout), jobs: jobs, retries: retry,
                 afterFailure: onFailure.map { HookPlan.shell($0, timeLimit: execTimeout) }, gathering: gather)
-            return EventHooks(plan, cursor: known, in: file, note: Console.note) { report.yield($0) }
+            return EventHooks(plan, cursor: known, in: file, note: Console.note, onError: onError)
         }
         let asJSON = output == .json || output == nil && (json || !Console.isTerminal)
         let view = FeedView(
             filter: try filter, text: asJSON ? nil : EventText(times: times.text()), hooks: hooks,
-            known: start == nil ? known : nil, onError: { report.yield($0) })
+            known: start == nil ? known : nil, onError: onError)
         let subscriber = try subscribe(view, to: quorum, after: known)
-        let first = FirstProblem()
         await untilStopped(by: signals) { [time, timeout, quorum, name = cluster.cluster] in
             await withTaskGroup { group in
                 group.addTask { for await _ in subscriber.ended {} }
                 group.addTask { try? await Task.sleep(for: time ?? .forever) }
-                group.addTask { for await error in problems { return first.note(error) } }
+                group.addTask { for await _ in problems {} }
                 group.addTask {
                     guard (try? await Task.sleep(for: timeout)) != nil else { return }
                     if !view.isConnected {
