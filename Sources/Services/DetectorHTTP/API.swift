@@ -68,20 +68,17 @@ struct API: Sendable {
             (frame.from, frame.to, frame.level) = (
                 try query.time("from"), try query.time("to"), try query.text("level")
             )
-        case .whatIf: frame = try ControlFrame(.whatIf, reading: body, keys: ["policy", "level", "group", "node"])
+        case .whatIf: frame = try ControlFrame(.whatIf, reading: body)
         case .tune:
-            frame = try ControlFrame(.tune, reading: body, keys: ["level", "policy", "unset", "group", "node"])
+            frame = try ControlFrame(.tune, reading: body)
             frame.level = frame.level ?? ""  // without one, the request would list the policies
-        case .pause:
-            frame = try ControlFrame(.pause, reading: body, keys: targetKeys + ["seconds", "until_heard", "reason"])
-        case .resume: frame = try ControlFrame(.resume, reading: body, keys: targetKeys)
-        case .forget: frame = try ControlFrame(.forget, reading: body, keys: targetKeys)
+        case .pause: frame = try ControlFrame(.pause, reading: body)
+        case .resume: frame = try ControlFrame(.resume, reading: body)
+        case .forget: frame = try ControlFrame(.forget, reading: body)
         }
         try query.finish()
         return frame
     }
-
-    private static let targetKeys = ["node", "nodes", "group", "labels"]
 }
 
 /// Answer to `/api/v1/configuration`.

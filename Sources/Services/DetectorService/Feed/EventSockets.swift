@@ -16,8 +16,6 @@ struct EventSockets: ~Copyable {
     private var waiting: WaitingReplies
     private let delivered: DeliveredBytes
     private var message = Message()
-    /// Whether the next frame of `control` continues a message that was dropped.
-    private var isSkipping = false
 
     /// - Parameter replies: Maximum number of replies that wait for one client.
     init(
@@ -68,7 +66,6 @@ struct EventSockets: ~Copyable {
             loop.add(events.socket)
         } else {
             control.reset(to: try control.makeSocket(), at: now)
-            isSkipping = false
             loop.add(control.socket)
         }
     }
@@ -118,19 +115,17 @@ struct EventSockets: ~Copyable {
     mutating func receive() throws(ZeroMQError) -> Incoming? {
         var received: [Int32: Int]? = delivered.isCounting ? [:] : nil
         defer { if let received { delivered.add(received) } }
-        for _ in 0..<Self.framesDropped where isSkipping {
-            guard try control.socket.receive(into: &message) else { return .unanswerable }
+        for _ in 0..<Self.framesDropped where control.skipper.isSkipping {
+            guard try control.receive(into: &message) != nil else { return .unanswerable }
             message.count(in: &received)
-            isSkipping = message.hasMore
         }
-        if isSkipping { return .unanswerable }
-        guard try control.socket.receive(into: &message) else { return nil }
+        if control.skipper.isSkipping { return .unanswerable }
+        guard try control.receive(into: &message) != nil else { return nil }
         let address = message.property("Peer-Address")
         message.count(in: &received)
         var frames = [message.bytes]
         while message.hasMore {
-            guard frames.count < Self.maximumFrames, try control.socket.receive(into: &message) else {
-                isSkipping = message.hasMore
+            guard frames.count < Self.maximumFrames, try control.receive(into: &message) != nil else {
                 return .unanswerable
             }
             message.count(in: &received)
@@ -144,14 +139,15 @@ struct EventSockets: ~Copyable {
     ) -> Incoming {
         // The frames before the request address its sender: an identity, and the empty frame of a REQ socket.
         guard frames.count >= 2, let json = frames.last else { return .unanswerable }
-        var id: Int64 = 0
+        let outline = RequestOutline(of: json)
         let request: Result<ControlRequest, ControlError>
         do throws(ControlError) {
-            request = .success(try ControlFrame.reading(json, id: &id).request())
+            if let refusal = outline.refusal { throw refusal }
+            request = .success(try ControlFrame.reading(json).request())
         } catch {
             request = .failure(error)
         }
-        let sink = outbox.sink(envelope: Array(frames.dropLast()), id: id).addingFormerKeys(for: request)
+        let sink = outbox.sink(envelope: Array(frames.dropLast()), for: outline).addingFormerKeys(for: request)
         return .request(ReceivedRequest(request: request, sink: sink, address: address, sender: sender))
     }
     enum Incoming {
@@ -190,10 +186,10 @@ private final class ReplyOutbox: Sendable {
 
     /// - Parameters:
     ///   - envelope: Frames that address the client.
-    ///   - id: The request's id, which is returned with the reply.
-    func sink(envelope: [[UInt8]], id: Int64) -> ReplySink {
+    ///   - request: Adds what every reply has.
+    func sink(envelope: [[UInt8]], for request: RequestOutline) -> ReplySink {
         ReplySink { [self] reply in
-            guard let json = try? ControlReply<StatusAnswer>.json(id: id, reply) else { return }
+            guard let json = try? request.reply(reply) else { return }
             replies.withLock { $0.append(envelope + [json]) }
         }
     }

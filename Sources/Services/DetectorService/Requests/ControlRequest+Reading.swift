@@ -2,11 +2,8 @@ import HeartbeatProtocol
 import PhiAccrual
 
 extension ControlFrame {
-    /// Parses a request. Sets its id even if the rest is invalid, so that the client can match the error to its
-    /// request.
-    static func reading(_ bytes: [UInt8], id: inout Int64) throws(ControlError) -> ControlFrame {
-        struct Identified: Decodable { var id: Int64? }
-        id = (try? WireJSON.decode(Identified.self, from: bytes).id) ?? 0
+    /// Parses a request on the control socket.
+    static func reading(_ bytes: [UInt8]) throws(ControlError) -> ControlFrame {
         do {
             return try WireJSON.decode(ControlFrame.self, from: bytes)
         } catch {
@@ -17,9 +14,10 @@ extension ControlFrame {
         }
     }
 
-    /// Parses the body of an HTTP request.
-    /// - Parameter keys: All that it may have. With a `node` that is misspelled or null, a request would change all nodes.
-    package init(_ action: Action, reading body: [UInt8], keys: [String]) throws(ControlError) {
+    /// Parses the body of an HTTP request. It may have only the fields of its action: with a `node` that is misspelled or null, a
+    /// request would change all nodes.
+    package init(_ action: Action, reading body: [UInt8]) throws(ControlError) {
+        let keys = action.fields
         struct Ignored: Decodable { init(from decoder: any Decoder) {} }
         let found: [String: Ignored?]
         do {
@@ -55,7 +53,7 @@ extension ControlFrame {
         case "id", "cursor", "limit": "\"\(key)\" must be a whole number"
         case "seconds": "\"\(key)\" must be a number"
         case "unset", "on", "until_heard": "\"\(key)\" must be true or false"
-        case "from", "to": "\"\(key)\" must be a time in UTC, such as \"2026-01-31T23:59:59Z\""
+        case "from", "to": "\"\(key)\" must be a time in UTC from 1678 to 2261, such as \"2026-01-31T23:59:59Z\""
         case "labels": "\"labels\" must be an array of texts, such as [\"zone=eu-1\"]"
         case "fields": "\"fields\" must be an array of texts, such as [\"phi\"]"
         default: "\"\(key)\" must be text"
