@@ -74,7 +74,7 @@ extension SystemTests {
         @Test func `finds its flags and keys in the analysis of traces`() async throws {
             try await TestBed.run { bed in
                 for (name, step) in [("a", 7), ("b", 11)] {
-                    let rows = (0..<700).map { "n,\($0),,\(($0 * 1000 + $0 * $0 * step % 97) * 1_000_000)\n" }
+                    let rows = (0..<1100).map { "n,\($0),,\(($0 * 1000 + $0 * $0 * step % 97) * 1_000_000)\n" }
                     try bed.write("node,seq,sent_ns,arrival_ns\n" + rows.joined(), to: "\(name).csv")
                 }
                 expectKeys(of: .replay, in: [try await output(of: ["replay", "a.csv", "--json"], in: bed)])
