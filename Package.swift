@@ -183,7 +183,7 @@ let tests: [Target] = [
     .tests(.core, "ProbesTests", ["PhiAccrual", "Probes"]),
     .tests(
         .clients, "EventHooksTests",
-        ["ChildProcesses", "EventHooks", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "TestSupport"]),
+        ["ChildProcesses", "EventHooks", "HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
     .tests(.clients, "HeartbeatPublisherTests", ["HeartbeatPublisher"]),
     .tests(.clients, "LoadGeneratorTests", ["LoadGenerator", "PhiAccrual"]),
     .tests(.clients, "PhiClientTests", ["HeartbeatProtocol", "PhiAccrual", "PhiClient"]),
