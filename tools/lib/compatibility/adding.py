@@ -1,0 +1,91 @@
+"""Adds a release: its program writes the fixtures, and shows the facts of the snapshots."""
+import re
+import shutil
+from collections.abc import Iterator
+from functools import partial
+
+from . import (
+    commands,
+    configuration,
+    facts,
+    fixtures,
+    layouts,
+    shapes,
+    stored,
+    swift_api,
+    words,
+)
+from .build import Build, Failure
+from .facts import Facts
+from .release import Release
+from .scripts import SCENES, Script, play, side_by_side
+from .web import METRICS, ROUTES
+
+# A fact is a promise only if each of these runs shows it.
+RUNS = 3
+
+
+def repeated(build: Build, script: Script) -> list[Facts]:
+    outcomes = [play(build, script) for _ in range(RUNS)]
+    for outcome in outcomes:
+        if outcome.failure:
+            raise Failure(f"{getattr(script, '__name__', script)}: {outcome.failure}")
+    return [outcome.facts for outcome in outcomes]
+
+
+def add(build: Build, release: Release) -> list[str]:
+    """Returns what the release offers and no script shows."""
+    if build.version != release.version:
+        raise Failure(f"{build.phi} has version {build.version}: build version {release.version} first")
+    if Build(build.debug_folder / "phi", build.source).version != release.version:
+        raise Failure(f"the modules in {build.debug_folder} are of another version: run 'swift build' first")
+    if release.folder.exists():
+        raise Failure(f"{release.folder} exists, and what a release promised never changes")
+    release.folder.mkdir(parents=True)
+    try:
+        return write(build, release)
+    except BaseException:
+        shutil.rmtree(release.folder)
+        raise
+
+
+def write(build: Build, release: Release) -> list[str]:
+    fixtures.make(build, release.fixtures)
+    configuration.collect(build, release.folder / "configuration")
+    program, unused = swift_api.promised(swift_api.Modules.of(build))
+    scenes = [scene for scene, since in SCENES.items() if build.since(since)]
+    shown = dict(zip(scenes, map(shapes.common, side_by_side(partial(repeated, build, scene) for scene in scenes)), strict=True))
+    opened = side_by_side(partial(repeated, build, partial(stored.observe, fixture=fixture)) for fixture in stored.present_in(release.fixtures))
+    seen = {key: value for scene in shown.values() for key, value in scene.items()}
+    seen_words = set(re.findall(words.WORD, " ".join(f"{section} {thing}" for section, thing in seen)))
+    snapshots = {
+        "commands": commands.observe(build),
+        "configuration": configuration.observe(build, release.folder / "configuration"),
+        "layouts": layouts.observe(build),
+        "stored": {key: value for runs in opened for key, value in facts.common(runs).items()},
+        "swift": release.without_exceptions(program),
+        "words": {key: value for key, value in words.promised(build).items() if key[1] not in seen_words},
+        **{f"scene-{scene.__name__}": shown[scene] for scene in scenes}}
+    for thing, value in snapshots["configuration"].items():
+        if value.startswith("refused"):
+            raise Failure(f"the release does not accept its own {thing}: {value}")
+    for name, snapshot in snapshots.items():
+        facts.write(release.folder / f"{name}.txt", snapshot)
+    release.seal()
+    return [*unseen(build, seen, snapshots["commands"]), *[f"{len(unused)} Swift declarations: {', '.join(unused[:20])}"] * bool(unused)]
+
+
+def unseen(build: Build, seen: Facts, options: Facts) -> Iterator[str]:
+    for command, option in options:
+        if option == "--json" and not any(f"{section} ".startswith(f"{command} ") for section, _ in seen):
+            yield f"{command} --json"
+    routes = [route for section, route in seen if section == ROUTES]
+    for file in (build.source / "Sources").rglob("openapi.yaml"):
+        for path, method, body in re.findall(r"^  (/\S+):\n    (\w+):\n((?:      .*\n)*)", file.read_text(), re.MULTILINE):
+            route = f"{method.upper()} /api/v1{path}"
+            asked = [other for other in routes if re.split("[? ]", other.partition(" ")[2])[0] == f"/api/v1{path}"]
+            yield from [route] * (not asked)
+            for name in re.findall(r"name: (\w+), in: query", body):
+                yield from [f"{route}?{name}"] * (not any(re.search(f"[?&]{name}=", other) for other in asked))
+    for metric in re.findall(r"^\| `(\w+)` \| (?:gauge|counter|histogram)", build.page("metrics.md"), re.MULTILINE):
+        yield from [f"the metric {metric}"] * ((METRICS, metric) not in seen)

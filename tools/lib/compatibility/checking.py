@@ -1,0 +1,98 @@
+"""Compares a build with what the releases promised. Each job is one part of that, and returns its findings."""
+from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import Path
+
+from . import commands, configuration, layouts, shapes, stored, swift_api, words
+from .build import Build
+from .facts import Facts, Finding, broken
+from .release import Release
+from .scripts import SCENES, SURPRISES, Script, play, side_by_side
+
+Job = Callable[[], list[Finding]]
+KEEP = "Keep it working beside what replaces it."
+READ = "Keep reading what the release stored: a layout that changes needs the next number, and the old one its own branch."
+
+
+def check_commands(build: Build, releases: list[Release]) -> list[Finding]:
+    present = commands.observe(build)
+    advice = "Keep accepting it, at least as a hidden alias."
+    return [finding for release in releases for finding in broken(release.version, release.promises("commands"), present, advice, commands.keeps)]
+
+
+def check_configuration(build: Build, release: Release) -> list[Finding]:
+    present = configuration.observe(build, release.folder / "configuration")
+    return list(broken(release.version, release.promises("configuration"), present, "Keep accepting it, at least as an alias."))
+
+
+def check_words(build: Build, releases: list[Release]) -> list[Finding]:
+    present = words.observe(build)
+    return [finding for release in releases for finding in broken(release.version, release.promises("words"), present, KEEP)]
+
+
+def check_swift(build: Build, releases: list[Release]) -> list[Finding]:
+    return list(swift_api.check(swift_api.Modules.of(build), {release.version: release.promises("swift") for release in releases}))
+
+
+def check_layouts(build: Build, releases: list[Release]) -> list[Finding]:
+    present = layouts.observe(build)
+    return [finding for release in releases for finding in layouts.check(release.version, release.promises("layouts"), present)]
+
+
+def check_scene(build: Build, releases: list[Release], scene: Script, runs: int = 2) -> list[Finding]:
+    """A busy machine can keep a key from appearing, but cannot bring back a removed one: so a finding must show in every run."""
+    promised = {release.version: release.promises(f"scene-{scene.__name__}") for release in releases}
+    for _ in range(runs):
+        outcome = play(build, scene)
+        findings = [
+            finding for version, promises in promised.items() for finding in broken(version, promises, outcome.facts, KEEP, shapes.keeps)]
+        promised = {
+            version: {(finding.section, finding.thing): promises[finding.section, finding.thing] for finding in findings if finding.release == version}
+            for version, promises in promised.items()}
+        if not findings:
+            return []
+    if outcome.failure:
+        return [stopped(version, f"the script {scene.__name__}", outcome.failure) for version, left in promised.items() if left]
+    # An object that is gone stands for its keys.
+    gone = [(finding.release, finding.name) for finding in findings]
+    return [
+        finding for finding in findings
+        if not any(finding.release == release and finding.name.startswith((f"{name}.", f"{name}[")) for release, name in gone)]
+
+
+def check_fixture(build: Build, release: Release, fixture: Path) -> list[Finding]:
+    promised: Facts = {key: value for key, value in release.promises("stored").items() if key[0] == fixture.name}
+    outcome = play(build, partial(stored.observe, fixture=fixture))
+    if outcome.failure:
+        return [Finding(release.version, fixture.name, f"the fixture {fixture.relative_to(release.root)}", f"does not open: {outcome.failure}", READ)]
+    return list(broken(release.version, stored.still_due(promised, release.fixtures), outcome.facts, READ))
+
+
+def stopped(version: str, part: str, reason: str) -> Finding:
+    return Finding(version, "check", part, f"did not reach its end: {reason}", "It worked with the release: find the change that stops it.")
+
+
+def jobs(build: Build, releases: list[Release]) -> Iterator[tuple[str, Job]]:
+    """Each with the name of its part."""
+    for scene in SCENES:
+        yield scene.__name__, partial(check_scene, build, releases, scene)
+    yield "swift", partial(check_swift, build, releases)
+    for release in releases:
+        yield "configuration", partial(check_configuration, build, release)
+        for fixture in stored.present_in(release.fixtures):
+            yield "stored", partial(check_fixture, build, release, fixture)
+    yield "layouts", partial(check_layouts, build, releases)
+    yield "commands", partial(check_commands, build, releases)
+    yield "words", partial(check_words, build, releases)
+    yield "seals", lambda: [finding for release in releases for finding in release.changed_files()]
+
+
+def check(build: Build, releases: list[Release], parts: list[str]) -> list[Finding]:
+    """All parts if none is named."""
+    def guarded(part: str, job: Job) -> list[Finding]:
+        try:
+            return job()
+        except SURPRISES as error:
+            return [stopped(releases[-1].version, part, str(error))]
+    chosen = [partial(guarded, part, job) for part, job in jobs(build, releases) if part in parts or not parts]
+    return sorted({finding for findings in side_by_side(chosen) for finding in findings})

@@ -1,0 +1,210 @@
+"""Makes the files that a release stores, for Tests/Fixtures. Its README lists them.
+
+Only `tools/compat --add` runs this. The files need a history, so these scripts take real time.
+"""
+import gzip
+import json
+import random
+import re
+import shutil
+import signal
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from .build import ROOT, Build, Failure
+from .peers import INTERVAL, Detector, Node
+from .scenes_of_many import Etcd, busy_cluster
+from .stage import Process, Stage, until
+
+FIXTURES = ROOT / "Tests/Fixtures"
+LEVELS = "--level suspect=mistakes=1/1m,within=1500ms --level evict=mistakes=1/1h,within=4s"
+# Of each pause, in seconds.
+YEAR = 365 * 86_400
+
+
+def pack(source: Path, target: Path) -> None:
+    """A file, or each file of a folder. `target` lacks the suffix `.gz`."""
+    for file in sorted(source.rglob("*")) if source.is_dir() else [source]:
+        if file.is_file() and not file.name.endswith("-shm"):
+            packed = Path(f"{target / file.relative_to(source)}.gz")
+            packed.parent.mkdir(parents=True, exist_ok=True)
+            packed.write_bytes(gzip.compress(file.read_bytes(), mtime=0))
+
+
+def unpacked(source: Path) -> bytes:
+    return gzip.decompress(Path(f"{source}.gz").read_bytes())
+
+
+def unpack(source: Path, target: Path) -> None:
+    """A folder, for its owner alone: some have keys."""
+    for packed in source.rglob("*.gz"):
+        file = target / packed.relative_to(source).with_suffix("")
+        file.parent.mkdir(0o700, parents=True, exist_ok=True)
+        file.touch(0o600)
+        file.write_bytes(gzip.decompress(packed.read_bytes()))
+
+
+def service(stage: Stage, options: str) -> Detector:
+    hold, damping = ("min_excess: 3, max_duration: 4s", "quiet_period: 3s") if stage.build.since("0.2.0") else ("least: 3, longest: 4s", "calm: 3s")
+    (stage.folder / "phi.yaml").write_text(f"hold: {{share: 0.5, {hold}}}\ndamping: {{flaps: 2, within: 10m, {damping}}}\n")
+    return Detector(stage, f"detect --config phi.yaml {LEVELS} {options}")
+
+
+def beat(detector: Detector, node: str) -> Process:
+    return detector.stage.start(f"beat --to {detector.heartbeats} --group lab --node {node} --label zone=a --every 200ms")
+
+
+def swarm(detector: Detector, group: str, options: str) -> Process:
+    return detector.stage.start(f"swarm --to {detector.heartbeats} --group {group} --every 200ms {options}")
+
+
+def state(stage: Stage, target: Path) -> None:
+    """Nodes join, are tuned, paused, suspected, trusted again, restarted, leave, and are forgotten."""
+    detector = service(stage, "--state state")
+    swarm(detector, "edge", "--nodes 2 --jitter 20ms --seed 3 --for 5m")
+    beats = {node: beat(detector, node) for node in ("dead", "resting", "gone", "back", "unwanted", "again")}
+    time.sleep(5)
+    for node in ("gone", "again"):
+        beats[node].stop()
+    for node in ("dead", "unwanted"):  # one after the other, so that none is held
+        beats[node].kill()
+        time.sleep(2.5)
+    beat(detector, "again")
+    beats["back"].child.send_signal(signal.SIGSTOP)
+    time.sleep(3)
+    beats["back"].child.send_signal(signal.SIGCONT)
+    time.sleep(11)  # a pass over all learned states
+    watch = stage.start(f"watch --json --start beginning {detector.watching}")
+    watch.line(node="dead", to="suspected")
+    nodes = [node for node in detector.ask("nodes")["nodes"] if node["node"] != "unwanted"]
+    (stage.folder / "status").write_text(json.dumps({"nodes": nodes}))
+    # The changes come last, so that a killed service has them only in its journal.
+    detector.ask("tune", level="evict", policy="phi=9")
+    detector.ask("tune", level="suspect", policy="phi=5", group="edge")
+    detector.ask("tune", level="suspect", policy="price=2000", node="lab/dead")
+    detector.ask("pause", node="lab/resting", seconds=YEAR, reason="new disk")
+    if stage.build.since("0.2.0"):
+        detector.ask("pause", group="edge", seconds=YEAR, reason="new rack", until_heard=True)
+    detector.ask("forget", node="lab/unwanted")
+    detector.logged(node="unwanted", to="forgotten", level="evict")
+    if target.name == "killed":
+        detector.process.kill()
+        if not (stage.folder / "state/phi.sqlite-events").stat().st_size:
+            raise Failure("the killed service left an empty journal: try again")
+    else:
+        detector.process.stop()
+    time.sleep(0.5)
+    watch.stop()
+    pack(stage.folder / "state", target)
+    pack(watch.output, target.with_suffix(".events"))
+    pack(stage.folder / "status", target.with_suffix(".status"))
+
+
+def recording(stage: Stage, target: Path) -> None:
+    """As `state`, and many nodes fall silent at once."""
+    detector = service(stage, "--record recording")
+    swarm(detector, "edge", "--nodes 3 --jitter 20ms --crash 1 --seed 4 --loss 0.02 --for 16s")
+    rack, lone = swarm(detector, "rack", "--nodes 6 --seed 5 --for 5m").child, beat(detector, "lone").child
+    time.sleep(8)
+    detector.ask("tune", level="suspect", policy="phi=3", group="edge")
+    detector.ask("pause", node="lab/lone", seconds=4, reason="new kernel")
+    lone.send_signal(signal.SIGSTOP)
+    time.sleep(3)
+    detector.ask("record", on=False)
+    detector.ask("record", on=True)  # the second file begins with a checkpoint of nodes
+    rack.send_signal(signal.SIGSTOP)
+    time.sleep(3)
+    rack.send_signal(signal.SIGCONT)
+    lone.send_signal(signal.SIGCONT)
+    time.sleep(5)
+    detector.ask("forget", node="lab/lone")
+    if stage.build.since("0.2.0"):
+        detector.process.child.send_signal(signal.SIGHUP)  # records the rules
+    time.sleep(2)
+    detector.process.stop()
+    pack(stage.folder / "recording", target)
+    (stage.folder / "report").write_text(stage.run("replay recording --json --events events --deadlines deadlines"))
+    stage.run("record --csv trace recording")
+    for name in ("report", "events", "deadlines", "trace"):
+        pack(stage.folder / name, target.with_suffix(f".{name}"))
+
+
+def baselines(stage: Stage, target: Path) -> None:
+    """For each baseline detector, a recording that begins with a checkpoint of its learned state."""
+    known = stage.attempt("detect --check-config --detector none").stderr.partition("adaptive, ")[2].splitlines()[0]
+    for name in re.findall(r"[\w-]+", known):
+        detector = Detector(stage, f"detect --detector {name} --record {name}", name)
+        node = Node("lab/up", detector)
+        for _ in range(2):
+            detector.ask("record", on=False)
+            detector.ask("record", on=True)
+            for _ in range(15):
+                time.sleep(INTERVAL)
+                node.send()
+        detector.process.stop()
+        pack(max((stage.folder / name).iterdir()), target / f"{name}.phirec")
+
+
+def keys(stage: Stage, target: Path) -> None:
+    stage.run("keygen --init keys")
+    with (stage.folder / "keys/roles/tokens").open("a") as tokens:
+        tokens.write(stage.run("keygen --token reader"))
+    shutil.move(stage.folder / "reader.token", stage.folder / "keys")
+    (stage.folder / "keys/phi.yaml").unlink()  # it has the paths of this machine
+    pack(stage.folder / "keys", target)
+
+
+def cursor(stage: Stage, target: Path) -> None:
+    """Of a watcher of the log in `stopped`. It was killed while one hook ran, and after later ones had ended."""
+    unpack(target.with_name("stopped"), stage.folder / "state")
+    detector = Detector(stage, f"detect {LEVELS} --state state --retention 100000d")
+    hook = 'case $PHI_EVENT_NODE in dead) while [ -e cursor ]; do sleep 1; done;; esac'
+    watch = stage.start(f"watch --start beginning --to learning --level suspect --cursor cursor --exec '{hook}' {detector.watching}")
+    file = stage.folder / "cursor"
+    until("a running hook", lambda: file.exists() and len(json.loads(file.read_text())["started"]) == 1)
+    time.sleep(3)
+    watch.kill()
+    pack(file, target)
+
+
+def etcd(stage: Stage, target: Path) -> None:
+    """What a cluster leaves in etcd when its detectors are gone."""
+    server = Etcd(stage)
+    busy_cluster(stage, server).process.kill()
+    (stage.folder / "values").write_text(json.dumps(server.values(lasting=True), indent=0))
+    pack(stage.folder / "values", target)
+
+
+def profile(stage: Stage, target: Path) -> None:
+    write_trace(stage, "trace.csv", 1500)
+    stage.run("fit trace.csv --name mine --output profile")
+    pack(stage.folder / "profile", target)
+
+
+def write_trace(stage: Stage, name: str, heartbeats: int) -> None:
+    """One heartbeat a second, with random delays and losses. Equal names give equal traces."""
+    chance = random.Random(name)
+    rows = [
+        f"n,{number},{number * 10**9},{number * 10**9 + int(chance.random() ** 4 * 10**8)}\n"
+        for number in range(heartbeats) if chance.random() > 0.01]
+    (stage.folder / name).write_text("node,seq,sent_ns,arrival_ns\n" + "".join(rows))
+
+
+# By name, with the first release that has them.
+MAKERS: dict[str, tuple[str, Callable[[Stage, Path], None]]] = {
+    "stopped": ("0.1.0", state), "killed": ("0.1.0", state), "recording": ("0.1.0", recording), "baselines": ("0.1.0", baselines),
+    "profile": ("0.1.0", profile), "security": ("0.2.0", keys), "cursor": ("0.2.0", cursor), "etcd": ("0.2.0", etcd),
+}
+
+
+def make(build: Build, folder: Path) -> None:
+    """Files that exist stay as they are: tests pin them."""
+    for name, (since, maker) in MAKERS.items():
+        if build.since(since) and not (folder / name).exists() and not (folder / f"{name}.gz").exists():
+            with Stage(build) as stage:
+                try:
+                    maker(stage, folder / name)
+                except BaseException:
+                    shutil.rmtree(folder / name, ignore_errors=True)
+                    raise

@@ -1,0 +1,138 @@
+"""A running detector, and the peers that talk to it: nodes, a subscriber, and clients of requests and of HTTP."""
+import contextlib
+import hashlib
+import http.client
+import itertools
+import json
+import struct
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import zmq
+
+from . import shapes
+from .build import Failure
+from .stage import PATIENCE, Stage, until
+
+GOODBYE, LONG, FAILURE = 1, 2, 4
+INTERVAL = 0.05  # s
+NUMBERS = itertools.count()
+
+
+def connect(stage: Stage, kind: int, endpoint: str) -> "zmq.Socket[bytes]":
+    socket: zmq.Socket[bytes] = stage.enter_context(zmq.Context.instance().socket(kind))
+    socket.linger, socket.rcvtimeo = 0, PATIENCE * 1000
+    socket.connect(endpoint)
+    return socket
+
+
+class Detector:
+    """`phi detect` or `phi gossip`, on sockets of the stage. The same `name` gives the same sockets."""
+
+    def __init__(self, stage: Stage, command: str, name: str = "detector", serves: bool = False) -> None:
+        self.stage = stage
+        self.heartbeats, self.events, self.control = (f"ipc://{stage.folder}/{name}-{kind}" for kind in "hec")
+        self.process = stage.start(
+            f"{command} --log json --heartbeats {self.heartbeats} --events {self.events} --control {self.control} "
+            f"--http {'127.0.0.1:*' if serves else 'off'}")
+        self.ready = self.process.line(of=self.process.errors, message="ready")
+        self.asking = f"--control {self.control} --timeout {PATIENCE}s"
+        self.watching = f"--from {self.events} --control {self.control}"
+
+    def request(self, do: str, **fields: object) -> Any:
+        """The whole answer, also if it is an error."""
+        with connect(self.stage, zmq.DEALER, self.control) as socket:
+            socket.send_json({"id": next(NUMBERS), "do": do, **fields})
+            return json.loads(socket.recv())
+
+    def ask(self, do: str, **fields: object) -> Any:
+        answer = self.request(do, **fields)
+        if "ok" not in answer:
+            raise Failure(f"the request {do} {fields} failed: {answer}")
+        return answer["ok"]
+
+    def see(self, do: str, variant: str = "", **fields: object) -> Any:
+        return self.stage.see(f"request {do} {variant}".strip(), self.ask(do, **fields))
+
+    def logged(self, **wanted: object) -> Any:
+        """Waits for an event of the log."""
+        return until(f"an event with {wanted}", lambda: next(
+            (event for event in self.ask("events")["events"] if shapes.has(event, wanted)), None))
+
+    @contextlib.contextmanager
+    def http(self, path: str, body: object = None, **headers: str) -> Iterator[http.client.HTTPResponse]:
+        """GET, or POST if there is a body."""
+        address = self.ready["http"].removeprefix("http://").rstrip("/")
+        with contextlib.closing(http.client.HTTPConnection(address, timeout=PATIENCE)) as connection:
+            connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body), headers)
+            with connection.getresponse() as response:
+                yield response
+
+
+class Node:
+    """Sends heartbeats in the long form when it is asked to, over one connection to each detector."""
+
+    def __init__(self, name: str, *detectors: Detector) -> None:
+        self.name, self.incarnation, self.sequence = name, int(time.time()), -1
+        self.sockets = [connect(detector.stage, zmq.XPUB, detector.heartbeats) for detector in detectors]
+        for socket in self.sockets:
+            socket.recv()  # the subscription
+
+    def send(self, flags: int = LONG, step: int = 1) -> None:
+        self.sequence += step
+        key, labels = hashlib.sha256(self.name.encode()).digest()[:8], b'{"zone":"a"}'
+        frame = struct.pack("<2s8sBBfIIq", b"PH", key, 1, flags, INTERVAL, self.incarnation, self.sequence, time.monotonic_ns())
+        if flags & LONG:
+            frame += b"".join(bytes([len(part)]) + part for part in self.name.encode().split(b"/"))
+            frame += struct.pack("<H", len(labels)) + labels
+        for socket in self.sockets:
+            socket.send(frame)
+
+
+def teach(detector: Detector, samples: int, *nodes: Node) -> None:
+    """Sends heartbeats until the detector has learned so many gaps of each node."""
+    def step() -> bool:
+        for node in nodes:
+            node.send()
+        known = {f"{node.get('group')}/{node.get('node')}": node["samples"] for node in detector.ask("nodes")["nodes"]}
+        return all(known.get(node.name, -1) >= samples for node in nodes)
+    until(f"{samples} gaps of {nodes[0].name}", step)
+
+
+class Feed:
+    """A subscriber that has received a beacon, and so misses no later event."""
+
+    def __init__(self, detector: Detector) -> None:
+        self.stage = detector.stage
+        self.socket = connect(self.stage, zmq.SUB, detector.events)
+        self.socket.subscribe(b"e1/")
+        self.socket.subscribe(b"b1/")
+        self.received: list[Any] = []
+        self.next(kind="beacon")
+
+    def find(self, **wanted: object) -> Any:
+        """Removes the first message with these fields from those that have arrived."""
+        while self.socket.poll(0):
+            self.received.append(json.loads(self.socket.recv_multipart()[2]))
+        message = next((message for message in self.received if shapes.has(message, wanted)), None)
+        if message:
+            self.received.remove(message)
+        return message
+
+    def next(self, **wanted: object) -> Any:
+        return until(f"an event with {wanted}", lambda: self.find(**wanted))
+
+    def see(self, **wanted: object) -> None:
+        see_event(self.stage, self.next(**wanted))
+
+    def see_beacon(self, section: str) -> None:
+        """One that was sent after all that happened so far: of two new ones, the first may have been on its way."""
+        while self.find(kind="beacon"):
+            pass
+        self.next(kind="beacon")
+        self.stage.see(section, self.next(kind="beacon"))
+
+
+def see_event(stage: Stage, event: Any, source: str = "event") -> None:
+    stage.see(f"{source} {event['kind']} {event.get('code', '')}".strip(), event)

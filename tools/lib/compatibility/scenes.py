@@ -1,0 +1,230 @@
+"""Scripts that make a single detector show its answers and events. The same ones run against every version.
+
+A script waits for each state that it describes, and the state then lasts: most nodes have timeouts of an hour.
+What a release adds stands under `since`. Never rename a section or remove a step: the snapshots name them.
+"""
+import signal
+import time
+from typing import Any
+
+from .build import Build, Failure
+from .peers import FAILURE, GOODBYE, LONG, Detector, Feed, Node, see_event, teach
+from .stage import Stage, until
+from .web import see_metrics, see_route, see_stream
+
+HASTY = "mistakes=1/1h,within=300ms"
+
+
+def levels(build: Build) -> str:
+    """Options for two levels that are patient, except with the group `hasty`."""
+    patient = "mistakes=1/1d,after=1h,within=2h" if build.since("0.2.0") else "mistakes=1/365d"
+    return " ".join(f"--level {level}={patient} --group-level hasty/{level}={HASTY}" for level in ("suspect", "evict"))
+
+
+def token(stage: Stage) -> dict[str, str]:
+    """Makes the folder `roles`, and returns the header of a token with all rights."""
+    (stage.folder / "roles").mkdir(0o700)
+    (stage.folder / "roles/tokens").touch(0o600)
+    (stage.folder / "roles/tokens").write_text(stage.run("keygen --token all").replace(" read ", " * "))
+    return {"Authorization": f"Bearer {(stage.folder / 'all.token').read_text().strip()}"}
+
+
+def fall_silent(detector: Detector, node: Node) -> int:
+    """The node's last heartbeat arrives twice. Returns the sequence of the suspicion, which says so."""
+    node.send()
+    node.send(step=0)
+    evidence = {"discarded": dict} if detector.stage.build.since("0.2.0") else {}
+    return int(detector.logged(node=node.name.partition("/")[2], to="suspected", level="evict", **evidence)["sequence"])
+
+
+def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[Detector, Feed, int]:
+    """A detector with a trusted, a suspected, a paused, a departed, and a missing node, and with tuned policies.
+
+    The number is the sequence of the event that suspects `hasty/down` for good.
+    """
+    detector = Detector(
+        stage, f"detect {levels(stage.build)} --hold off --state state --record recording --expect lab/missing "
+        f"--join-within 1s {options}", serves=serves)
+    feed = Feed(detector)
+    up, resting, gone, down = (Node(name, detector) for name in ("lab/up", "lab/resting", "lab/gone", "hasty/down"))
+    teach(detector, 30, up, resting, gone, down)
+    last_suspicion = fall_silent(detector, down)
+    gone.send(LONG | GOODBYE)
+    up.sockets[0].send(b"no heartbeat")
+    detector.ask("pause", node="lab/resting", seconds=3600, reason="new disk")
+    detector.ask("tune", level="evict", policy="mistakes=1/2h,within=300ms", group="hasty")
+    detector.ask("tune", level="evict", policy="mistakes=1/3h,within=300ms", node="hasty/down")
+    wanted = {"up": "trusted", "gone": "left", "down": "suspected", "missing": "suspected"}
+    until("the states of the fleet", lambda: wanted == {
+        node["node"]: node["levels"]["evict"]["state"] for node in detector.ask("nodes")["nodes"] if node["node"] in wanted})
+    until("a malformed message", lambda: detector.ask("status")["malformed"])
+    detector.logged(node="gone", to="left")
+    return detector, feed, last_suspicion
+
+
+def requests(stage: Stage) -> None:
+    """The control socket, and the commands that use it."""
+    detector, feed, suspicion = fleet(stage)
+    stage.see("log line", detector.ready)
+    stage.see("answer", {**detector.request("status"), "ok": {}})
+    stage.see("error", detector.request("explain", node="lab/unknown"))
+    feed.see_beacon("beacon")
+    for do in ("status", "nodes", "events", "snapshot", "tune"):
+        detector.see(do)
+    detector.see("nodes", "with limit", limit=1)
+    detector.see("tune", "of a node", node="hasty/down")
+    detector.see("what-if", policy="phi=3", level="suspect", group="lab")
+    for node in ("lab/up", "lab/resting", "lab/gone", "lab/missing", "hasty/down"):
+        detector.see("explain", f"of {node}", node=node)
+    for node in ("lab/resting", "hasty/down", "lab/up"):
+        stage.see_command("explain", f"{node} {detector.asking}")
+    for command in ("status", "tune", "tune --node lab/up", "tune --what-if phi=3 --group lab"):
+        stage.see_command(command, detector.asking)
+    watch = stage.start(f"watch --json --start beginning {detector.watching}")
+    stage.see("phi watch --json", watch.line(sequence=suspicion))
+    stage.see("phi watch --json, a notice", watch.line(code="paused"))
+    hook = stage.start(f"watch --start beginning --group hasty --to suspected --exec 'env; echo {{}}' {detector.watching}")
+    until("the variables of a hook", lambda: "\n{}\n" in hook.errors.read_text())
+    see_variables(stage, "phi watch --exec", hook.errors.read_text())
+    if stage.build.since("0.2.0"):
+        for do in ("overview", "groups", "history"):
+            detector.see(do)
+        detector.see("pause", "of a selection", group="lab", labels=["zone=a"], seconds=60, until_heard=True)
+        stage.see_command("pause --list", detector.asking)
+        detector.see("resume", "of a selection", group="lab", labels=["zone=a"])
+        for command in ("top --once", "history", "pause --group lab --for 1h", "resume --group lab"):
+            stage.see_command(command, detector.asking)
+    changes(stage, detector)
+
+
+def changes(stage: Stage, detector: Detector) -> None:
+    detector.see("tune", "with a policy", level="suspect", policy="phi=3", group="lab")
+    detector.see("tune", "with unset", level="suspect", unset=True, group="lab")
+    detector.see("pause", node="lab/up", seconds=3600)
+    detector.see("resume", node="lab/up")
+    detector.see("record", on=False)
+    detector.see("record", on=True)
+    detector.see("forget", node="lab/gone")
+    for command in (
+            "tune suspect=phi=3 --group lab", "tune --unset suspect --group lab", "pause lab/up --for 1h", "resume lab/up",
+            "record --off", "record --on", "forget lab/resting"):
+        stage.see_command(command, detector.asking)
+    if stage.build.since("0.2.0"):
+        detector.see("forget", "of a selection", nodes="hasty/*")
+        stage.see_command("forget --group lab", detector.asking)
+
+
+def see_variables(stage: Stage, section: str, environment: str) -> None:
+    for line in environment.splitlines():
+        if line.startswith("PHI_") and "=" in line:
+            stage.facts[section, line.partition("=")[0]] = "variable"
+
+
+def events(stage: Stage) -> None:
+    """Each kind of event, and the notices that a script can cause."""
+    file = stage.folder / "phi.yaml"
+    file.write_text("damping: {flaps: 1}\n")
+    detector = Detector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off")
+    feed = Feed(detector)
+    up, down = Node("lab/up", detector), Node("hasty/down", detector)
+    teach(detector, 10, up, down)
+    feed.see(node="up", to="learning")
+    feed.see(node="up", to="trusted")
+    feed.see(sequence=fall_silent(detector, Node("hasty/brief", detector)))
+    feed.see(node="down", to="suspected")
+    down.send()
+    feed.see(code="flapping")
+    Node("lab/unnamed", detector).send(0)
+    feed.see(code="unnamed")
+    steps: list[tuple[str, str, dict[str, Any]]] = [
+        ("paused", "pause", {"node": "lab/up", "seconds": 3600}),
+        ("resumed", "resume", {"node": "lab/up"}),
+        ("set", "tune", {"level": "evict", "policy": HASTY, "node": "hasty/down"}),
+        ("unset", "tune", {"level": "evict", "unset": True, "node": "hasty/down"})]
+    for code, do, fields in steps:
+        detector.ask(do, **fields)
+        feed.see(code=code)
+    if stage.build.since("0.2.0"):
+        see_event(stage, detector.logged(code="detector-started"))
+        up.incarnation += 1
+        up.send()
+        feed.see(code="restarted")
+        up.send(LONG | FAILURE)
+        feed.see(node="up", cause="failure-reported")
+        detector.process.child.send_signal(signal.SIGSTOP)
+        time.sleep(0.5)
+        detector.process.child.send_signal(signal.SIGCONT)
+        see_event(stage, detector.logged(code="detector-paused"))
+        file.write_text("damping: {flaps: 2}\n")
+        detector.process.child.send_signal(signal.SIGHUP)
+        feed.see(code="reloaded")
+    up.send(LONG | GOODBYE)
+    feed.see(node="up", to="left")
+    detector.ask("forget", node="lab/up")
+    feed.see(node="up", to="forgotten")
+
+
+def holds(stage: Stage) -> None:
+    """A mass silence. On a busy machine the detector may not see the nodes fall silent at once, so they try again."""
+    detector = Detector(stage, f"detect {levels(stage.build)}")
+    feed = Feed(detector)
+    nodes = [Node(f"hasty/n{number}", detector) for number in range(6)]
+
+    def states() -> set[str]:
+        return {node["levels"]["suspect"]["state"] for node in detector.ask("nodes")["nodes"]}
+    for attempt in range(1, 6):
+        teach(detector, 25 * attempt, *nodes)
+        begins = until("a verdict", lambda: feed.find(kind="hold", code="begins") or states() == {"suspected"})
+        if begins is not True:
+            break
+    else:
+        raise Failure("no mass silence was held")
+    see_event(stage, begins)
+    held = until("a held node", lambda: [
+        answer for node in nodes if "held_seconds" in (answer := detector.ask("explain", node=node.name))])
+    stage.see("request explain in a hold", {"held_seconds": held[0]["held_seconds"]})
+    stage.see("request status in a hold", {"holds": detector.ask("status")["holds"]} if stage.build.since("0.2.0") else {})
+    feed.see_beacon("beacon in a hold")
+
+    def release() -> Any:
+        for node in nodes:
+            node.send()
+        return feed.find(kind="hold", code="released")
+    see_event(stage, until("the end of the hold", release))
+
+
+def web(stage: Stage) -> None:
+    """Every route with every parameter, and the metrics."""
+    rights = token(stage)
+    detector, _, _ = fleet(stage, "--roles roles", serves=True)
+    see_metrics(detector)
+    for path in ("/", "/livez", "/readyz", "/metrics", "/api/v1/openapi.yaml"):
+        see_route(detector, path)
+    see_route(detector, "/metrics", variant="as OpenMetrics", Accept="application/openmetrics-text")
+    selection = "group=lab&node=lab/*&label=zone"
+    for path in (
+            "status", "overview", f"overview?{selection}&limit=2&order=name", "nodes", "nodes?limit=1",
+            f"nodes?{selection}&state=trusted&fields=node,phi&cursor=0", "node?node=lab/up", "node?node=lab/resting",
+            "node?node=hasty/down", "node?node=lab/unknown", "groups", "groups?limit=1&cursor=0", "log",
+            "log?since=1&prefix=e1/suspect/&limit=5", "log?epoch=1", "history", "configuration", "policies", "policies?node=lab/up",
+            "history?from=2020-01-01T00:00:00Z&to=2200-01-01T00:00:00Z&level=suspect&group=hasty&node=hasty/*&cursor=0"):
+        see_route(detector, f"/api/v1/{path}")
+    see_stream(detector, "kind=transition", "hello", "snapshot", "state", "live", "beacon")
+    see_stream(detector, f"{selection}&level=suspect&from_state=learning&to=trusted&tail=1000", "message")
+    see_stream(detector, "view=fleet&follow=lab/up")  # their messages may change
+    bodies: list[tuple[str, str, dict[str, object]]] = [
+        ("what-if", "", {"policy": "phi=3", "level": "suspect", "group": "lab"}),
+        ("tune", "", {"level": "suspect", "policy": "phi=3", "group": "lab"}),
+        ("tune", "with unset", {"level": "evict", "unset": True, "node": "hasty/down"}),
+        ("pause", "", {"node": "lab/up", "seconds": 3600, "until_heard": True, "reason": "new disk"}),
+        ("resume", "", {"node": "lab/up"}),
+        ("forget", "", {"node": "lab/gone"}),
+        ("pause", "of a selection", {"nodes": "lab/*", "group": "lab", "labels": ["zone"], "seconds": 3600}),
+        ("resume", "of a selection", {"nodes": "lab/*", "group": "lab", "labels": ["zone"]}),
+        ("forget", "of a selection", {"group": "hasty"})]
+    for path, variant, body in bodies:
+        see_route(detector, f"/api/v1/{path}", body, variant, **rights)
+    see_route(detector, "/api/v1/forget", {"node": "lab/up"}, "without a token")
+    for code in ("operator-request", "access-refused"):
+        see_event(stage, detector.logged(code=code))
+    stage.see("request status with roles", {"security": detector.ask("status")["security"]})

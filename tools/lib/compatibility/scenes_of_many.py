@@ -1,0 +1,110 @@
+"""Scripts with several detectors: a quorum, agents that gossip, and a cluster on etcd."""
+import base64
+import contextlib
+import json
+import shutil
+import urllib.request
+from typing import Any
+
+from .build import Failure
+from .peers import Detector, Node, see_event, teach
+from .scenes import HASTY, levels, see_variables
+from .stage import PATIENCE, Stage, free_port, until
+from .web import see_metrics
+
+
+class Etcd:
+    """One member, whose cluster of detectors is `shop`."""
+
+    def __init__(self, stage: Stage) -> None:
+        program = shutil.which("etcd")
+        if not program:
+            raise Failure("etcd is not installed: run 'tools/setup --all-tests'")
+        self.url, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
+        self.options = f"--cluster shop --etcd {self.url}"
+        stage.launch([
+            program, "--data-dir=etcd", f"--listen-client-urls={self.url}", f"--advertise-client-urls={self.url}",
+            f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}"])
+        self.values()
+
+    def call(self, path: str, **texts: str) -> Any:
+        body = json.dumps({name: base64.b64encode(text.encode()).decode() for name, text in texts.items()}).encode()
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+        def attempt() -> Any:
+            with contextlib.suppress(OSError), direct.open(f"{self.url}/v3/{path}", body, PATIENCE) as response:
+                return json.load(response)
+        return until("etcd", attempt)
+
+    def values(self, lasting: bool = False) -> dict[str, str]:
+        """By key, in the order in which they were written. `lasting` leaves out those that end with a lease."""
+        pairs = self.call("kv/range", key="/phi/", range_end="/phi0").get("kvs", [])
+        return {
+            base64.b64decode(pair["key"]).decode(): base64.b64decode(pair.get("value", "")).decode()
+            for pair in sorted(pairs, key=lambda pair: int(pair["mod_revision"])) if not (lasting and "lease" in pair)}
+
+
+def member(stage: Stage, etcd: Etcd, options: str = "") -> Detector:
+    detector = Detector(stage, f"detect {levels(stage.build)} {etcd.options} --name one --replicas 1 {options}", serves=True)
+    until("the detector to join", lambda: detector.process.child.poll() is not None or (
+        detector.ask("status")["cluster"].get("shards") == 256 and detector.ask("status")["cluster"]["scope"] == "cluster"))
+    return detector
+
+
+def busy_cluster(stage: Stage, etcd: Etcd) -> Detector:
+    """A member with a leader, a suspected node, and a forgotten one."""
+    detector = member(stage, etcd)
+    nodes = [Node(name, detector) for name in ("lab/up", "hasty/down", "hasty/gone")]
+    teach(detector, 5, *nodes)
+    until("a leader", lambda: "/phi/shop/leader/lab" in etcd.values())
+    until("two suspicions", lambda: all(
+        '"to":"suspected"' in etcd.values().get(f"/phi/shop/verdicts/evict/{node.name}", "") for node in nodes[1:]))
+    detector.ask("forget", node="hasty/gone")
+    until("a forgotten node", lambda: "/phi/shop/life" in etcd.values())
+    return detector
+
+
+def cluster(stage: Stage) -> None:
+    etcd = Etcd(stage)
+    detector = busy_cluster(stage, etcd)
+    see_metrics(detector)
+    see_event(stage, detector.logged(code="cluster-joined"))
+    stage.see("request status in a cluster", {"cluster": detector.ask("status")["cluster"]})
+    values = etcd.values()
+    for key in (
+            "cluster", "life", "last-writer", "detectors/one", "present/lab/up", "leader/lab", "nodes/hasty/down",
+            "opinions/hasty/down/one", "verdicts/evict/hasty/down"):
+        if value := values.get(f"/phi/shop/{key}"):
+            stage.see(f"etcd {key}", json.loads(value))
+    watch, lead = (stage.start(f"{command} --json {etcd.options}") for command in ("watch", "lead --group lab"))
+    stage.see("phi watch --cluster --json", watch.line(node="down", to="suspected"))
+    stage.see("phi lead --json", lead.line(node="up"))
+    job = stage.start(f"lead --group lab --exec 'env >variables.new; mv variables.new variables' {etcd.options}")
+    until("the variables of a leader's job", (stage.folder / "variables").exists)
+    job.stop()
+    see_variables(stage, "phi lead --exec", (stage.folder / "variables").read_text())
+
+
+def quorum(stage: Stage) -> None:
+    detectors = [Detector(stage, f"detect {levels(stage.build)}", name) for name in ("one", "two")]
+    both = " ".join(detector.watching for detector in detectors)
+    watch = stage.start(f"watch --json {both}")
+    nodes = [Node(name, *detectors) for name in ("lab/up", "hasty/down")]
+    for detector in detectors:
+        teach(detector, 5, *nodes)
+    until("two suspicions", lambda: all(
+        detector.ask("explain", node="hasty/down")["node"]["levels"]["evict"]["state"] == "suspected" for detector in detectors))
+    stage.see("phi watch --json of a quorum", watch.line(node="down", to="suspected", level="evict"))
+    stage.see_command("status", both, "status of a quorum")
+
+
+def gossip(stage: Stage) -> None:
+    first, second = (f"tcp://127.0.0.1:{free_port()}" for _ in range(2))
+    agent = f"gossip --cluster shop --group lab --every 100ms --level suspect={HASTY}"
+    one = Detector(stage, f"{agent} --node one --bind {first}", "one", serves=True)
+    two = Detector(stage, f"{agent} --node two --bind {second} --join {first}", "two")
+    one.logged(node="two", to="trusted")
+    see_metrics(one)
+    stage.see("request status of an agent", {"gossip": one.ask("status")["gossip"]})
+    two.process.kill()
+    see_event(stage, one.logged(node="two", to="suspected"), "agent's event")

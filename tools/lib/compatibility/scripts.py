@@ -1,0 +1,45 @@
+"""Runs the scripts of all scenes side by side: they mostly wait."""
+import http.client
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import TypeVar
+
+import zmq
+
+from . import scenes, scenes_of_files, scenes_of_many
+from .build import Build, Failure
+from .facts import Facts
+from .stage import Stage
+
+Result = TypeVar("Result")
+Script = Callable[[Stage], None]
+# With the first release that can run them. The slowest come first.
+SCENES: dict[Script, str] = {
+    scenes_of_files.comparisons: "0.1.0", scenes.holds: "0.1.0", scenes.requests: "0.1.0", scenes_of_many.cluster: "0.2.0",
+    scenes.web: "0.2.0", scenes.events: "0.1.0", scenes_of_files.analyses: "0.1.0", scenes_of_many.quorum: "0.2.0",
+    scenes_of_many.gossip: "0.2.0",
+}
+# What ends a script if a program answers in another way than it expects.
+SURPRISES = (Failure, LookupError, TypeError, ValueError, OSError, zmq.ZMQError, http.client.HTTPException)
+
+
+@dataclass(frozen=True)
+class Outcome:
+    facts: Facts
+    # Why the script did not reach its end.
+    failure: str = ""
+
+
+def play(build: Build, script: Script) -> Outcome:
+    with Stage(build) as stage:
+        try:
+            script(stage)
+        except SURPRISES as error:
+            return Outcome(stage.facts, str(error) if isinstance(error, Failure) else f"unexpected answer: {error!r}")
+        return Outcome(stage.facts)
+
+
+def side_by_side(jobs: Iterable[Callable[[], Result]]) -> list[Result]:
+    with ThreadPoolExecutor(4) as pool:
+        return list(pool.map(lambda job: job(), jobs))

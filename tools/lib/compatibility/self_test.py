@@ -1,0 +1,135 @@
+"""Plants one break of each kind without building Phi, and expects the check to name it."""
+import gzip
+import shutil
+import sqlite3
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+
+from . import (
+    checking,
+    fixtures,
+    layouts,
+    planted_phi,
+    scenes,
+    scenes_of_files,
+    swift_api,
+)
+from .build import Build
+from .facts import Finding
+from .release import EXCEPTIONS, Release
+from .scripts import side_by_side
+
+LIBRARY = """
+public enum Verdict: Sendable { case trusted, suspected }
+public struct Watch: Sendable {
+    public var level = ""
+    public init(every: Double = 1) {}
+    public mutating func forget(_ node: String) -> Verdict { .trusted }
+    public func phi(of node: String) -> Double { 0 }
+}
+"""
+LIBRARY_BREAKS = {
+    "public mutating func forget": "mutating func forget", "case trusted,": "case left, trusted,", "every: Double = 1": "every: Double",
+    "public var level": "public let level", "-> Double {": "-> Double? {", "Watch: Sendable": "Watch"}
+# For each planted break, what a finding must name.
+Planted = tuple[dict[str, str], list[Finding]]
+
+
+def wrapped(build: Build, folder: Path) -> Build:
+    (folder / "phi").write_text(f'#!/bin/sh\nexec "{sys.executable}" -I "{planted_phi.__file__}" "{build.phi}" "$@"\n')
+    (folder / "phi").chmod(0o700)
+    (folder / "phi-beat").symlink_to(build.phi_beat)
+    return Build(folder / "phi", build.source)
+
+
+def copied(release: Release, folder: Path) -> Release:
+    copy = Release(release.version, folder)
+    shutil.copytree(release.folder, copy.folder)
+    shutil.copytree(release.fixtures, copy.fixtures)
+    (folder / EXCEPTIONS).touch()
+    return copy
+
+
+def option(build: Build, release: Release, folder: Path) -> Planted:
+    return {"a removed option": f"phi detect: --{planted_phi.OPTION}"}, checking.check_commands(wrapped(build, folder), [release])
+
+
+def key(build: Build, release: Release, folder: Path) -> Planted:
+    findings = checking.check_scene(wrapped(build, folder), [release], scenes_of_files.analyses, runs=1)
+    return {"a removed JSON key": f"phi replay --json: .{planted_phi.KEY}"}, findings
+
+
+def web(build: Build, release: Release, folder: Path) -> Planted:
+    names = {"a removed metric": f"metrics: {planted_phi.METRIC}", "a removed route": f"routes: GET {planted_phi.ROUTE}"}
+    return names, checking.check_scene(wrapped(build, folder), [release], scenes.web, runs=1)
+
+
+def library(build: Build, release: Release, folder: Path) -> Planted:
+    """A small module stands in for Phi's."""
+    flags = swift_api.Modules.of(build).flags
+    modules = swift_api.Modules(["Sample"], ["Sample"], [], ["-I", str(folder), *flags])
+
+    def emit(source: str) -> None:
+        (folder / "Sample.swift").write_text(source)
+        subprocess.run(["swiftc", "-emit-module", "-wmo", "-swift-version", "6", "-module-name", "Sample", *flags, "Sample.swift"], cwd=folder, check=True)
+    emit(source := LIBRARY)
+    program, _ = swift_api.promised(modules)
+    for old, new in LIBRARY_BREAKS.items():
+        source = source.replace(old, new)
+    emit(source)
+    names = {
+        "a removed public method": "Watch.forget(_:)", "a new case of a public enum": "Verdict has no other case",
+        "a removed default": "Watch.init(every:) with defaults", "a property that became constant": "Watch.level can be set",
+        "a result that became optional": "Watch.phi(of:)", "a removed conformance": "Watch is Sendable"}
+    return {name: f"import Sample: {thing}" for name, thing in names.items()}, list(swift_api.check(modules, {release.version: program}))
+
+
+def flipped(data: bytes) -> bytes:
+    middle = len(data) // 2
+    return data[:middle] + bytes([data[middle] ^ 1]) + data[middle + 1:]
+
+
+def state(build: Build, release: Release, folder: Path) -> Planted:
+    copy = copied(release, folder)
+    fixtures.unpack(copy.fixtures / "stopped", folder / "state")
+    with closing(sqlite3.connect(folder / "state/phi.sqlite")) as database, database:
+        database.create_function("flipped", 1, flipped)
+        database.execute("UPDATE learned SET state = flipped(state) WHERE node = 'dead'")
+    fixtures.pack(folder / "state/phi.sqlite", copy.fixtures / "stopped/phi.sqlite")
+    names = {"a changed byte of a state folder": "stopped: samples of lab/dead", "a fixture that was written anew": "stopped/phi.sqlite.gz"}
+    return names, [*checking.check_fixture(build, copy, copy.fixtures / "stopped"), *copy.changed_files()]
+
+
+def recording(build: Build, release: Release, folder: Path) -> Planted:
+    copy = copied(release, folder)
+    file = min((copy.fixtures / "recording").iterdir())
+    file.write_bytes(gzip.compress(flipped(gzip.decompress(file.read_bytes()))))
+    return {"a changed byte of a recording": "recording: deadlines"}, checking.check_fixture(build, copy, copy.fixtures / "recording")
+
+
+def golden(build: Build, release: Release, folder: Path) -> Planted:
+    """As if the present layouts were released, and the writer and its golden file then changed together."""
+    written = dict.fromkeys(layouts.GOLDEN_FILES, 1)
+    (folder / "Tests/Golden").mkdir(parents=True)
+    original = next((build.source / "Tests").glob("**/Golden/node.txt")).read_text()
+    (folder / "Tests/Golden/node.txt").write_text(original.replace("flag paused\n  02", "flag paused\n  03"))
+    findings = layouts.check(release.version, layouts.pinned(build.source, written), layouts.pinned(folder, written))
+    return {"a golden file that was written anew": 'node layout: "flag paused" in Golden/node.txt'}, list(findings)
+
+
+def run(build: Build, release: Release) -> int:
+    def plant(planter: Callable[[Build, Release, Path], Planted]) -> Planted:
+        with tempfile.TemporaryDirectory(prefix="phi-compat-") as folder:
+            return planter(build, release, Path(folder))
+    missed = 0
+    for names, findings in side_by_side(partial(plant, planter) for planter in (web, library, key, option, state, recording, golden)):
+        for planted, name in names.items():
+            finding = next((finding for finding in findings if finding.name.endswith(name)), None)
+            print(f"found {planted}: {finding}" if finding else f"NOT FOUND: {planted}; the findings are {list(map(str, findings[:3]))}")
+            missed += not finding
+    return int(missed > 0)

@@ -1,0 +1,185 @@
+"""What a program finds in the files that a release stored. The release found the same."""
+import hashlib
+import json
+import time
+from collections.abc import Callable, Iterable, Iterator
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from .facts import Facts
+from .fixtures import LEVELS, YEAR, unpack, unpacked
+from .peers import Detector, Node, teach
+from .scenes_of_many import Etcd, member
+from .stage import Stage, until
+
+NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")
+EVENT_FIELDS = ("kind", "group", "node", "level", "from", "to", "at")
+PAUSE = "pause of "
+
+
+def digest(rows: Iterable[object]) -> str:
+    lines = [json.dumps(row, sort_keys=True) for row in rows]
+    return f"{len(lines)} with the digest {hashlib.sha256(''.join(lines).encode()).hexdigest()[:12]}"
+
+
+def published(folder: Path) -> list[Any]:
+    """The events of the service that wrote a state folder."""
+    return [json.loads(line) for line in unpacked(folder.with_suffix(".events")).splitlines()]
+
+
+def written_at(folder: Path) -> float:
+    return datetime.fromisoformat(published(folder)[0]["at"][:19] + "+00:00").timestamp()
+
+
+def still_due(promised: Facts, fixtures: Path) -> Facts:
+    """A pause lasts a year at most. After that, only tests with a set clock can show it."""
+    return {
+        (section, thing): value for (section, thing), value in promised.items()
+        if not thing.startswith(PAUSE) or time.time() < written_at(fixtures / section) + YEAR - 86_400}
+
+
+def reopened(stage: Stage, folder: Path) -> Detector:
+    """With limits that keep the files from growing too old."""
+    unpack(folder, stage.folder / "state")
+    if folder.name == "killed":
+        # A new log then begins, as after a reboot. So the results are the same on the machine that wrote the files.
+        (stage.folder / "state/complete").unlink()
+    (stage.folder / "phi.yaml").write_text("retention: 100000d\n" + "limits: {history: 100000d}\n" * stage.build.since("0.2.0"))
+    return Detector(stage, f"detect --config phi.yaml {LEVELS} --state state")
+
+
+def state(stage: Stage, folder: Path) -> dict[str, object]:
+    detector = reopened(stage, folder)
+    events, nodes = published(folder), detector.ask("nodes")["nodes"]
+    found: dict[str, object] = {"nodes": sorted(f"{node['group']}/{node['node']}" for node in nodes)}
+    for node in nodes:
+        name = f"{node['group']}/{node['node']}"
+        found |= {f"{field} of {name}": node[field] for field in NODE_FIELDS if field in node}
+        if pause := detector.ask("explain", node=name).get("pause"):
+            days = round((time.time() + pause["seconds_left"] - written_at(folder)) / 86_400)
+            found[PAUSE + name] = f"{days} days: {pause['reason']}"
+    for override in detector.ask("tune")["overrides"]:
+        found[f"policy of {override['level']} from {override['origin']}"] = override["policy"]
+    if stage.build.since("0.2.0"):
+        past = list(history(detector))
+        found["history"] = digest(old for old in events if any(contains(new, old) for new in past))
+        teach(detector, 0, Node("edge/newcomer", detector))
+        if pause := detector.ask("explain", node="edge/newcomer").get("pause"):
+            found[PAUSE + "a new node"] = pause["reason"]
+    if folder.name == "stopped":
+        log = detector.ask("events", limit=len(events))
+        # Later versions may add keys to old events.
+        kept = [old for old, new in zip(events, log["events"], strict=False) if contains(new, old)]
+        found |= {"epoch": log["epoch"], "events": digest(kept)}
+    # Damage is reported, and the detector goes on without what it lost.
+    found["damage"] = [
+        line["message"] for line in map(json.loads, detector.process.errors.read_text().splitlines())
+        if any(word in line["message"] for word in ("damaged", "dropped", "cannot read", "cannot be read"))]
+    return found
+
+
+def history(detector: Detector) -> Iterator[Any]:
+    page: Any = {}
+    while page is not None:
+        answer = detector.ask("history", **page)
+        yield from (entry["event"] for entry in answer["entries"] if "event" in entry)
+        page = answer.get("next")
+
+
+def contains(new: Any, old: Any) -> bool:
+    if isinstance(new, dict) and isinstance(old, dict):
+        return all(key in new and contains(new[key], value) for key, value in old.items())
+    return bool(new == old)
+
+
+def replayed(stage: Stage, path: str) -> dict[str, object]:
+    done = stage.attempt(f"replay {path} --events events --deadlines deadlines")
+    if done.returncode:
+        return {"replay": f"status {done.returncode}: {done.stderr.strip()}"}
+    rows = [row.split(",") for row in (stage.folder / "deadlines").read_text().splitlines()]
+    events = [
+        [event.get(field) for field in EVENT_FIELDS]
+        for event in map(json.loads, (stage.folder / "events").read_text().splitlines()) if event["kind"] == "transition"]
+    return {
+        "replay": "whole", "arrivals": digest(row[:3] for row in rows), "deadlines": digest(rows), "verdicts": digest(events),
+        "first heartbeats and goodbyes": digest(event[:4] + event[5:] for event in events if event[5] in ("learning", "left"))}
+
+
+def recording(stage: Stage, folder: Path) -> dict[str, object]:
+    """Alone, the last file begins with its checkpoint, which a replay of all files does not need."""
+    unpack(folder, stage.folder / "recording")
+    found = replayed(stage, "recording")
+    found |= {f"{thing} from the checkpoint": value for thing, value in replayed(stage, str(max((stage.folder / "recording").iterdir()))).items()}
+    rows = [row.split(",") for row in stage.run("record --csv - recording").splitlines()]
+    return found | {"exported trace": digest(row[:2] + row[3:] for row in rows)}
+
+
+def baselines(stage: Stage, folder: Path) -> dict[str, object]:
+    unpack(folder, stage.folder / "baselines")
+    return {
+        file.stem: (found := replayed(stage, str(file))).get("deadlines", found["replay"])
+        for file in (stage.folder / "baselines").iterdir()}
+
+
+def profile(stage: Stage, file: Path) -> dict[str, object]:
+    (stage.folder / "profile.json").write_bytes(unpacked(file))
+    done = stage.attempt("detect --check-config --profile profile.json")
+    return {"errors": done.stderr if done.returncode else ""}
+
+
+def keys(stage: Stage, folder: Path) -> dict[str, object]:
+    """Each role, with its key from a variable."""
+    unpack(folder, stage.folder / "keys")
+    detector = Detector(stage, "detect --key keys/detector.key --roles keys/roles", serves=True)
+    client = {"PHI_KEY": "keys/operator.key", "PHI_SERVER_KEY": "keys/detector.pub"}
+    stage.start(f"beat --group lab --node up --to {detector.heartbeats}", **client | {"PHI_KEY": "keys/publisher.key"})
+    event = stage.start(f"watch --json {detector.watching}", **client).line(node="up")
+    status = json.loads(stage.run(f"status --json {detector.asking}", **client))["service"]
+    with detector.http("/metrics", Authorization=f"Bearer {unpacked(folder / 'reader.token').decode().strip()}") as response:
+        return {
+            "published node": event["node"], "key of the detector": status["security"]["key"], "status with the token": response.status,
+            "fingerprint": stage.run("key fingerprint keys/operator.pub").strip()}
+
+
+def cursor(stage: Stage, file: Path) -> dict[str, object]:
+    """The watcher repeats the hook that was interrupted, and no other."""
+    detector = reopened(stage, file.with_name("stopped"))
+    (stage.folder / "cursor").write_bytes(unpacked(file))
+    teach(detector, 0, Node("lab/last", detector))
+    hook = 'echo "{\\"node\\":\\"$PHI_EVENT_NODE\\",\\"id\\":\\"$PHI_EVENT_ID\\",\\"attempt\\":$PHI_EVENT_ATTEMPT}"'
+    watch = stage.start(f"watch --to learning --level suspect --jobs 1 --cursor cursor --exec '{hook}' {detector.watching}")
+    for node in ("dead", "last"):
+        watch.line(of=watch.errors, node=node)
+    watch.stop()
+    runs = [json.loads(line) for line in watch.errors.read_text().splitlines() if line.startswith("{")]
+    written = json.loads((stage.folder / "cursor").read_text())
+    return {"hooks": [run for run in runs if run["node"] != "last"]} | {f"written key {key}": True for key in written}
+
+
+def etcd(stage: Stage, file: Path) -> dict[str, object]:
+    """A reader finds the verdicts, and a detector joins the cluster and continues its lives."""
+    server, values = Etcd(stage), json.loads(unpacked(file))
+    for key, value in values.items():
+        server.call("kv/put", key=key, value=value)
+    event = stage.start(f"watch --json {server.options}").line(node="down", level="evict")
+    detector = member(stage, server)
+    teach(detector, 5, Node("lab/last", detector))
+    node = json.loads(until("a new node", lambda: server.values().get("/phi/shop/nodes/lab/last")))
+    record = json.loads(server.values()["/phi/shop/cluster"])
+    return {"verdict": [event[field] for field in EVENT_FIELDS], "life of a new node": node["life"], "id": record["id"], "epoch": record["epoch"]}
+
+
+OPENERS: dict[str, Callable[[Stage, Path], dict[str, object]]] = {
+    "stopped": state, "killed": state, "recording": recording, "baselines": baselines, "profile": profile, "security": keys,
+    "cursor": cursor, "etcd": etcd,
+}
+
+
+def present_in(fixtures: Path) -> list[Path]:
+    return [fixtures / name for name in OPENERS if (fixtures / name).exists() or (fixtures / f"{name}.gz").exists()]
+
+
+def observe(stage: Stage, fixture: Path) -> None:
+    for thing, value in OPENERS[fixture.name](stage, fixture).items():
+        stage.facts[fixture.name, thing] = json.dumps(value, sort_keys=True)

@@ -1,0 +1,72 @@
+"""What a detector serves over HTTP: routes with their parameters, their answers, server-sent events, and metrics."""
+import json
+import re
+from collections.abc import Iterator
+from http.client import HTTPResponse
+from typing import Any
+
+from .build import Failure
+from .peers import Detector
+from .stage import PATIENCE
+
+ROUTES, METRICS = "routes", "metrics"
+# Their values name what a fleet has, not what the program knows.
+OPEN_LABELS = {"group", "node", "level", "version"}
+
+
+def see_route(detector: Detector, path: str, body: object = None, variant: str = "", **headers: str) -> Any:
+    """Notes the status and the type of an answer, and its keys if it is JSON."""
+    method = "GET" if body is None else "POST"
+    with detector.http(path, body, **headers) as response:
+        note(detector, f"{method} {path} {variant}".strip(), response)
+        if response.headers.get_content_type() != "application/json":
+            return None
+        section = "HTTP error" if response.status >= 400 else f"{method} {path.partition('?')[0]} {variant}".strip()
+        return detector.stage.see(section, json.load(response))
+
+
+def note(detector: Detector, route: str, response: HTTPResponse) -> None:
+    detector.stage.facts[ROUTES, route] = f"{response.status} {response.headers.get_content_type()}"
+
+
+def messages(response: HTTPResponse) -> Iterator[tuple[str, Any]]:
+    fields: dict[str, str] = {}
+    for line in response:
+        name, _, value = line.decode().rstrip("\n").partition(": ")
+        fields[name] = value
+        if not name:
+            if "data" in fields:
+                yield fields.get("event", "message"), json.loads(fields["data"])
+            fields = {}
+
+
+def see_stream(detector: Detector, query: str, *kinds: str) -> None:
+    """Notes the first server-sent message of each kind."""
+    with detector.http(f"/api/v1/events?{query}") as response:
+        note(detector, f"GET /api/v1/events?{query}", response)
+        missing, beacons = set(kinds), 0
+        for kind, data in messages(response) if missing else ():
+            if kind in missing:
+                missing.remove(kind)
+                detector.stage.see(f"server-sent {kind}", data)
+            beacons += kind == "beacon"
+            if not missing or beacons > PATIENCE:
+                break
+        if missing and response.status == 200:
+            raise Failure(f"waited in vain for the server-sent {sorted(missing)}")
+
+
+def see_metrics(detector: Detector, **headers: str) -> None:
+    """Notes the type of each metric, its labels, and their values where the program chooses them."""
+    with detector.http("/metrics", **headers) as response:
+        text = response.read().decode()
+    facts = detector.stage.facts
+    for name, kind in re.findall(r"^# TYPE (\S+) (\S+)$", text, re.MULTILINE):
+        facts[METRICS, name] = kind
+    for name, labels in re.findall(r"^(\w+)(\{.*\})? \S+$", text, re.MULTILINE):
+        pairs = re.findall(r'(\w+)="([^"]*)"', labels)
+        # A new label splits the series, so the queries and alerts of users change their meaning.
+        facts[METRICS, f"labels of {name}"] = ",".join(sorted(label for label, _ in pairs)) or "none"
+        for label, value in pairs:
+            if label not in OPEN_LABELS:
+                facts[METRICS, f'{name}{{{label}="{value}"}}'] = "series"
