@@ -40,7 +40,7 @@ import Testing
         let text = metrics().text(in: .text)
         let (golden, page) = (
             Self.folder.appending(path: "Golden/metrics.txt"),
-            Self.folder.appending(path: "../../docs/reference/metrics.md")
+            Self.folder.appending(path: "../../../docs/reference/metrics.md")
         )
         let head = "| metric | type | labels | meaning |\n|---|---|---|---|\n"
         let prose = try String(contentsOf: page, encoding: .utf8).components(separatedBy: head)[0]
@@ -61,7 +61,7 @@ import Testing
         let known = Set(metrics().text(in: .text).matches(of: /\n(\w+)/).map(\.1))
         for file in ["alerts.yml", "dashboard.json"] {
             let text = try String(
-                contentsOf: Self.folder.appending(path: "../../tools/prometheus/\(file)"), encoding: .utf8)
+                contentsOf: Self.folder.appending(path: "../../../tools/prometheus/\(file)"), encoding: .utf8)
             let used = Set(text.matches(of: /phi_\w+/).map(\.0))
             #expect(!used.isEmpty && used.subtracting(known) == [])
         }
