@@ -11,7 +11,7 @@ import ZeroMQ
 /// The service: heartbeats in, suspicion events out.
 ///
 /// Two threads do the work. `DetectorLoop` owns the heartbeat sockets and the detector. `EventPublisher` owns the
-/// sockets for events and requests. Each has a mailbox, and `ServiceLinks` has all that they share. This type binds the sockets,
+/// sockets for events and requests. Each has a mailbox, and `ServiceLinks` has what they share. This type binds the sockets,
 /// and starts and stops the threads. A state store has a thread of its own, which ends with the publisher.
 package final class DetectorService: Service {
     package let endpoints: ServiceEndpoints

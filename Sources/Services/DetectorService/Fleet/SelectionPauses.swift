@@ -26,20 +26,20 @@ struct SelectionPauses {
             .max { $0.until < $1.until }
     }
 
-    /// Throws if there is no room for an operator's pause of this selection. A pause that it would replace stays until `add`,
-    /// because the request can still be refused.
-    mutating func checkRoom(for selection: NodeSelection, at now: Instant) throws(ControlError) {
+    /// Ends the pauses that an operator's pause of this selection replaces. Operators may shorten a pause; a window does not.
+    /// - Throws: If there is no room for it. Then none is ended.
+    mutating func makeRoom(for selection: NodeSelection, at now: Instant) throws(ControlError) {
         end { $0.until <= now }
-        guard pauses.count(where: { $0.selection != selection }) >= Self.maxCount else { return }
-        throw ControlError(
-            .refused,
-            "\(pauses.count) planned absences of groups, patterns, and labels are the maximum: end one with 'phi resume'"
-        )
+        guard pauses.count(where: { $0.selection != selection }) < Self.maxCount else {
+            throw ControlError(
+                .refused,
+                "\(pauses.count) planned absences of groups, patterns, and labels are the maximum: end one with 'phi resume'"
+            )
+        }
+        resume(selection)
     }
 
-    /// - Parameter isReplacing: Whether other pauses of the same selection end. Operators may shorten a pause; a window does not.
-    mutating func add(_ pause: SelectionPause, isReplacing: Bool, civilOffset: Int64) {
-        if isReplacing { resume(pause.selection) }
+    mutating func add(_ pause: SelectionPause, civilOffset: Int64) {
         pauses.append(pause)
         if let stored = pause.stored(civilOffset: civilOffset) { changes.append(.selectionPause(stored)) }
     }

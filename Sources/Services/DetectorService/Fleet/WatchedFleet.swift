@@ -45,12 +45,16 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         return true
     }
 
-    /// The events since the last call, with the labels of their nodes; nil if there are none. Forgotten nodes then lose their labels.
+    /// The events since the last call; nil if there are none.
     mutating func dequeueEvents(at now: @autoclosure () -> Instant) -> DetectorEvents? {
         guard !events.isEmpty else { return nil }
         // Another thread owns them now: to keep their capacity would be to allocate as much again.
-        let events = exchange(&self.events, with: [])
-        let batch = DetectorEvents(events: events, labels: labels.of(events), wallOffset: wallOffset, decided: now())
+        return labelled(exchange(&events, with: []), at: now())
+    }
+
+    /// Events with the labels of their nodes. Forgotten nodes then lose their labels.
+    mutating func labelled(_ events: [Event], at now: Instant) -> DetectorEvents {
+        let batch = DetectorEvents(events: events, labels: labels.of(events), wallOffset: wallOffset, decided: now)
         for case .transition(let transition) in events where transition.to == .forgotten {
             if !detector.hasName(NodeKey(of: transition.node)) { labels.forget(transition.node) }
         }

@@ -80,7 +80,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             if let agentSlot, loop.isReadable(agentSlot) { receiveAgentReports() }
             if loop.isReadable(requestSlot) { receiveRequests() }
             if !turn.isAdvancing { answerRequests(at: awake) }
-            publish(reply: requests.continueLongRequest(in: &fleet, at: awake))
+            let reply = requests.continueLongRequest(in: &fleet, at: awake)
+            publish(reply: reply)  // in each turn: the agent's reports cause events, too
             requests.continueCensus(of: fleet, intake)
             if awake - lastFlush >= Self.flushInterval {
                 flushRecording(at: awake)

@@ -38,13 +38,6 @@ struct DetectorLoopStart: ModelVisitor {
         let (unpersisted, away, events) = recovered.restore(
             into: &detector, of: configuration, clocks: clocks, logger: logger)
         links.publisher.put(.notice(.started(away: away), at: MonotonicClock.now))
-        if !events.isEmpty {
-            links.publisher.put(
-                .events(
-                    DetectorEvents(
-                        events: events, labels: labels.of(events), wallOffset: clocks.civilOffset,
-                        decided: MonotonicClock.now)))
-        }
         let now = MonotonicClock.now
         let learnedState = recovered.store.map { _ in
             LearnedStateWriter(
@@ -53,6 +46,7 @@ struct DetectorLoopStart: ModelVisitor {
         let pauses = SelectionPauses(
             recovered.selectionPauses(civilOffset: clocks.civilOffset), windows: configuration.maintenance)
         var fleet = WatchedFleet(detector, labels: labels, pauses: pauses, wallOffset: clocks.civilOffset, at: now)
+        if !events.isEmpty { links.publisher.put(.events(fleet.labelled(events, at: now))) }
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
         let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)
         var recording = LoopRecording(session)

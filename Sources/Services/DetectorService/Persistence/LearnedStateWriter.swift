@@ -18,7 +18,7 @@ struct LearnedStateWriter {
         switch schedule.next(ofPassWith: pagesOfAll(fleet), at: now, nextDeadline: fleet.recorded.nextDeadline) {
         case .unpersisted(let keys):
             persist(keys.compactMap { fleet.detector.persistedNode(of: $0, at: receivedUntil) }, of: Model.self)
-        case .pass: persistPage(of: fleet, receivedUntil: receivedUntil)
+        case .pass(let cursor): persistPage(from: cursor, of: fleet, receivedUntil: receivedUntil)
         case .groups: persistGroups(of: fleet)
         case nil: break
         }
@@ -29,7 +29,7 @@ struct LearnedStateWriter {
         let end = MonotonicClock.now + LearnedStateSchedule.lastPass
         persistGroups(of: fleet)
         for _ in 0..<pagesOfAll(fleet) where MonotonicClock.now < end {
-            persistPage(of: fleet, receivedUntil: receivedUntil)
+            persistPage(from: schedule.cursor, of: fleet, receivedUntil: receivedUntil)
         }
     }
 
@@ -38,9 +38,11 @@ struct LearnedStateWriter {
         fleet.detector.nodeCount / LearnedStateSchedule.pageSize + 2
     }
 
-    private mutating func persistPage<Model>(of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant) {
+    private mutating func persistPage<Model>(
+        from cursor: Int, of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant
+    ) {
         let (page, next) = fleet.detector.persistedNodes(
-            from: schedule.cursor, limit: LearnedStateSchedule.pageSize, at: receivedUntil)
+            from: cursor, limit: LearnedStateSchedule.pageSize, at: receivedUntil)
         persist(page, of: Model.self)
         schedule.cursor = next ?? 0
     }

@@ -18,6 +18,8 @@ struct BulkChange: Sendable {
     private var cursor = 0
     /// Number of nodes changed so far.
     private var count = 0
+    /// Whether it has changed the pause of the selection itself, which new nodes get.
+    private var hasChangedSelection = false
 
     /// Nodes that one step examines: a millisecond or two, in which no deadline is handled.
     private static let nodesPerStep = 500
@@ -27,11 +29,27 @@ struct BulkChange: Sendable {
     }
 
     /// Changes the next nodes. Returns whether there are more.
-    mutating func proceed<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant) -> Bool {
+    ///
+    /// The pause of the selection changes before the first node does: a node that appears meanwhile may get a slot that was passed.
+    mutating func proceed<Model>(in fleet: inout WatchedFleet<Model>, civilOffset: Int64, at now: Instant)
+        throws(ControlError) -> Bool
+    {
         let (page, next) = fleet.detector.identities(from: cursor, limit: Self.nodesPerStep)
-        for (key, identity) in page where fleet.isSelected(identity, by: selection) {
-            if apply(to: key, in: &fleet, at: now) { count += 1 }
+        let selected = page.filter { fleet.isSelected($0.1, by: selection) }
+        switch action {
+        // An operator's pause that matches no node is refused, and must leave an earlier one as it is.
+        case .pause(let announced) where !hasChangedSelection && (sink == nil || !selected.isEmpty):
+            if sink != nil { try fleet.pauses.makeRoom(for: selection, at: now) }
+            fleet.pauses.add(announced, civilOffset: civilOffset)
+            hasChangedSelection = true
+            guard cursor == 0 else {
+                cursor = 0
+                return true
+            }
+        case .resume where cursor == 0: hasChangedSelection = fleet.pauses.resume(selection)
+        case .pause, .resume, .forget, .release: break
         }
+        for (key, _) in selected where apply(to: key, in: &fleet, at: now) { count += 1 }
         cursor = next ?? cursor
         return next != nil
     }
@@ -56,22 +74,12 @@ struct BulkChange: Sendable {
         return true
     }
 
-    /// - Returns: The answer; nil for a maintenance window.
-    func finish<Model>(in fleet: inout WatchedFleet<Model>, civilOffset: Int64) -> EventPublisherInput? {
-        var until: Timestamp?
-        switch action {
-        case .pause(let announced) where count > 0 || sink == nil:
-            fleet.pauses.add(announced, isReplacing: sink != nil, civilOffset: civilOffset)
-            until = fleet.civilTime(of: announced.until)
-        case .resume:
-            let hasEnded = fleet.pauses.resume(selection)
-            if count == 0, hasEnded { return sink.map { .answer(SelectionAnswer(nodes: 0), to: $0) } }
-        case .pause, .forget, .release: break
+    /// The answer, after the last step.
+    func answer<Model>(in fleet: borrowing WatchedFleet<Model>) throws(ControlError) -> SelectionAnswer {
+        guard count > 0 || hasChangedSelection else {
+            throw ControlError(.noMatch, "no node matches \(selection), so nothing was changed")
         }
-        guard let sink else { return nil }
-        guard count > 0 else {
-            return .refusal(ControlError(.noMatch, "no node matches \(selection), so nothing was changed"), to: sink)
-        }
-        return .answer(SelectionAnswer(nodes: count, until: until), to: sink)
+        guard case .pause(let announced) = action else { return SelectionAnswer(nodes: count) }
+        return SelectionAnswer(nodes: count, until: fleet.civilTime(of: announced.until))
     }
 }

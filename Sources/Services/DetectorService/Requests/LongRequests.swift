@@ -46,10 +46,13 @@ struct LongRequests {
         guard let index = urgent ?? requests.firstIndex(where: \.isFleetSurvey) else { return nil }
         switch requests.remove(at: index) {
         case .change(var change):
-            guard change.proceed(in: &fleet, at: now) else {
-                return change.finish(in: &fleet, civilOffset: links.clocks.civilOffset)
-            }
-            requests.prepend(.change(change))
+            do throws(ControlError) {
+                guard try change.proceed(in: &fleet, civilOffset: links.clocks.civilOffset, at: now) else {
+                    let answer = try change.answer(in: fleet)
+                    return change.sink.map { .answer(answer, to: $0) }
+                }
+                requests.prepend(.change(change))
+            } catch { return change.sink.map { .refusal(error, to: $0) } }
         case .fleet(var survey, let cursor): proceed(with: &survey, from: cursor, in: fleet)
         case .survey(var survey):
             if survey.advance(in: fleet.detector) {

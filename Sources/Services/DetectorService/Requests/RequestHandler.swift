@@ -203,7 +203,6 @@ struct RequestHandler {
             fleet.pause(NodeKey(of: identity), request, until: until, at: now)
             return .answer(PauseAnswer(node: identity.description, until: fleet.civilTime(of: until)), to: sink)
         case .all(let selection):
-            try fleet.pauses.checkRoom(for: selection, at: now)
             let announced = SelectionPause(id: WallClock.now, request, of: selection, until: until)
             longRequests.append(BulkChange(action: .pause(announced), selection: selection, sink: sink))
             return nil

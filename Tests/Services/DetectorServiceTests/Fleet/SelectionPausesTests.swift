@@ -31,11 +31,13 @@ import Testing
         }
         var pauses = SelectionPauses(all, windows: [])
         #expect(throws: ControlError.self) {
-            try pauses.checkRoom(for: NodeSelection(groups: ["new"]), at: .seconds(1))
+            try pauses.makeRoom(for: NodeSelection(groups: ["new"]), at: .seconds(1))
         }
-        try pauses.checkRoom(for: NodeSelection(groups: ["g7"]), at: .seconds(1))
         #expect(pauses.dequeueChanges().isEmpty)
-        try pauses.checkRoom(for: NodeSelection(groups: ["new"]), at: .seconds(10))
+        try pauses.makeRoom(for: NodeSelection(groups: ["g7"]), at: .seconds(1))
+        #expect(pauses.dequeueChanges() == [.selectionPauseEnd(7)])
+        pauses.add(all[7], civilOffset: 0)
+        try pauses.makeRoom(for: NodeSelection(groups: ["new"]), at: .seconds(10))
     }
 
     @Test func `begin once for each maintenance window, and do not shorten the pause of an operator`() throws {
@@ -47,7 +49,7 @@ import Testing
         let begun = pauses.beginWindows(at: .seconds(5), civilOffset: offset)
         #expect(begun.map(\.until) == [.seconds(30), .seconds(30)] && Set(begun.map(\.id)).count == 2)
         #expect(pauses.beginWindows(at: .seconds(6), civilOffset: offset).isEmpty)
-        for one in begun { pauses.add(one, isReplacing: false, civilOffset: offset) }
+        for one in begun { pauses.add(one, civilOffset: offset) }
         #expect(pauses.pause(of: node, labels: [:], at: .seconds(7))?.id == 1)
     }
 }

@@ -14,10 +14,23 @@ private func makeFleet() -> WatchedFleet<NormalModel> {
         Watch().detector, labels: NodeLabels(), pauses: SelectionPauses([], windows: []), wallOffset: 0, at: now)
 }
 
+extension BulkChange {
+    /// A change of the group `db`; nil resumes it.
+    fileprivate init(pausingFor seconds: Int?, id: Int64) throws {
+        let selection = NodeSelection(groups: ["db"])
+        let pause = try seconds.map {
+            SelectionPause(
+                id: id, try PauseRequest(.all(selection), for: .seconds($0)), of: selection, until: now + .seconds($0))
+        }
+        self.init(action: pause.map { .pause($0) } ?? .resume, selection: selection, sink: ReplySink { _ in })
+    }
+}
+
 extension WatchedFleet {
     @discardableResult
-    fileprivate mutating func join(_ name: String, zone: String = "a") throws -> NodeIdentity {
-        let announcement = try NodeAnnouncement(identity: NodeIdentity(group: "db", name: name), labels: ["zone": zone])
+    fileprivate mutating func join(_ name: String, group: String = "db", zone: String = "a") throws -> NodeIdentity {
+        let announcement = try NodeAnnouncement(
+            identity: NodeIdentity(group: group, name: name), labels: ["zone": zone])
         _ = announce(announcement, at: now)
         apply(.heartbeats([Heartbeat(key: announcement.key, sequence: 0, announcedInterval: .seconds(1))], at: now))
         return announcement.identity
@@ -25,17 +38,9 @@ extension WatchedFleet {
 
     /// Pauses the group as an operator does. Returns whether that was accepted.
     fileprivate mutating func pauseGroup(for seconds: Int, id: Int64) throws -> Bool {
-        let selection = NodeSelection(groups: ["db"])
-        let request = try PauseRequest(.all(selection), for: .seconds(seconds))
-        try pauses.checkRoom(for: selection, at: now)
-        var change = BulkChange(
-            action: .pause(SelectionPause(id: id, request, of: selection, until: now + request.duration)),
-            selection: selection, sink: ReplySink { _ in })
-        while change.proceed(in: &self, at: now) {}
-        guard case .answered(.reply(let reply))? = change.finish(in: &self, civilOffset: 0),
-            case .answer = reply.content
-        else { return false }
-        return true
+        var change = try BulkChange(pausingFor: seconds, id: id)
+        while try change.proceed(in: &self, civilOffset: 0, at: now) {}
+        return (try? change.answer(in: self)) != nil
     }
 
     fileprivate func pausedUntil(_ node: NodeIdentity) -> Instant? {
@@ -84,5 +89,20 @@ extension WatchedFleet {
         let ends = [fleet.pausedUntil(first), fleet.pausedUntil(next)]
         #expect(ends == [now + .seconds(60), now + .seconds(60)])
         #expect(changes.count == 2 && changes.first == .selectionPauseEnd(1))
+    }
+
+    @Test(arguments: [60, nil], ["db", "other"])
+    func `reaches a node that gets a slot which the change has passed`(seconds: Int?, firstGroup: String) throws {
+        var fleet = makeFleet()
+        let first = try fleet.join("first")
+        for number in 0..<1200 { try fleet.join("n\(number)", group: number < 600 ? firstGroup : "db") }
+        _ = try fleet.pauseGroup(for: 3600, id: 1)
+        fleet.apply(.forgetting(NodeKey(of: first), at: now))
+        var change = try BulkChange(pausingFor: seconds, id: 2)
+        let hasMore = try change.proceed(in: &fleet, civilOffset: 0, at: now)
+        let late = try fleet.join("late")
+        while try change.proceed(in: &fleet, civilOffset: 0, at: now) {}
+        let until = fleet.pausedUntil(late)
+        #expect(hasMore && until == seconds.map { now + .seconds($0) })
     }
 }

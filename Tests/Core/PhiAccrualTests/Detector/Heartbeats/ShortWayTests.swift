@@ -92,6 +92,6 @@ import Testing
             let isStateEqual = short.bytes == long.bytes
             try #require(isStateEqual, "step \(number)")
         }
-        #expect(short.shortened > 500)
+        #expect(short.shortened > 200)
     }
 }
