@@ -8,7 +8,8 @@ import Synchronization
 /// SQLite has all records, the file is emptied.
 ///
 /// A record survives the end of this process once the write returns, because the kernel has it then. An SQLite commit
-/// gives the same guarantee in a dozen times as many steps.
+/// gives the same guarantee in a dozen times as many steps. Neither waits for the disk, which would delay each event by
+/// milliseconds. So a power failure may lose published events, and the next start then begins a new epoch.
 ///
 /// | part of a record | content |
 /// |---|---|
