@@ -11,7 +11,7 @@ import ZeroMQ
 /// Connects many nodes to each detector through one connection, so that many heartbeats share a TCP segment.
 ///
 /// Heartbeats are forwarded byte for byte, those of one node in order. Other frames are dropped and counted.
-/// `docs/explanation/relays.md` explains when a relay is worth using.
+/// `docs/how-to/deploy.md` explains when a relay is worth using.
 package final class HeartbeatRelay: Service {
     package struct Configuration: Hashable, Sendable {
         /// Endpoints to bind, for nodes that connect.

@@ -147,7 +147,7 @@ extension Message {
 }
 
 extension ConnectionWatch {
-    /// Memory of a node's connection, in bytes (`docs/explanation/relays.md`).
+    /// Memory of a node's connection, in bytes (`docs/how-to/deploy.md`).
     package static let bytesPerConnection = 40_000
     /// How many connections the system's limit on open files allows a service, which needs some for its own files.
     package static var maxConnections: Int {
