@@ -1,5 +1,6 @@
 # Alerts for detectors that Prometheus scrapes as the job "phi". If you rename the levels "suspect" and "evict", rename them here, too.
 # last_over_time keeps an alert while a detector restarts or stalls.
+# runbook_url leads to the manual of the package phi. If you serve the manual, put its address there.
 groups:
   - name: phi
     rules:
@@ -8,6 +9,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} suspected in group {{ $labels.group }}"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phinodessuspected
           runbook: >-
             Run 'phi status' for the names, and 'phi explain GROUP/NODE' for the reason. Check the process, its machine, and its network.
 
@@ -16,6 +18,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} evicted in group {{ $labels.group }}"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phinodesevicted
           runbook: >-
             The nodes are almost certainly down or cut off. Restart or replace them. Use 'phi forget GROUP/NODE' for one that is gone for good.
 
@@ -24,6 +27,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Many nodes fell silent at once"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phisuspicionsheld
           runbook: >-
             Check the network between the detector and its nodes first, then what the nodes share. 'phi history --since 10m' names the group.
 
@@ -33,6 +37,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The detector does not answer"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phidetectordown
           runbook: >-
             Its nodes may be unwatched. Run 'systemctl status phi' and 'journalctl -u phi'. If it runs, check its http address and the firewall.
 
@@ -40,7 +45,8 @@ groups:
         expr: phi_detector_loop_age_seconds > 10
         labels: {severity: critical}
         annotations:
-          summary: "The detection loop does not turn"
+          summary: "The detection loop makes no progress"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phidetectorstalled
           runbook: >-
             No node is suspected meanwhile. systemd restarts the detector after 30 s; elsewhere, restart it. Check for swapping, and report a bug.
 
@@ -50,8 +56,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Heartbeats arrive faster than the detector processes them"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phidetectoroverloaded
           runbook: >-
-            No node is suspected meanwhile. Give the detector more processor time, use longer intervals, or add relays or shards.
+            No node is suspected meanwhile. Give the detector more CPU, use longer intervals, or add relays or shards.
 
       - alert: PhiBudgetExceeded
         expr: |
@@ -61,8 +68,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Level {{ $labels.level }} has more than twice its budget of false suspicions"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phibudgetexceeded
           runbook: >-
-            'phi history --since 6h' names the nodes. Mend their network or their pauses, or try a minimum timeout (after=) with 'phi tune --what-if'.
+            'phi history --since 6h' names the nodes. Fix their network or their pauses, or try a minimum timeout (after=) with 'phi tune --what-if'.
 
       - alert: PhiBudgetInfeasible
         expr: last_over_time(phi_budget_infeasible_nodes[2m]) > 0
@@ -70,6 +78,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "Group {{ $labels.group }} cannot meet the budget of level {{ $labels.level }}"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phibudgetinfeasible
           runbook: >-
             The notice budget-infeasible in the log says what is possible. Raise within=, or allow more mistakes, with 'phi tune'.
 
@@ -78,21 +87,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.group }}/{{ $labels.node }} is suspected again and again"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phinodeflapping
           runbook: >-
-            'phi explain GROUP/NODE' shows whether it restarts or is late. Mend that, or set damping in the configuration.
+            'phi explain GROUP/NODE' shows whether it restarts or is late. Fix that, or set damping in the configuration.
 
       - alert: PhiRegistryFull
         expr: phi_limit_usage_ratio{limit="limits.nodes"} > 0.95 or increase(phi_limit_refusals_total{limit="limits.nodes"}[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "The detector has almost no room for new nodes"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phiregistryfull
           runbook: >-
-            New nodes may be unwatched. Look for a sender with ever new names. Raise limits.nodes, shorten retention, or use 'phi forget'.
+            New nodes may be unwatched. Look for a sender that keeps inventing names. Raise limits.nodes, shorten retention, or use 'phi forget'.
 
       - alert: PhiStateStoreLost
         expr: phi_state_store_up == 0
         labels: {severity: critical}
         annotations:
           summary: "The detector persists nothing"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phistatestorelost
           runbook: >-
-            Detection goes on, but a restart loses events. 'phi status' has the reason. Free or mend the disk, and restart the detector.
+            Detection goes on, but a restart loses events. 'phi status' has the reason. Free or repair the disk, and restart the detector.

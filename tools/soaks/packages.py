@@ -91,6 +91,30 @@ def install_earlier_version(machine):
     return json.loads(gzip.decompress((ROOT / "Tests/Fixtures/0.1.0/stopped.events.gz").read_bytes()).splitlines()[-1])
 
 
+def dead_links(root: Path) -> list[str]:
+    """Links of the installed pages, and paths to them in units, configuration, alerts, and man pages, that lead nowhere."""
+    dead = []
+    for page in root.glob("usr/share/doc/phi/**/*.md"):
+        links = re.findall(r"\]\((?![a-z]+:)([^)#\s]+)", page.read_text())
+        dead += [f"{page.name}: {link}" for link in links if not (page.parent / link).exists()]
+    for pattern in ("lib/systemd/system/phi*", "usr/share/doc/phi/examples/systemd/*", "etc/phi/*", "usr/share/phi/*", "usr/share/man/man1/phi*"):
+        for file in root.glob(pattern):
+            text = gzip.decompress(file.read_bytes()).decode().replace("\\-", "-") if file.suffix == ".gz" else file.read_text()
+            for path, anchor in re.findall(r"/(usr/share/doc/phi/[\w./-]*\w)(?:#(\w+))?", text):
+                if not (root / path).exists() or anchor and f"\n## {anchor}\n" not in (root / path).read_text().lower():
+                    dead.append(f"{file.name}: /{path} {anchor}")
+    return dead
+
+
+def verify_example_units(run: Run, root: Path) -> None:
+    copies = []
+    for unit in root.glob("usr/share/doc/phi/examples/systemd/*.service"):
+        copies.append(run.folder / unit.name)
+        copies[-1].write_text(unit.read_text().replace("=/usr/bin/phi", f"={root}/usr/bin/phi"))
+    findings = call("systemd-analyze", "verify", "--man=no", *copies)
+    run.expect(not any(copy.name in findings for copy in copies), findings)
+
+
 def inspect(run, machine):
     of_swift = [] if Path(run.phi).parent.name == "debug" else ["swift", "Foundation"]
     for program, unit, foreign in [("phi", "phi.service", of_swift), ("phi-beat", "phi-beat@.service", [*of_swift, "sqlite", "curl"])]:
@@ -102,6 +126,9 @@ def inspect(run, machine):
         run.expect(copy.name not in findings, findings)
         exposure = call("systemd-analyze", "security", "--offline=true", "--threshold=30", copy).splitlines()[-1]
         print(f"  {program}: {(machine.root / 'usr/bin' / program).stat().st_size / 1e6:.1f} MB {exposure}")
+    verify_example_units(run, machine.root)
+    dead = dead_links(machine.root)
+    run.expect(not dead, f"every link in the packages leads somewhere: {dead}")
     licences = (machine.root / "usr/share/doc/phi/copyright").read_text()
     run.expect(all(f"\n{name}\n" in licences for name in ("GRDB.swift", "Yams", "hummingbird", "swift-nio")), "licences are included")
     every_key = re.sub(r"^( *)#(?=\w)", r"\1", (machine.root / "etc/phi/phi.yaml").read_text(), flags=re.MULTILINE)
