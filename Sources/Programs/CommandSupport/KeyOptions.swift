@@ -8,7 +8,7 @@ import ZeroMQ
 package struct KeyOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "File with the secret key of this program, from 'phi keygen' (default: PHI_KEY).", valueName: "file"))
+            "File with this program's secret CURVE key, from 'phi keygen' (default: PHI_KEY).", valueName: "file"))
     var key: String?
     @OptionGroup var servers: ServerKeyOption
     @Flag(help: "Use addresses beyond this machine without keys (default: PHI_INSECURE=true).")

@@ -10,25 +10,24 @@ import ZeroMQ
 package struct BeatCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "beat",
-        abstract: "Send the heartbeats of one node, or of the nodes that lines of text name.",
+        abstract: "Send heartbeats for one node, or for nodes named on standard input.",
         discussion: """
             The command runs until SIGTERM or SIGINT. It then sends a goodbye, so that detectors do not suspect the \
             node. After SIGKILL there is no goodbye, and the node is suspected.
 
-            With a program after --, or a shell command in --while, it sends heartbeats as long as that runs, and ends with \
-            its exit status. If the program fails or cannot be started, detectors get a failure report and suspect the node at \
+            With a program after --, or a shell command in --while, it sends heartbeats as long as that runs, and exits with \
+            its status. If the program fails or cannot be started, detectors get a failure report and suspect the node at \
             once. If 'phi beat' is killed, the program ends too.
 
             Signals are passed on to the program, so SIGHUP can reload it. After SIGTERM, SIGINT, or the time of --for, \
             heartbeats continue until all processes of the program's group have ended. The node then says goodbye.
 
-            With --lines, each line of standard input is a heartbeat of the node that it names. So any program that prints \
-            can report nodes. When the input ends, there is no goodbye, \
-            because the nodes may still run.
+            With --lines, each line of standard input is a heartbeat of the node that it names. When the input ends, \
+            there is no goodbye, because the nodes may still run.
 
             Examples:
-              phi beat --group edge --node edge-1 --every 1s -- ./my-service --port 8080
-              mosquitto_sub -v -t 'fleet/+/state' | phi beat --group fleet --lines --pattern 'fleet/([^/]+)/'
+            phi beat --group edge --node edge-1 --every 1s -- ./my-service --port 8080
+            mosquitto_sub -v -t 'fleet/+/state' | phi beat --group fleet --lines --pattern 'fleet/([^/]+)/'
             """)
 
     @Option(

@@ -14,15 +14,32 @@ package struct Phi: AsyncParsableCommand {
             Try it: phi demo
             """,
         version: ProgramVersion.current,
-        subcommands: [
-            DetectCommand.self, GossipCommand.self, RelayCommand.self, BeatCommand.self, SwarmCommand.self,
-            WatchCommand.self, LeadCommand.self,
-            ProbeCommand.self,
-            StatusCommand.self, TopCommand.self, ExplainCommand.self, HistoryCommand.self,
-            TuneCommand.self, PlanCommand.self, KeygenCommand.self, KeyCommand.self,
-            PauseCommand.self, ResumeCommand.self, ForgetCommand.self, RecordCommand.self, ReplayCommand.self,
-            CompareCommand.self, SimulateCommand.self, SimulateGossipCommand.self, FitCommand.self, DemoCommand.self,
-            SuperviseCommand.self, GuardGroupCommand.self,
+        groupedSubcommands: [
+            CommandGroup(name: "Getting started", subcommands: [DemoCommand.self]),
+            CommandGroup(
+                name: "Node",
+                subcommands: [
+                    BeatCommand.self, ProbeCommand.self, SwarmCommand.self,
+                    // Hidden. Outside a group, they would cost the help its last line, which names 'phi help'.
+                    SuperviseCommand.self, GuardGroupCommand.self,
+                ]),
+            CommandGroup(name: "Detector", subcommands: [DetectCommand.self, GossipCommand.self, RelayCommand.self]),
+            CommandGroup(
+                name: "Monitoring",
+                subcommands: [
+                    StatusCommand.self, TopCommand.self, WatchCommand.self, LeadCommand.self, ExplainCommand.self,
+                    HistoryCommand.self,
+                ]),
+            CommandGroup(
+                name: "Maintenance",
+                subcommands: [PauseCommand.self, ResumeCommand.self, TuneCommand.self, ForgetCommand.self]),
+            CommandGroup(name: "Security", subcommands: [KeygenCommand.self, KeyCommand.self]),
+            CommandGroup(
+                name: "Evaluation",
+                subcommands: [
+                    RecordCommand.self, ReplayCommand.self, CompareCommand.self, SimulateCommand.self,
+                    SimulateGossipCommand.self, PlanCommand.self, FitCommand.self,
+                ]),
         ])
 
     package init() {}

@@ -19,7 +19,8 @@ struct CompareCommand: AsyncParsableCommand {
             \(DetectorRegistry.compared.count.spelledOut) baseline detectors, and their ratio. Each baseline has the \
             parameter that is best for this trace and rate in hindsight. A ratio below 1 means that the adaptive \
             detector has a shorter timeout than every baseline. A timeout is deadline minus arrival, averaged after \
-            200 heartbeats per node. Each ratio has a 90 % bootstrap interval. docs/explanation/quality.md describes the method.
+            200 heartbeats per node. Each ratio has a 90 % bootstrap interval. \
+            docs/how-to/evaluate.md explains the results.
 
             \(ReplayCommand.formats)
 

@@ -20,7 +20,7 @@ struct PlanCommand: AsyncParsableCommand {
             and how much a node sends. For your number of nodes, it prints what several topologies cost. The detector \
             is the one of 'phi detect', and runs on simulated heartbeats.
 
-            Heartbeats are delayed as in a recording of your network, or as in a network profile. docs/how-to/plan-intervals.md \
+            Heartbeats are delayed as in a recording of your network, or as in a network profile. docs/how-to/evaluate.md \
             explains the results.
 
             Example: phi plan --profile wan --nodes 500 --every 500ms --every 2s
@@ -71,7 +71,7 @@ struct PlanCommand: AsyncParsableCommand {
     var heartbeats = 20_000
     @Option(help: ArgumentHelp("Seed for random choices: equal seeds give equal results.", valueName: "number"))
     var seed: UInt64 = 1
-    @Flag(inversion: .prefixedNo, help: "Run detectors on loopback for a minute, to measure their processor time.")
+    @Flag(inversion: .prefixedNo, help: "Whether to measure CPU use, by running detectors for a minute.")
     var timing = true
     @Flag(help: "Print one JSON object.")
     var json = false

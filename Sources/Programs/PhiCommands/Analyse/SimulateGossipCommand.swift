@@ -8,7 +8,7 @@ import Simulation
 struct SimulateGossipCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulate-gossip",
-        abstract: "Measure a cluster without a coordinator in virtual time.",
+        abstract: "Simulate a cluster of gossip agents in virtual time.",
         discussion: """
             Each simulated agent runs the protocol of 'phi gossip', and most have the real detector. \
             docs/explanation/gossip.md explains the tables.

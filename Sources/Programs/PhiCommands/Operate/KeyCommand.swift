@@ -6,7 +6,7 @@ import ZeroMQ
 struct KeyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "key",
-        abstract: "Print the public key or the fingerprint of a key file.",
+        abstract: "Print the public key or the fingerprint of a CURVE key file.",
         discussion: """
             Role files list public keys. Logs and events name keys by their fingerprints. A secret key is never printed.
 

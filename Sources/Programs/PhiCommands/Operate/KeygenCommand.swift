@@ -9,7 +9,7 @@ import ZeroMQ
 struct KeygenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "keygen",
-        abstract: "Make a key, a token for HTTP, or all that a secured detector needs.",
+        abstract: "Create a CURVE key pair, an HTTP token, or all files for a secured detector.",
         discussion: """
             The command writes the secret key to NAME.key, which only you can read, and the public key to NAME.pub. It prints \
             the public key. It never overwrites a file. docs/how-to/secure.md shows how to use the keys.
@@ -26,9 +26,9 @@ struct KeygenCommand: ParsableCommand {
             "Make the folder NAME with keys for a detector, an operator, and a publisher, with role files and a configuration."
     )
     var makesSet = false
-    @Flag(help: "Write a token to NAME.token, and print its line for the file 'tokens', with the right to read.")
+    @Flag(help: "Write a token to NAME.token, and print its line for the file 'tokens', with the permission 'read'.")
     var token = false
-    @Argument(help: "Path of the files, without the ending.")
+    @Argument(help: "Path of the files, without the extension.")
     var name: String
 
     private var title: String { (name.split(separator: "/").last.map(String.init) ?? "").escapingControls }

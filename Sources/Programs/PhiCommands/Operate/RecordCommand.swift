@@ -15,11 +15,12 @@ struct RecordCommand: AsyncParsableCommand {
         abstract: "Record heartbeats, or export a recording as a trace.",
         discussion: """
             With a folder, the command receives heartbeats itself, and records them until you stop it. With --on or --off, \
-            a detector that was started with 'phi detect --record DIR' starts or stops its own recording.
+            a detector that was started with 'phi detect --record DIR' starts or stops its own recording. --control, \
+            --timeout, and --json apply only then.
 
             A recording contains every input of a detector, and 'phi replay' replays it. With --csv, the command \
             exports recordings as a trace for exchange: one arrival per row, with the header \
-            'node,seq,sent_ns,arrival_ns'. It skips damaged parts, reports them, and ends with exit status 1. An \
+            'node,seq,sent_ns,arrival_ns'. It skips damaged parts, reports them, and exits with status 1. An \
             unfinished last record does not count as damage.
 
             Example: phi record --for 1h recording
@@ -48,8 +49,7 @@ struct RecordCommand: AsyncParsableCommand {
     var time: Duration?
     @Flag
     var turn: Switch?
-    @OptionGroup(title: "With --on or --off")
-    var detector: RequestOptions
+    @OptionGroup var detector: RequestOptions
     @Option(help: ArgumentHelp("Export recordings as a trace to this file; '-' is standard output.", valueName: "file"))
     var csv: String?
     @Argument(

@@ -17,7 +17,8 @@ struct StatusCommand: AsyncParsableCommand {
             than half of its timeout.
 
             The exit status is 1 if a node that is not paused is suspected at any level, if suspicions are held, or if a \
-            limit has refused new nodes within the last minute. It is 2 if no detector answers.
+            limit has refused new nodes within the last minute. If you select nodes, only these count. \
+            It is 2 if no detector answers.
 
             With several --from, it shows the opinions of those detectors side by side. The exit status is then 1 if a quorum \
             suspects a node, or if a detector does not answer, and 2 if fewer than a quorum answer.

@@ -11,7 +11,7 @@ struct DetectorOptions: ParsableArguments {
     var from: [Endpoint] = []
     @Option(
         help: ArgumentHelp(
-            "Endpoint at which it accepts requests (one for each --from; default tcp://127.0.0.1:7712, or with a quorum the port after that of --from).",
+            "Endpoint at which the detector accepts requests (one for each --from; default tcp://127.0.0.1:7712, or with a quorum the port after that of --from).",
             valueName: "endpoint"))
     var control: [Endpoint] = []
     @Option(

@@ -13,9 +13,9 @@ import ZeroMQ
 struct GossipCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "gossip",
-        abstract: "Run one agent of a cluster without a coordinator: each agent watches all others.",
+        abstract: "Run a gossip agent: agents watch each other, without a central detector.",
         discussion: """
-            Agents tell each other whom they heard, so that no machine is special. Start the first agent without --join, \
+            Agents pass on each other's heartbeats, so that no machine is special. Start the first agent without --join, \
             and each further one with the address of any agent that runs. SIGTERM and SIGINT stop the agent with a \
             goodbye, and no other agent suspects it.
 
@@ -25,7 +25,7 @@ struct GossipCommand: AsyncParsableCommand {
             Example: phi gossip --cluster shop --group web --node web-2 --join tcp://127.0.0.1:7713
             """)
 
-    @Option(help: ArgumentHelp("Name of the cluster. Agents of other clusters are refused.", valueName: "name"))
+    @Option(help: ArgumentHelp("Name of the gossip cluster. Agents of others are refused.", valueName: "name"))
     var cluster: String
     @Option(help: "Group of this agent.")
     var group: String

@@ -23,9 +23,9 @@ struct ProbeCommand: AsyncParsableCommand {
             after 'failureThreshold' failures in a row, as by kubelet. docs/reference/probes.md compares both.
 
             Examples:
-              phi probe http://10.0.0.5:8080/healthz tcp://10.0.0.6:5432 --every 1s
-              phi probe --file probes.yaml
-              phi probe --manifest pod.yaml --host 10.0.0.5
+            phi probe http://10.0.0.5:8080/healthz tcp://10.0.0.6:5432 --every 1s
+            phi probe --file probes.yaml
+            phi probe --manifest pod.yaml --host 10.0.0.5
             """)
 
     @Argument(
@@ -36,7 +36,7 @@ struct ProbeCommand: AsyncParsableCommand {
     var file: String?
     @Option(
         help: ArgumentHelp(
-            "Manifest of Kubernetes whose probes are used: of a pod, or of a deployment.", valueName: "file"))
+            "Kubernetes manifest of a pod or deployment whose probes are used.", valueName: "file"))
     var manifest: String?
     @Option(help: "With --manifest: address of the pod (default 127.0.0.1).")
     var host: String?

@@ -18,7 +18,7 @@ struct RelayCommand: AsyncParsableCommand {
             With '*' as the port, it uses any free port, and logs which one. SIGTERM and SIGINT stop the relay.
 
             A relay sends several heartbeats in one TCP segment, so a detector can receive many times more of them. \
-            docs/explanation/relays.md says when you need that, and what a relay costs.
+            docs/how-to/deploy.md says when you need a relay, and what it costs.
 
             Example: phi relay --from 'tcp://*:7720' --to tcp://10.0.0.5:7710 --key relay.key --roles roles --server-key detector.pub
             """)

@@ -11,14 +11,14 @@ import Synchronization
 struct LeadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lead",
-        abstract: "Print which node leads a group of a cluster, and run a command on the leader.",
+        abstract: "Print the leader of a group (needs etcd), and run a command on the leader.",
         discussion: """
             The leader is the node of the group that has been trusted longest without a restart. Each leader has a higher \
-            token than all before it. A former leader may still be running, so let your database refuse lower tokens.
+            fencing token than all before it. A former leader may still be running, so make your database refuse lower tokens.
 
             The command of --exec starts for each leader, with the variables PHI_LEADER and PHI_LEADER_TOKEN. With --node, it \
             starts only when that node leads. It gets SIGTERM when the lead ends or etcd has not answered for about five seconds, \
-            and SIGKILL two seconds later. If it fails before that, 'phi lead' ends with status 1.
+            and SIGKILL two seconds later. If it fails before that, 'phi lead' exits with status 1.
 
             Example: phi lead --cluster shop --etcd http://127.0.0.1:2379 --group cron --node cron-1 --exec ./scheduler
             """)

@@ -26,16 +26,17 @@ struct WatchCommand: AsyncParsableCommand {
 
             With --cursor, the next 'phi watch' continues where this one ended, so the command runs at least once for each \
             event. It runs again only for events whose command was interrupted: PHI_EVENT_ATTEMPT is then above 1, and \
-            PHI_EVENT_ID is the same. If the detector no longer has the next event, 'phi watch' ends with status 2. Add \
+            PHI_EVENT_ID is the same. If the detector no longer has the next event, 'phi watch' exits with status 2. Add \
             --start to continue from there instead.
 
             With several --from, it prints only the verdicts on which a quorum of those detectors agrees, with their votes. \
-            docs/how-to/high-availability.md explains them. If commands are slow, a suspicion that has ended meanwhile may then be left out.
+            docs/how-to/high-availability.md shows the steps. If commands are slow, a suspicion that has already ended \
+            may be left out.
 
             With --cluster and --etcd, it prints the verdicts of a cluster of detectors. Each has the revision in which etcd \
             stored it. If etcd has compacted the events after a cursor, the last change of each node since then follows instead.
 
-            The exit status is 1 if a command failed, and so did all its repetitions. It is 2 if no detector was reached.
+            The exit status is 1 if a command failed after all its retries. It is 2 if no detector was reached.
 
             Examples:
             phi watch --json | jq 'select(.to == "suspected") | .node'
@@ -52,7 +53,7 @@ struct WatchCommand: AsyncParsableCommand {
     var undecidedAfter: Duration?
     @Option(
         help: ArgumentHelp(
-            "Count a suspicion after a closed connection only when the node's timeout has passed, too.",
+            "With 'timeout': count a suspicion after a closed connection only once the timeout has passed.",
             valueName: "cause"))
     var requireCause: RequiredCause?
     @Option(
@@ -102,7 +103,7 @@ struct WatchCommand: AsyncParsableCommand {
     var retry = 0
     @Option(
         help: ArgumentHelp(
-            "Run this shell command if the command of --exec failed, and so did all its repetitions.",
+            "Run this shell command if the command of --exec failed after all its retries.",
             valueName: "command"))
     var onFailure: String?
     @Option(
@@ -113,7 +114,7 @@ struct WatchCommand: AsyncParsableCommand {
     var gather: Duration?
     @Option(
         help: ArgumentHelp(
-            "End with status 2 if no detector was reached in this time (default 30s).", valueName: "duration"),
+            "Exit with status 2 if no detector was reached in this time (default 30s).", valueName: "duration"),
         transform: Parsing.duration)
     var timeout: Duration = .seconds(30)
     @Option(
@@ -121,7 +122,7 @@ struct WatchCommand: AsyncParsableCommand {
         transform: Parsing.duration)
     var time: Duration?
     @OptionGroup(title: "Cluster") var cluster: ClusterOptions
-    @Option(help: ArgumentHelp("Begin with the events of a cluster after this revision.", valueName: "number"))
+    @Option(help: ArgumentHelp("With --cluster: begin after this etcd revision.", valueName: "number"))
     var afterRevision: Int64?
     @OptionGroup(title: "Security") var keys: KeyOptions
 

@@ -24,10 +24,10 @@ extension ConfigurationKey {
                 notation: { $0 }),
             options: [
                 .text(
-                    "--name", help: "Name of this detector in its cluster (default: that of the machine).", example: "a"
+                    "--name", help: "Name of this detector in its cluster (default: the host name).", example: "a"
                 )
             ],
-            meaning: "Name of this detector. `auto` is that of the machine."),
+            meaning: "Name of this detector. `auto` is the host name."),
         ConfigurationKey(
             "cluster.replicas", .wholeNumber(\.cluster.replicas, in: 1...9),
             options: [
@@ -42,11 +42,11 @@ extension ConfigurationKey {
                 .text(
                     "--presence", "LEVEL|off",
                     help:
-                        "A node has a key in etcd, and can lead its group, while it is trusted at this level (default: the first).",
+                        "While a node is trusted at this level, it is listed in etcd and can lead its group (default: the first).",
                     example: "off")
             ],
             meaning: """
-                The level at which a node must be trusted to have a key of presence, or `off`. `auto` is the first level. The same in all \
+                The level at which a node must be trusted to have a presence key in etcd, or `off`. `auto` is the first level. The same in all \
                 detectors.
                 """),
         ConfigurationKey(
@@ -89,18 +89,18 @@ extension ConfigurationKey {
             "cluster.ca_file", .optionalText(\.cluster.etcd.caFile, expected: "a file or none"),
             options: [
                 .text(
-                    "--etcd-ca-file", help: "File with the authorities that sign the certificates of etcd.",
+                    "--etcd-ca-file", help: "File with the CA certificates for etcd.",
                     example: "none")
             ],
-            meaning: "File with the authorities that sign the certificates of etcd, or `none`."),
+            meaning: "File with the CA certificates for etcd, or `none`."),
         ConfigurationKey(
             "cluster.cert_file", .optionalText(\.cluster.etcd.certFile, expected: "a file or none"),
             options: [.text("--etcd-cert-file", help: "File with a client certificate for etcd.", example: "none")],
             meaning: "File with a client certificate for etcd, or `none`."),
         ConfigurationKey(
             "cluster.key_file", .optionalText(\.cluster.etcd.keyFile, expected: "a file or none"),
-            options: [.text("--etcd-key-file", help: "File with the key of that certificate.", example: "none")],
-            meaning: "File with the key of that certificate, or `none`."),
+            options: [.text("--etcd-key-file", help: "File with the client's TLS private key.", example: "none")],
+            meaning: "File with the client's TLS private key, or `none`."),
     ]
 }
 

@@ -7,8 +7,8 @@ extension ConfigurationKey {
         "security",
         .mapping([key, roles] + rotation + [ipcMode]).checking { builder, _, _ in builder.checkSecurity() },
         meaning: """
-            Keys and [roles](roles.md). Without a key, only endpoints on this machine are allowed. With one, every endpoint needs \
-            keys. [Secure a fleet](../how-to/secure.md) shows the steps.
+            CURVE keys and [roles](roles.md). Without a key, only endpoints on this machine are allowed. With one, every peer \
+            needs a key, too. [Secure a fleet](../how-to/secure.md) shows the steps.
             """)
 
     /// The variables that all commands share. A file overrides them: they often name the key of the operator who starts a detector.
@@ -18,15 +18,15 @@ extension ConfigurationKey {
         "security.key", .optionalText(\.security.key, expected: "a file or none"),
         options: [
             .text(
-                "--key", help: "File with the secret key of this service, from 'phi keygen'.", example: "detector.key")
+                "--key", help: "File with the secret CURVE key, from 'phi keygen'.", example: "detector.key")
         ],
-        meaning: "File with the secret key of the detector, or `none`.", default: "`PHI_KEY`, or none")
+        meaning: "File with the detector's secret CURVE key, or `none`.", default: "`PHI_KEY`, or none")
 
     private static let roles = ConfigurationKey(
         "security.roles", .optionalText(\.security.roles, expected: "a folder or none"),
         options: [
             .text(
-                "--roles", help: "Folder with the files that say which keys and tokens may do what.", example: "roles")
+                "--roles", help: "Folder with the permissions of CURVE keys and HTTP tokens.", example: "roles")
         ],
         meaning: "Folder with the role files, or `none`. The detector reads the files again when they change.",
         default: "`PHI_ROLES`, or none")

@@ -11,7 +11,7 @@ struct TopCommand: AsyncParsableCommand {
         commandName: "top",
         abstract: "Show the nodes of a running detector on one screen, the worst first.",
         discussion: """
-            The screen needs 80 columns and 12 rows. Press ? for the keys and the columns, and q to quit. In a pipe, the command prints one \
+            The screen needs 80 columns and 12 rows. Press ? for help, and q to quit. In a pipe, the command prints one \
             table as plain text.
 
             Examples:
@@ -25,7 +25,7 @@ struct TopCommand: AsyncParsableCommand {
     var group: String?
     @Option(help: ArgumentHelp("Only nodes whose name matches, such as 'db-*' or 'edge/edge-1'.", valueName: "pattern"))
     var node: String?
-    @Flag(help: "Print the first 200 nodes once, and end.")
+    @Flag(help: "Print the first 200 nodes once, and exit.")
     var once = false
     @OptionGroup var times: TimeOptions
     @OptionGroup var options: RequestOptions
