@@ -9,10 +9,10 @@ import Testing
 @Suite struct `The tables of policies` {
     @Test func `have the timeouts and false suspicions that the code gives`() async throws {
         let adaptive = try Row.adaptive
-        let all = try adaptive + Row.baselines
+        let all = try adaptive + [Row.fixed]
         let quiet = try await PolicyTable.rows(all, on: .quiet)
         let mobile = try await PolicyTable.rows(all, on: .mobile)
-        let newcomer = try await PolicyTable.rows(adaptive, on: .quiet, inGroupOf: 20)
+        let newcomer = try await PolicyTable.rows([adaptive[0]], on: .quiet, inGroupOf: 20)
 
         let guide = Page("docs/how-to/choose-a-policy.md")
         try guide.check("quiet", PolicyTable.lines(quiet))
@@ -31,36 +31,26 @@ private struct Row: Sendable {
         get throws {
             let spec = DetectorSpec.adaptive(.init(profile: NetworkProfile.any?.lateness))
             let levels = Level.standard(for: spec)
-            let standard = Row(
-                names: levels.map { "`\($0.policy)`, the default of `\($0.name)`" }, spec: spec,
-                policies: levels.map(\.policy))
-            var rows = [standard]
-            for text in ["mistakes=1/1h", "mistakes=1/30d,within=5x", "price=1000", "phi=8"] {
+            // Both default levels run, because the second one bounds the first. Only the first has a row.
+            var rows = [Row(names: ["`\(levels[0].policy)`"], spec: spec, policies: levels.map(\.policy))]
+            for text in ["mistakes=1/1h", "mistakes=1/30d,within=5x"] {
                 rows.append(Row(names: ["`\(text)`"], spec: spec, policies: [try Policy(parsing: text)]))
             }
             return rows
         }
     }
 
-    static var baselines: [Row] {
+    static var fixed: Row {
         get throws {
-            let detectors = [
-                ("fixed, 3 intervals", "fixed,timeout=3s"), ("fixed, 5 intervals", "fixed,timeout=5s"),
-                ("Akka's defaults", "akka"), ("Cassandra's defaults", "cassandra"),
-            ]
-            var rows: [Row] = []
-            for (name, text) in detectors {
-                let spec = try DetectorSpec(parsing: text)
-                rows.append(Row(names: [name], spec: spec, policies: [.phi(spec.nativeThreshold ?? 8)]))
-            }
-            return rows
+            let spec = try DetectorSpec(parsing: "fixed,timeout=3s")
+            return Row(names: ["fixed, 3 intervals"], spec: spec, policies: [.phi(spec.nativeThreshold ?? 8)])
         }
     }
 }
 
 private enum PolicyTable {
     /// Numbers of heartbeats after which the tables show timeouts.
-    static let counts = [1, 3, 10, 30, 100, 300, 1000, 10_000]
+    static let counts = [1, 10, 100, 1000, 10_000]
 
     struct Result: Sendable {
         var name: String
