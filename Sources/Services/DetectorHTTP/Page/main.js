@@ -41,7 +41,7 @@ const stream = new Stream({
     events.add(event);
   },
   overview(overview) {
-    const [counts, mistakes = ''] = overview.summary.split(/(?<=;) /);
+    const [counts, mistakes = ''] = overview.summary.split('; ');
     update($('counts'), counts);
     update($('mistakes'), mistakes);
     problems.show(overview);

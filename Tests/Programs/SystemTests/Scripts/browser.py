@@ -47,7 +47,7 @@ def operator(run):
     page = open_page(run, detector.address, WRONG_CLOCK, timezone_id="Europe/Berlin", reduced_motion="reduce")
     expect(page.locator("#empty")).to_be_visible()
     nodes = [detector.beat(f"edge/{name}", "--every=100ms") for name in "abc"]
-    expect(page.locator("h1")).to_contain_text("3 nodes trusted, 0 suspected; 0 false suspicions")
+    expect(page.locator("h1")).to_contain_text("3 nodes trusted, 0 suspected 0 false suspicions")
     nodes[0].send_signal(signal.SIGSTOP)
     expect(page.locator("#problems")).to_contain_text(re.compile(r"edge/a.*missing.*suspected in [3-8]\d\.\d s"))
     shown = datetime.fromisoformat(page.inner_text("#clock")[:19]).replace(tzinfo=ZoneInfo("Europe/Berlin"))
