@@ -101,7 +101,6 @@ import Testing
         for goal in plain.goals {
             let best = try #require(goal.best)
             #expect(best.timeout <= goal.timeout && best.mistakes >= 0)
-            #expect(goal.isReached == (best.mistakes <= max(goal.mistakes, goal.fixed)))
         }
         // One lost heartbeat makes a gap of 200 ± 7 ms. A gap of 225 ms takes two losses in a row.
         #expect(plain.goals[0].fixed <= 1 && plain.goals[1].fixed == 0)

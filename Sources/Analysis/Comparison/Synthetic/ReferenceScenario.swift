@@ -4,8 +4,8 @@ import PhiAccrual
 ///
 /// The process is stationary, so a fixed timeout is optimal. Any detector with a timeout of 225 ms makes a mistake
 /// whenever two heartbeats in a row are lost: once in 40,000 heartbeats, two or three times in the recording, and more
-/// or fewer by chance. A goal for the number of mistakes is therefore compared with a fixed timeout of the same length
-/// on the same heartbeats.
+/// or fewer by chance. The mistakes of the adaptive detector are therefore compared with those of a fixed timeout of the
+/// same length on the same heartbeats.
 package struct ReferenceScenario: Sendable, Encodable {
     package struct OperatingPoint: Sendable, Encodable {
         package var price: Double
@@ -18,15 +18,16 @@ package struct ReferenceScenario: Sendable, Encodable {
             case timeout = "timeout_seconds"
         }
     }
+    /// The comparison at one timeout. Its name is that of the key `goals` in `phi compare --json`.
     package struct Goal: Sendable, Encodable {
         /// Maximum mean timeout after the last arrival, in seconds.
         package var timeout: Double
+        /// Mistakes that an optimal detector makes on average, rounded down. Only the JSON has it.
         package var mistakes: Int
         /// The price with the fewest mistakes within `timeout`; nil if every price has a longer mean timeout.
         package var best: OperatingPoint?
         /// Mistakes of a fixed timeout of length `timeout`.
         package var fixed: Int
-        package var isReached: Bool { best.map { $0.mistakes <= max(mistakes, fixed) } ?? false }
 
         private enum CodingKeys: String, CodingKey {
             case mistakes, best, fixed

@@ -47,14 +47,13 @@ enum ComparisonTables {
                     }
                     ?? "no price gives a timeout as short as that"
                 return "timeout at most \(goal.timeout.formattedDuration): \(found); "
-                    + "\(counted(goal.fixed, "mistake")) with a fixed timeout; "
-                    + "goal of \(counted(goal.mistakes, "mistake")) \(goal.isReached ? "reached" : "missed")"
+                    + "\(counted(goal.fixed, "mistake")) with a fixed timeout"
             }
     }
 
     static func coldStart(_ life: ColdStart) -> [String] {
         let horizons = ColdStart.horizons.map { "first \($0)" }
-        let width = 26
+        let width = 30
         var lines: [String] = []
         for isAnnounced in [true, false] {
             lines += [
