@@ -88,7 +88,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
         package var nodeMetrics = 1000
         package init() {}
 
-        /// What a watched node and its events take with two levels, in bytes (`docs/explanation/performance.md`).
+        /// What a watched node and its events take with two levels, in bytes: the result of `tools/bench --memory`, rounded up.
         package static let bytesPerNode = 2000
 
         var warnings: [String] {

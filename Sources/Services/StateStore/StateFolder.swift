@@ -123,7 +123,7 @@ struct StateFolder: ~Copyable {
 
     /// What the last run says about the end of its journal.
     enum LastRecord: Equatable {
-        /// An earlier version wrote no number.
+        /// The file `complete` is missing, or empty as version 0.1.0 writes it.
         case unknown
         case damaged
         case number(UInt64)

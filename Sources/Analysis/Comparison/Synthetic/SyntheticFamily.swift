@@ -1,6 +1,7 @@
 import PhiAccrual
 
-/// A random process with a known law, used to generate recordings. No constant of Phi was chosen on these recordings.
+/// A random process with a known law, used to generate recordings. These recordings influenced the design of the
+/// adaptive detector, so they are no independent test of it.
 ///
 /// Heartbeat *k* = 0, 1, 2 … is sent every η = 100 ms and arrives at *A(k)* unless it is lost. A heartbeat that arrives
 /// after a later one counts as lost. *Z* is standard normal, *U* is uniform in 0 … 1, and *E* is exponential with mean

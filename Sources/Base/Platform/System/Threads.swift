@@ -36,6 +36,8 @@ package struct SystemThread: @unchecked Sendable {
 }
 
 /// Lets the other threads go first when the processors are busy. The calling thread still gets a tenth of their share.
+///
+/// No thread asks for real-time priority instead: with it, the detector decides sooner, but subscribers receive events no sooner.
 package func lowerPriorityOfCurrentThread() {
     #if canImport(Darwin)
         pthread_set_qos_class_self_np(QOS_CLASS_UTILITY, 0)

@@ -243,7 +243,7 @@ extension AdaptiveModel.LevelState: BinaryCodable {
         choice = try reader.state()
         lateness = try reader.float()
         controller = try reader.state()
-        // An earlier version stored whether timestamp uncertainty lengthened the timeout.
+        // Layouts 1 and 2 have a Bool here: whether timestamp uncertainty lengthened the timeout. It reads as `rule` or `minimum`.
         let basis = try reader.integer(UInt8.self)
         guard let basis = TimeoutBasis(rawValue: basis) else { throw CorruptData("unknown basis of a timeout") }
         self.basis = basis

@@ -5,7 +5,7 @@ import BinaryCoding
 ///
 /// A `Family` defines the expected arrival, the unit of lateness, and which states of the recent past it distinguishes.
 /// Each family has histograms of lateness. A level uses the family and the lateness with the lowest cost. φ always uses
-/// one family. `docs/explanation/arithmetic.md` derives the formulas and lists what was tried.
+/// one family. `docs/explanation/arithmetic.md` derives the formulas.
 package struct AdaptiveModel: ArrivalModel {
     /// Users choose a profile apart from the detector, so it has no name here.
     package struct Parameters: DetectorParameters {
@@ -47,7 +47,8 @@ package struct AdaptiveModel: ArrivalModel {
     /// Whether any gap so far was two intervals or longer.
     private(set) var hasLongGap = false
 
-    private static let unitGaps: UInt32 = 64  // number of gaps after which the unit is frozen
+    /// Number of gaps after which the unit is frozen. A unit that follows the node all the time makes timeouts much longer.
+    private static let unitGaps: UInt32 = 64
     /// Number of observed steps that an assumed interval counts as. More weight gains nothing on recordings, and a wrong
     /// announcement would last longer.
     private static let assumedSteps: UInt16 = 4
@@ -60,7 +61,8 @@ package struct AdaptiveModel: ArrivalModel {
     private static let shortestHistory: Float = 100_000_000  // ns
     private static let longestInterval: Float = 1e18  // ns
     private static let volatilityRate: Float = 0.05
-    /// Gaps of one length are new while they are less than this share of all gaps.
+    /// Gaps of one length are new while they are less than this share of all gaps. Only new gaps change the interval:
+    /// a node that alternates between two intervals would otherwise change its unit again and again.
     private static let knownShare: Float = 0.05
 
     package init(_ parameters: Parameters) {}
@@ -233,6 +235,7 @@ package struct AdaptiveModel: ArrivalModel {
 
     /// Whether the levels should choose again. With n gaps observed: after 4 + n/16 heartbeats, and after 128 from the
     /// 1,024th on. The choices of young nodes must not lag behind what they learn, and those of grown nodes cost time.
+    /// Choosing only every 250 heartbeats saves little, and exceeds budgets on links that change.
     var isChoiceDue: Bool {
         needsChoice || observed < 4
             || UInt32(heartbeatsSinceChoice) >= (observed < 1024 ? 4 + observed / 16 : 128)
@@ -353,7 +356,7 @@ extension AdaptiveModel {
         heartbeatsSinceChoice = try reader.integer()
         needsChoice = try reader.bool()
         isWithheld = try reader.bool()
-        // An earlier version dropped the assumed interval at the first gap.
+        // Layouts 1 and 2 have no assumed interval.
         guard reader.layout >= StateLayout.initialBudgets else {
             hasLongGap = true
             return

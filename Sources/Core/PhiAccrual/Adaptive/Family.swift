@@ -3,6 +3,9 @@
 ///
 /// An arriving heartbeat determines the state. Each state has its own histogram of the lateness that follows. Raw values
 /// are stored, and are indices of arrays.
+///
+/// Why three: without `schedule` or `bursts`, or without states, timeouts on recordings are longer at equal mistake rates.
+/// Without `last`, some mistake rates cannot be reached. The predictions of Chen, 2W-FD, and Bertier add nothing.
 enum Family: Int, CaseIterable, Sendable {
     /// Centre: one interval after the last arrival. Scale: about one interval. For senders without a schedule.
     case last = 0
@@ -10,7 +13,8 @@ enum Family: Int, CaseIterable, Sendable {
     /// deviation. States: whether the last heartbeat came early or late. For senders that keep a schedule.
     case schedule = 1
     /// Centre: one interval after the last arrival. Scale: that of `schedule`. States: how much lateness there was
-    /// recently. For links with bursts of lateness. φ uses this family.
+    /// recently. For links with bursts of lateness. φ uses this family. It has six states, because three to five give
+    /// longer timeouts on recordings.
     case bursts = 2
 
     static let count = 3

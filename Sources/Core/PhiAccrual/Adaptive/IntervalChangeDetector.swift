@@ -13,7 +13,8 @@ struct IntervalChangeDetector: Sendable {
 
     /// Relative difference below which a gap is similar to the run's interval.
     static let tolerance: Float = 0.25
-    /// Number of similar gaps that establish a run.
+    /// Number of similar gaps that establish a run. Without this rule, a longer interval stays in the tail of the histograms
+    /// for hundreds of heartbeats. A mean over blocks of gaps cannot replace it: that takes an irregular sender for a changed one.
     private static let enough: UInt8 = 16
     private static let longest: UInt8 = 64
 

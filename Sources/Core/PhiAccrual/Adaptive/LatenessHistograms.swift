@@ -15,6 +15,7 @@ struct LatenessHistograms: Sendable {
     /// Number of heartbeats counted.
     private(set) var total: UInt32 = 0
 
+    /// Halving lets old heartbeats fade. Halving at a quarter of this makes timeouts longer on the worst recording.
     private static let halvedAt: UInt32 = 65_536
 
     /// The histogram of a family, all states added up.
@@ -116,8 +117,7 @@ struct GroupHistograms: Sendable {
     static let bucketCount = 415
     private static let halvedAt: Float = 65_536
     /// Number of the group's own heartbeats that a profile counts as. With more, a profile of another network costs a
-    /// new node many mistakes. With fewer, it lends nothing to states that occur only sometimes. `docs/explanation/quality.md` has
-    /// figures.
+    /// new node many mistakes. With fewer, it lends nothing to states that occur only sometimes.
     private static let profileWeight: Float = 140
 
     /// - Parameter profile: Statistics assumed before any node is heard.
@@ -168,7 +168,8 @@ struct GroupHistograms: Sendable {
 
     // MARK: Lending
 
-    /// Number of the group's heartbeats that a node borrows at least, for each state, if there are as many.
+    /// Number of the group's heartbeats that a node borrows at least, for each state, if there are as many. With 100 or
+    /// fewer, the mean timeout hardly changes, but it is longer on the worst recording.
     private static let borrowed: Float = 300
     /// Number of heartbeats that each other node of a large group lends to a new node. Trust grows with the number of
     /// nodes and not with their heartbeats: two siblings may be quite unlike the third.

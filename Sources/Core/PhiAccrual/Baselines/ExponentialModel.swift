@@ -17,6 +17,8 @@ import BinaryCoding
 ///   every gossip round, and both require φ above the threshold.
 /// - chitchat has no φ until it learned one gap, and considers such a node dead. Here its prior alone decides until
 ///   then.
+/// - After a pause of its own of more than 5 s (`cassandra.max_local_pause_in_ms`), Cassandra marks no node down for 5 s.
+///   This model has no such guard; in Phi, self-observation covers pauses for every model.
 /// - A mean of 0 counts as a nanosecond; those systems stop the program.
 /// - What was learned survives a new incarnation. Cassandra discards it when a node restarts after it was suspected.
 ///

@@ -129,7 +129,7 @@ package struct Detector<Model: ArrivalModel>: Sendable {
         }
     }
 
-    /// In heartbeats.
+    /// In heartbeats. Enough to hide a cache miss, and few enough that the processor drops no prefetch.
     private static var prefetchLead: Int { 2 }
     /// Fewer nodes stay in the cache.
     private static var minPrefetchedNodes: Int { 512 }

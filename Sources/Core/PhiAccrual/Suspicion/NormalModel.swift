@@ -6,7 +6,8 @@ import BinaryCoding
 /// - The standard deviation has a floor, as a share of the mean gap. On a quiet machine the learned deviation is
 ///   microseconds, and one hiccup of the scheduler would cause a suspicion.
 /// - The first known interval (announced, otherwise the first gap) enters as two pseudo-gaps, a quarter of it below and
-///   above, so that the first deadlines are wide. Akka does the same.
+///   above, so that the first deadlines are wide. Akka does the same. The paper waits for a full window, but a node can
+///   crash after its first heartbeat. The pseudo-gaps stay until the window is full.
 ///
 /// Source: Hayashibara, Défago, Yared, Katayama, “The φ accrual failure detector”, SRDS 2004, section 3.
 package struct NormalModel: BaselineModel {

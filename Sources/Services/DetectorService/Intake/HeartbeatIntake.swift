@@ -9,7 +9,7 @@ import ZeroMQ
 struct HeartbeatIntake: ~Copyable {
     /// Heartbeats per reading of the clock: a reading costs as much as several cache misses.
     static var batch: Int { 256 }
-    /// What the loop keeps of a node, with a copy of the detector for `phi tune --what-if` (`docs/explanation/performance.md`).
+    /// An estimate of what the loop keeps of a node, with a copy of the detector for `phi tune --what-if`.
     private static var bytesPerNode: Int { 2500 }
 
     private let links: ServiceLinks
