@@ -8,6 +8,7 @@ import signal
 import sys
 import time
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
@@ -63,6 +64,39 @@ class Serf(Cluster):
         """Serf publishes no event while it only suspects a member, so its verdict is `member-failed`."""
         return [(at, number, int(match[1])) for number, agent in enumerate(self.agents) for at, line in agent.lines
                 if (match := re.search(r"EventMemberFailed: (\d+)", line))]
+
+
+def serf_suspicions(run: Run) -> None:
+    """how soon the first of 20 agents of Serf suspects another: the counterpart of Phi's first level"""
+    if run.short:
+        return
+    agents = Serf(run, 20).agents
+    victims = run.random.sample(range(1, len(agents)), 15)
+    time.sleep(15)
+
+    def delay(victim: int, start: float) -> float | None:
+        """Only the log of the agent whose probe failed shows a suspicion."""
+        times = [at for agent in agents for at, line in agent.lines if at >= start and f"Suspect {victim} has failed" in line]
+        return min(times) - start if times else None
+
+    for seconds, count in [(2, 18), (5, 9)]:
+        suspected = 0
+        for victim in (victims[:6] * 3)[:count]:
+            start = time.time()
+            agents[victim].send_signal(signal.SIGSTOP)
+            time.sleep(seconds)
+            agents[victim].send_signal(signal.SIGCONT)
+            time.sleep(3)
+            suspected += delay(victim, start) is not None
+        print(f"  SIGSTOP for {seconds} s: {suspected} of {count} suspected")
+    for fault, chosen in [(signal.SIGKILL, victims[6:12]), (signal.SIGSTOP, victims[12:])]:
+        delays = []
+        for victim in chosen:
+            start = time.time()
+            agents[victim].send_signal(fault)
+            delays.append(until("a suspicion", partial(delay, victim, start)))
+            time.sleep(10)
+        print(f"  {fault.name}: suspected after {', '.join(f'{seconds:.1f} s' for seconds in delays)}")
 
 
 def joins(run):
@@ -173,4 +207,4 @@ def simulated(run):
         run.expect("missed 0 of" in table, "every detector finds every crash")
 
 
-Run(__doc__).main(live, joins, plan, hub, simulated)
+Run(__doc__).main(live, serf_suspicions, joins, plan, hub, simulated)

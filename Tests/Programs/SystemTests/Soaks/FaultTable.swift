@@ -54,7 +54,7 @@ struct FaultTable {
     let histories: [SuspicionHistory]
 
     var lines: [String] {
-        var rows: [[String]] = [["step", "goal"] + histories.map(\.title)]
+        var rows: [[String]] = [["step", "expected"] + histories.map(\.title)]
         rows.append(Array(repeating: "---", count: histories.count + 2))
         rows += faults.steps.map { step in [step.title, step.goal.title] + histories.map { cell(step, $0) } }
         // Suspicions of nodes that no signal had reached.

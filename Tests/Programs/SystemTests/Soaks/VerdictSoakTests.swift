@@ -6,7 +6,7 @@ extension SystemTests.Soaks {
     /// The full form, `tools/soak verdicts`, runs the same script with a release build.
     @Test(Soak.verdicts.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `verdicts keep their goals under every kind of fault`() async throws {
-        // Goals are those of many runs together. A single run with seed 1 misses one by hundredths of a second.
+        // The expectations are statistical and apply to many runs together, so the short form needs a fixed seed.
         let seed = try Soak.verdicts.seed(short: 3)
         try await TestBed.run { bed in
             let check = try bed.python(
