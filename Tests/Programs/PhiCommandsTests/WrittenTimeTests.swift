@@ -34,6 +34,7 @@ extension CivilZone {
         ("2027-02-31", InvalidTime.noSuchDay), ("2027-02-29 10:00", .noSuchDay), ("2027-13-01", .noSuchDay),
         ("2027-04-00", .noSuchDay), ("2027-02-31T00:00:00Z", .noSuchDay), ("2027-2147483647-1", .noSuchDay),
         ("25:00", .noSuchTimeOfDay), ("24:00", .noSuchTimeOfDay), ("2027-01-01 10:60", .noSuchTimeOfDay),
+        ("+1:+2", .unknownNotation), ("2027--01-01", .unknownNotation), ("2027-+1-+1", .unknownNotation),
         ("", .unknownNotation), ("Z", .unknownNotation), ("26-12-19", .unknownNotation), ("6:00", .unknownNotation),
         ("0s", .unknownNotation), ("99999999999d", .unknownNotation), ("99999999999-01-01", .unknownNotation),
         ("2027-01-01 noon", .unknownNotation), ("2027-01-01T10:00:00.xZ", .unknownNotation),

@@ -31,8 +31,8 @@ enum WrittenTime: Hashable, Sendable {
     /// `2026-12-19`, or the same with a time of day.
     private static func date(_ text: Substring, in zone: CivilZone) throws(InvalidTime) -> Timestamp {
         let parts = text.split { $0 == " " || $0 == "T" }
-        let date = (parts.first ?? "").split(separator: "-")
-        let numbers = date.compactMap { Int32($0) }.map(Int64.init)
+        let date = (parts.first ?? "").split(separator: "-", omittingEmptySubsequences: false)
+        let numbers = date.compactMap(number)
         guard (1...2).contains(parts.count), date.count == 3, numbers.count == 3, date[0].count == 4 else {
             throw .unknownNotation
         }
@@ -47,10 +47,15 @@ enum WrittenTime: Hashable, Sendable {
     /// `22:00` or `22:00:30`, in seconds; nil for another notation.
     private static func timeOfDay(_ text: Substring) throws(InvalidTime) -> Int64? {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-        let numbers = parts.compactMap { $0.count == 2 ? UInt8($0) : nil }.map(Int64.init)
+        let numbers = parts.compactMap { $0.count == 2 ? number($0) : nil }
         guard (2...3).contains(parts.count), numbers.count == parts.count else { return nil }
         guard numbers[0] < 24, numbers.allSatisfy({ $0 < 60 }) else { throw .noSuchTimeOfDay }
         return numbers[0] * 3600 + numbers[1] * 60 + (numbers.count == 3 ? numbers[2] : 0)
+    }
+
+    /// Digits without a sign.
+    private static func number(_ text: Substring) -> Int64? {
+        text.allSatisfy(\.isNumber) ? Int32(text).map(Int64.init) : nil
     }
 
     /// The latest such instant that is not after `now`: a time of day to come means yesterday.

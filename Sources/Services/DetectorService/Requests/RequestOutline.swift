@@ -67,7 +67,7 @@ extension RequestOutline: Decodable {
             return "it has \(unused.count) unknown fields, and the maximum is \(maxIgnored)"
         }
         for name in unused {
-            if let meant = name.nearest(in: action.fields) {
+            if let meant = name.nearest(in: action.fields) ?? restriction(resembling: name, in: action) {
                 return "it has no field \"\(shown(name))\"; did you mean \"\(meant)\"?"
             }
             if restrictions.contains(name) {
@@ -75,6 +75,14 @@ extension RequestOutline: Decodable {
             }
         }
         return nil
+    }
+
+    /// A restricting field that a name begins with, as `group_name` does, or abbreviates, as `grp` does.
+    private static func restriction(resembling name: String, in action: ControlFrame.Action) -> String? {
+        let name = name.prefix(maxNameLength).lowercased()
+        return action.fields.first { field in
+            restrictions.contains(field) && (name.hasPrefix(field) || name == field.filter { !"aeiou".contains($0) })
+        }
     }
 
     private static func shown(_ name: String) -> String {

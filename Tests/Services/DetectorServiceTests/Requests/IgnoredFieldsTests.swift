@@ -22,6 +22,8 @@ import ZeroMQ
         (#""do":"tune","level":"suspect","policy":"phi=3","grop":"g1""#, "group"),
         (#""do":"tune","level":"suspect","unset":true,"Group":"g1""#, "group"),
         (#""do":"tune","level":"suspect","policy":"phi=3","nodes":"db/*""#, "node"),
+        (#""do":"tune","level":"suspect","policy":"phi=3","grp":"db""#, "group"),
+        (#""do":"tune","level":"suspect","policy":"phi=3","nodeName":"db/a""#, "node"),
         (#""do":"tune","levl":"suspect","policy":"phi=3""#, "level"),
         (#""do":"pause","group":"db","seconds":5,"label":["zone=a"]"#, "labels"),
         (#""do":"pause","node":"db/a","seconds":5,"untilHeard":true"#, "until_heard"),
