@@ -1,0 +1,123 @@
+import BinaryCoding
+import Foundation
+import TestSupport
+import Testing
+
+@testable import PhiAccrual
+
+/// The present golden files pin the same values as those of the release. So an old entry that is read and written
+/// again must give the present one.
+@Suite struct `The golden bytes of version 0.2.0` {
+    /// By the start of an entry's name. The first match counts.
+    private var types: [(name: String, type: any BinaryCodable.Type)] {
+        [
+            ("watched node", WatchedNode.self), ("cold state", NodeColdState.self), ("policy table", PolicyTable.self),
+            ("policy", Policy.self), ("origin", Origin.self), ("recovery rule", RecoveryRule.self),
+            ("hold rule", HoldRule.self), ("holds", ActiveHolds.self), ("no holds", ActiveHolds.self),
+            ("closed connections", RecentClosings.self), ("no closed connections", RecentClosings.self),
+        ]
+    }
+
+    @Test(arguments: ["node.txt", "policies.txt"])
+    func `give the same parts of a state`(file: String) throws {
+        let (entries, present) = (try GoldenEntry.all(in: file, of: "0.2.0"), try presentEntries(of: file))
+        try #require(!entries.isEmpty)
+        for entry in entries {
+            let expected = try #require(present[entry.name], "\(entry.name)")
+            guard let type = types.first(where: { entry.name.hasPrefix($0.name) })?.type else {
+                #expect(entry.bytes == expected, "\(entry.name) is a raw value, which is the same in every layout")
+                continue
+            }
+            var reader = BinaryReader(entry.bytes)
+            reader.layout = StateLayout.lives
+            let value = try type.init(from: &reader)
+            #expect(reader.isAtEnd, "\(entry.name)")
+            #expect(written { value.write(to: &$0) } == expected, "\(entry.name)")
+        }
+    }
+
+    @Test func `give the same nodes, groups, and checkpoint of every detector`() throws {
+        let entries = try GoldenEntry.all(in: "detectors.txt", of: "0.2.0")
+        let released = Dictionary(uniqueKeysWithValues: entries.map { ($0.name, $0.bytes) })
+        let present = try presentEntries(of: "detectors.txt")
+        let specs = Set(entries.map { String($0.name.prefix { $0 != ":" }) })
+        try #require(specs.count == 10 && entries.count == 4 * specs.count)
+        for spec in specs.sorted() {
+            var reading = ReleasedDetector(spec: spec, released: released, present: present)
+            try DetectorSpec(parsing: spec).open(&reading)
+        }
+    }
+}
+
+private func written(_ write: (inout BinaryWriter) -> Void) -> [UInt8] {
+    var writer = BinaryWriter()
+    write(&writer)
+    return writer.bytes
+}
+
+/// With the hold rules of layout 4, in which nodes have the whole duration of a hold to reconnect.
+private func presentEntries(of file: String) throws -> [String: [UInt8]] {
+    let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+    return try GoldenEntry.present(at: "\(tests.path)/Golden/\(file)").mapValues { bytes in
+        var bytes = bytes
+        for rule in [HoldRule(), HoldRule(share: 0.25, minExcess: 4, maxDuration: 11)] {
+            var former = rule
+            former.reconnectionTime = rule.maxDuration
+            bytes.replace(written { rule.write(to: &$0) }, with: written { former.write(to: &$0) })
+        }
+        return bytes
+    }
+}
+
+/// Reads the four entries of one detector.
+private struct ReleasedDetector: ModelVisitor {
+    typealias Outcome = Void
+
+    let spec: String
+    let released, present: [String: [UInt8]]
+
+    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
+        func entry(_ name: String) throws -> [UInt8] { try #require(released["\(spec): \(name)"]) }
+        let version = String(decoding: try entry("version"), as: UTF8.self)
+        #expect(Detector<Model>.layout(of: version) == StateLayout.lives, "\(spec)")
+
+        var checkpoint = BinaryReader(try entry("checkpoint"))
+        let whole = try Detector<Model>(model: parameters, from: &checkpoint)
+        #expect(checkpoint.isAtEnd, "\(spec)")
+        #expect(written { whole.write(to: &$0) } == present["\(spec): checkpoint"], "\(spec)")
+
+        var restored = Detector<Model>(whole.configuration)
+        var groups = BinaryReader(try entry("persisted groups"))
+        for (name, _) in whole.persistedGroups {
+            try restored.restore(group: name, bytes: Array(try groups.bytes()), version: version)
+        }
+        #expect(groups.isAtEnd, "\(spec)")
+        let restoredGroups = written { writer in
+            for group in restored.persistedGroups { writer.write(bytes: group.bytes) }
+        }
+        #expect(restoredGroups == present["\(spec): persisted groups"], "\(spec)")
+
+        let (identity, node) = (try NodeIdentity(group: "lab", name: "a"), try entry("persisted node"))
+        let now = Instant(nanoseconds: .seconds(5))
+        var events: [Event] = []
+        let wasRead = restored.restore(
+            identity, key: .named("a"), bytes: node, version: version, verdicts: [.trusted, .trusted], incarnation: 1,
+            soonest: now, latest: now, at: now, into: &events)
+        #expect(wasRead, "\(spec)")
+        let (found, expected) = (try learned(by: restored), try learned(by: whole))
+        #expect(found == expected, "\(spec)")
+    }
+
+    /// What a restart keeps of the persisted node.
+    private func learned<Model: ArrivalModel>(by detector: Detector<Model>) throws -> [UInt8] {
+        let found = detector.nodes.slot(of: .named("a"))
+        let slot = try #require(found)
+        return written { writer in
+            writer.write(detector.nodes[slot].sequence)
+            writer.write(detector.nodes[slot].announcedInterval)
+            writer.write(detector.nodes.coldStates[slot].life)
+            detector.nodes.models[slot].write(to: &writer)
+            for level in 0..<detector.levelCount { writer.write(detector.nodes[slot, level]) }
+        }
+    }
+}
