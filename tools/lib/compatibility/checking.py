@@ -7,7 +7,7 @@ from . import commands, configuration, layouts, shapes, stored, swift_api, words
 from .build import Build
 from .facts import Facts, Finding, broken
 from .release import Release
-from .scripts import SCENES, SURPRISES, Script, play, side_by_side
+from .scripts import SCENES, SLOW, SURPRISES, Script, play, side_by_side
 
 Job = Callable[[], list[Finding]]
 KEEP = "Keep it working beside what replaces it."
@@ -36,7 +36,7 @@ def check_swift(build: Build, releases: list[Release]) -> list[Finding]:
 
 def check_layouts(build: Build, releases: list[Release]) -> list[Finding]:
     present = layouts.observe(build)
-    return [finding for release in releases for finding in layouts.check(release.version, release.promises("layouts"), present)]
+    return [finding for release in releases for finding in layouts.check(release.version, release.promises("layouts"), present, build.source)]
 
 
 def check_scene(build: Build, releases: list[Release], scene: Script, runs: int = 2) -> list[Finding]:
@@ -61,8 +61,12 @@ def check_scene(build: Build, releases: list[Release], scene: Script, runs: int 
 
 
 def check_fixture(build: Build, release: Release, fixture: Path) -> list[Finding]:
+    """Another program can take a free port before a script binds it: so a script that stops gets a second run."""
     promised: Facts = {key: value for key, value in release.promises("stored").items() if key[0] == fixture.name}
-    outcome = play(build, partial(stored.observe, fixture=fixture))
+    script = partial(stored.observe, fixture=fixture)
+    outcome = play(build, script)
+    if outcome.failure:
+        outcome = play(build, script)
     if outcome.failure:
         return [Finding(release.version, fixture.name, f"the fixture {fixture.relative_to(release.root)}", f"does not open: {outcome.failure}", READ)]
     return list(broken(release.version, stored.still_due(promised, release.fixtures), outcome.facts, READ))
@@ -88,11 +92,11 @@ def jobs(build: Build, releases: list[Release]) -> Iterator[tuple[str, Job]]:
 
 
 def check(build: Build, releases: list[Release], parts: list[str]) -> list[Finding]:
-    """All parts if none is named."""
+    """All parts but the slow ones if none is named."""
     def guarded(part: str, job: Job) -> list[Finding]:
         try:
             return job()
         except SURPRISES as error:
             return [stopped(releases[-1].version, part, str(error))]
-    chosen = [partial(guarded, part, job) for part, job in jobs(build, releases) if part in parts or not parts]
+    chosen = [partial(guarded, part, job) for part, job in jobs(build, releases) if part in parts or not (parts or part in SLOW)]
     return sorted({finding for findings in side_by_side(chosen) for finding in findings})

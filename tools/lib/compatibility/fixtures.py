@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from . import layouts
 from .build import ROOT, Build, Failure
 from .peers import INTERVAL, Detector, Node
 from .scenes_of_many import Etcd, busy_cluster
@@ -182,6 +183,13 @@ def profile(stage: Stage, target: Path) -> None:
     pack(stage.folder / "profile", target)
 
 
+def golden(stage: Stage, target: Path) -> None:
+    """The golden files of the release's unit tests."""
+    for layout in layouts.GOLDEN_FILES:
+        for file in layouts.golden_files(stage.build.source, layout):
+            pack(file, target / file.name)
+
+
 def write_trace(stage: Stage, name: str, heartbeats: int) -> None:
     """One heartbeat a second, with random delays and losses. Equal names give equal traces."""
     chance = random.Random(name)
@@ -195,6 +203,7 @@ def write_trace(stage: Stage, name: str, heartbeats: int) -> None:
 MAKERS: dict[str, tuple[str, Callable[[Stage, Path], None]]] = {
     "stopped": ("0.1.0", state), "killed": ("0.1.0", state), "recording": ("0.1.0", recording), "baselines": ("0.1.0", baselines),
     "profile": ("0.1.0", profile), "security": ("0.2.0", keys), "cursor": ("0.2.0", cursor), "etcd": ("0.2.0", etcd),
+    "golden": ("0.2.0", golden),
 }
 
 

@@ -1,6 +1,7 @@
 """What the present program writes: while a layout has the number of a release, it has that release's bytes.
 
 Unit tests compare what is written with golden files. These facts pin the golden files, so writing them anew is no way out.
+Once a layout has a higher number, a unit test must read the golden files that the release's fixtures keep.
 """
 import contextlib
 import hashlib
@@ -24,6 +25,12 @@ ADVICE = (
     "Released bytes are frozen: undo the change, or give the layout the next number, keep reading the old one, "
     "and only then write the golden file anew.")
 
+READ_ADVICE = "Add a test that decodes each entry from GoldenEntry.all(in:of:), and checks what it means."
+
+
+def golden_files(source: Path, layout: str) -> list[Path]:
+    return [file for name in GOLDEN_FILES[layout] for file in (source / "Tests").glob(f"**/Golden/{name}")]
+
 
 def numbers(build: Build) -> dict[str, int]:
     """Of the files that a detector writes."""
@@ -45,9 +52,9 @@ def numbers(build: Build) -> dict[str, int]:
 def pinned(source: Path, written: dict[str, int]) -> Facts:
     """The number of each layout, and a digest of each entry of its golden files."""
     facts: Facts = {}
-    for layout, names in GOLDEN_FILES.items():
+    for layout in GOLDEN_FILES:
         facts[layout, NUMBER] = str(written[layout])
-        for file in (file for name in names for file in (source / "Tests").glob(f"**/Golden/{name}")):
+        for file in golden_files(source, layout):
             for entry, content in re.findall(r"^(\S.*)\n((?:  .*\n)*)", file.read_text(), re.MULTILINE):
                 facts[layout, f'"{entry}" in Golden/{file.name}'] = hashlib.sha256(content.encode()).hexdigest()[:12]
     return facts
@@ -57,6 +64,14 @@ def observe(build: Build) -> Facts:
     return pinned(build.source, numbers(build))
 
 
-def check(release: str, promised: Facts, present: Facts) -> Iterator[Finding]:
-    newer = {layout for layout in GOLDEN_FILES if int(present[layout, NUMBER]) > int(promised[layout, NUMBER])}
-    return broken(release, {key: value for key, value in promised.items() if key[0] not in newer}, present, ADVICE)
+def check(release: str, promised: Facts, present: Facts, source: Path) -> Iterator[Finding]:
+    tests = [text for file in (source / "Tests").rglob("*Tests.swift") if "GoldenEntry.all(" in (text := file.read_text())]
+    for layout, names in GOLDEN_FILES.items():
+        facts = {key: value for key, value in promised.items() if key[0] == layout}
+        if int(present[layout, NUMBER]) <= int(promised[layout, NUMBER]):
+            yield from broken(release, facts, present, ADVICE)
+            continue
+        for name in names:
+            is_pinned = any(thing.endswith(f"/{name}") for _, thing in facts)
+            if is_pinned and not any(f'"{name}"' in test and f'"{release}"' in test for test in tests):
+                yield Finding(release, layout, f"golden/{name}", "has a layout that is no longer written, and no test reads it", READ_ADVICE)

@@ -1,4 +1,4 @@
-"""For the self-test: `planted_phi.py PHI ARGUMENTS` is that program without an option, a JSON key, a metric, and a route."""
+"""For the self-test: `planted_phi.py PHI ARGUMENTS` is that program without an option, a variable, a JSON key, a metric, and a route."""
 import contextlib
 import json
 import os
@@ -10,6 +10,7 @@ import sys
 import threading
 
 OPTION, KEY, METRIC, ROUTE = "retention", "mistake_rate_per_second", "phi_holds", "/api/v1/policies"
+VARIABLE = "PHI_ROLES"
 
 
 def proxy(address: str) -> str:
@@ -51,6 +52,7 @@ def detect(command: list[str]) -> int:
 
 
 def main(command: list[str]) -> int:
+    os.environ.pop(VARIABLE, None)
     if "127.0.0.1:*" in command:
         return detect(command)
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)

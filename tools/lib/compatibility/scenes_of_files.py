@@ -1,5 +1,7 @@
 """Scripts for the commands that work on files. Their results do not depend on chance."""
 import json
+import shlex
+from pathlib import Path
 
 from .fixtures import FIXTURES, unpack, write_trace
 from .peers import see_event
@@ -16,6 +18,10 @@ def analyses(stage: Stage) -> None:
     for event in map(json.loads, (stage.folder / "events").read_text().splitlines()):
         if event["kind"] == "transition" and event["to"] in ("learning", "suspected"):
             see_event(stage, event, "replayed event")
+    stage.run("replay long.csv --policy mistakes=1/1d,within=1200ms --events notices")
+    for event in map(json.loads, (stage.folder / "notices").read_text().splitlines()):
+        if event.get("code") in ("infeasible", "budget-infeasible"):
+            stage.see("replayed notice budget-infeasible", event)
     if stage.build.since("0.2.0"):
         (stage.folder / "scenario").write_text(SCENARIO)
         stage.see_command("simulate", "scenario --events")
@@ -26,6 +32,7 @@ def comparisons(stage: Stage) -> None:
     write_trace(stage, "long.csv", 1500)
     for name in ("one.csv", "two.csv"):
         write_trace(stage, name, 400)
+    stage.see_command("compare", "long.csv")
     # The first names show that they still work. Only one release refuses them.
     for first, name, traces in (
             ("--halves", "--hold-out", "long.csv"), ("--budgets", "--check-budgets", "long.csv"),
@@ -33,3 +40,29 @@ def comparisons(stage: Stage) -> None:
         stage.see_command(f"compare {name if stage.build.version == '0.2.0' else first}", traces, f"compare {name}")
     stage.run("fit long.csv --name mine --output profile.json")
     stage.see("profile of phi fit", json.loads((stage.folder / "profile.json").read_text()))
+
+
+def synthetic(stage: Stage) -> None:
+    stage.see_command("compare --synthetic")
+
+
+def variables(stage: Stage) -> None:
+    """Variables that name a file: a program that reads one complains that the file is missing. Each command ends without it, too."""
+    def see(program: Path, command: str, **needs: str) -> None:
+        for variable, options in needs.items():
+            process = stage.launch([program, *shlex.split(f"{command} {options}")], **{variable: "missing-file"})
+            process.wait()
+            if "missing-file" in process.errors.read_text():
+                name = f"phi {command.split()[0]}" if program == stage.build.phi else program.name
+                stage.facts[f"variables of {name}", variable] = "read"
+
+    phi, socket = stage.build.phi, f"ipc://{stage.folder}/socket"
+    see(phi, "detect --check-config", PHI_CONFIG="")
+    if stage.build.since("0.2.0"):
+        stage.run("keygen --init keys")
+        key, server, roles = "--key keys/detector.key", "--server-key keys/detector.pub", "--roles keys/roles"
+        see(phi, "detect --check-config", PHI_KEY=roles, PHI_ROLES=key)
+        see(phi, f"relay --from {socket} --to {socket}-2", PHI_ROLES=f"{key} {server}")
+        see(phi, f"record recording --heartbeats {socket}", PHI_ROLES=key)
+        see(phi, f"status --control {socket}", PHI_KEY=server, PHI_SERVER_KEY=key)
+        see(stage.build.phi_beat, f"--group g --node n --to {socket}", PHI_KEY=server, PHI_SERVER_KEY=key)

@@ -118,8 +118,20 @@ def golden(build: Build, release: Release, folder: Path) -> Planted:
     (folder / "Tests/Golden").mkdir(parents=True)
     original = next((build.source / "Tests").glob("**/Golden/node.txt")).read_text()
     (folder / "Tests/Golden/node.txt").write_text(original.replace("flag paused\n  02", "flag paused\n  03"))
-    findings = layouts.check(release.version, layouts.pinned(build.source, written), layouts.pinned(folder, written))
+    findings = layouts.check(release.version, layouts.pinned(build.source, written), layouts.pinned(folder, written), folder)
     return {"a golden file that was written anew": 'node layout: "flag paused" in Golden/node.txt'}, list(findings)
+
+
+def unread(build: Build, release: Release, folder: Path) -> Planted:
+    """As if each layout had a higher number, and there were no tests."""
+    present = layouts.pinned(folder, dict.fromkeys(layouts.GOLDEN_FILES, 1000))
+    findings = layouts.check(release.version, release.promises("layouts"), present, folder)
+    return {"a former layout that no test reads": "node layout: golden/node.txt"}, list(findings)
+
+
+def variable(build: Build, release: Release, folder: Path) -> Planted:
+    findings = checking.check_scene(wrapped(build, folder), [release], scenes_of_files.variables, runs=1)
+    return {"a removed variable": f"variables of phi relay: {planted_phi.VARIABLE}"}, findings
 
 
 def run(build: Build, release: Release) -> int:
@@ -127,7 +139,8 @@ def run(build: Build, release: Release) -> int:
         with tempfile.TemporaryDirectory(prefix="phi-compat-") as folder:
             return planter(build, release, Path(folder))
     missed = 0
-    for names, findings in side_by_side(partial(plant, planter) for planter in (web, library, key, option, state, recording, golden)):
+    planters = (web, library, key, option, variable, state, recording, golden, unread)
+    for names, findings in side_by_side(partial(plant, planter) for planter in planters):
         for planted, name in names.items():
             finding = next((finding for finding in findings if finding.name.endswith(name)), None)
             print(f"found {planted}: {finding}" if finding else f"NOT FOUND: {planted}; the findings are {list(map(str, findings[:3]))}")

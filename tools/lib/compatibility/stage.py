@@ -56,6 +56,9 @@ class Process:
                 raise Failure(f"{self.name} ended with status {self.child.returncode}: {self.errors.read_text()[-300:].strip()}")
         return until(f"a line with {wanted} from {self.name}", search)
 
+    def wait(self) -> None:
+        until(f"the end of {self.name}", lambda: self.child.poll() is not None)
+
     def stop(self) -> None:
         self.child.terminate()
         try:
