@@ -79,13 +79,9 @@ import Testing
             let row = "| \(names) | `\(preset.spec)` |"
             #expect(page.contains(row), "docs/reference/detectors.md needs this row: \(row)")
         }
-        let pages = try Self.texts(in: "docs", ofType: "md")
-        let comparisons = pages.flatMap { $0.matches(of: /by that of each baseline: (fixed.*)/).map(\.output.1) }
-        #expect(!comparisons.isEmpty)
-        for line in comparisons {
-            let names = line.split(separator: ", ").compactMap { $0.split(separator: " ").first.map(String.init) }
-            #expect(names == DetectorRegistry.compared.map(\.name))
-        }
+        let quality = try String(contentsOf: Self.root.appending(path: "docs/explanation/quality.md"), encoding: .utf8)
+        let names = quality.matches(of: /\| `([a-z-]+)` \| \d/).map { String($0.output.1) }
+        #expect(names == DetectorRegistry.compared.map(\.name))
     }
 }
 
