@@ -5,7 +5,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-TOOLS = [f"tools/{name}" for name in ("setup", "build", "test", "commands", "pages", "package", "bench")]
+TOOLS = [f"tools/{name}" for name in ("setup", "build", "test", "compat", "commands", "pages", "package", "bench")]
 
 
 class Release(unittest.TestCase):
@@ -24,7 +24,7 @@ class Release(unittest.TestCase):
         return done.returncode, (done.stderr or done.stdout).splitlines()[-1].strip()
 
     def test_a_release_ends_with_the_command_that_keeps_it(self):
-        self.assertEqual(self.release("1.2.0"), (0, "tools/compat --add 1.2.0"))
+        self.assertEqual(self.release("1.2.0"), (0, "tools/compat --add 1.2.0 --phi .build/release/phi"))
 
     def test_work_in_progress_has_only_a_trial(self):
         self.assertIn("write '## 1.2.0'", self.release("1.2.0, not released yet")[1])
