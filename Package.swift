@@ -39,6 +39,7 @@ let base: [Target] = [
     .module(.base, "PlatformFoundation", folder: "Platform/Foundation"),
     .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
     .module(.base, "EventLoop", ["Basics", "CSodium", "CZeroMQ", "Platform", "ZeroMQ"]),
+    .module(.base, "Curl", ["Basics", "CCurl", "EventLoop"]),
     .module(.base, "ChildProcesses", ["Basics", "Platform", "PlatformFoundation"]),
 ]
 
@@ -47,6 +48,7 @@ let core: [Target] = [
     .module(.core, "PhiAccrual", ["Basics", "BinaryCoding", "CMath", "CPrefetch"], settings: .computing),
     .module(.core, "HeartbeatProtocol", ["Basics", "HeartbeatFormat", "PhiAccrual", "Platform", "PlatformFoundation"]),
     .module(.core, "Gossip", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual"], settings: .computing),
+    .module(.core, "Incidents", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual", .heap], settings: .computing),
     .module(.core, "Probes", ["PhiAccrual"]),
     // The files in `Network` are embedded.
     .target(
@@ -118,7 +120,7 @@ let services: [Target] = [
     .module(
         .services, "DetectorCluster",
         [
-            "CCurl", "DetectorService", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "PhiConfiguration",
+            "Curl", "DetectorService", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "PhiConfiguration",
             "Platform", "PlatformFoundation", "ReceivingService", .deque, .logging, .serviceLifecycle,
         ]),
     .module(

@@ -92,6 +92,8 @@ extension NoticeMessage: JSONObject {
         try fields.field("epoch", &place.epoch)
         try fields.field("explanation", &explanation)
         try fields.field("group", &group)
+        // Written only where there is one. A later version may know more kinds, and its notice must stay readable.
+        if incident != nil || Fields.self == JSONFieldReader.self { try? fields.field("incident", &incident) }
         try fields.field("key", &key)
         try fields.field("kind", &kind)
         try fields.field("labels", &labels)

@@ -316,6 +316,8 @@ public struct NoticeMessage: Hashable, Sendable {
     public var limit: String?
     /// The key that acted or was refused: the comment of its line in a role file, and its fingerprint.
     public var by: String?
+    /// Of `incident-opened`, `incident-changed`, and `incident-closed`: the incident.
+    public var incident: Incident?
     /// Further figures by name, such as `silence_seconds`.
     public var numbers: [String: Double] = [:]
     /// The event in sentences, for people.

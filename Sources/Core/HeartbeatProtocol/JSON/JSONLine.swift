@@ -57,6 +57,15 @@ struct JSONLine {
         bytes.append(UInt8(ascii: "]"))
     }
 
+    mutating func add(_ texts: [String]) {
+        bytes.append(UInt8(ascii: "["))
+        for (index, text) in texts.enumerated() {
+            if index > 0 { bytes.append(UInt8(ascii: ",")) }
+            add(text)
+        }
+        bytes.append(UInt8(ascii: "]"))
+    }
+
     mutating func addNull() { bytes += "null".utf8 }
     mutating func add(_ value: some FixedWidthInteger) { bytes += value.description.utf8 }
     mutating func add(_ value: Bool) { bytes += (value ? "true" : "false").utf8 }

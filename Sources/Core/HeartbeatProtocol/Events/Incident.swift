@@ -1,0 +1,139 @@
+/// One cause that needs a person: a node that is down, a rack, a group with too few nodes.
+///
+/// Its JSON keys are an interface. Its size is bounded, however many nodes it has.
+public struct Incident: Hashable, Sendable {
+    package static let maxNamedNodes = 100
+
+    package enum Kind: String, Hashable, Sendable, CaseIterable {
+        /// A node stays suspected. Nodes that name it as their `parent` belong to it.
+        case node
+        /// Most nodes with a label value, of a group, or of the whole fleet are down together.
+        case domain
+        /// A group has fewer trusted nodes than its `min_trusted`.
+        case group
+        /// Nodes restart or flap again and again.
+        case unstable
+        /// The observer cannot judge.
+        case blind
+    }
+
+    /// Why an incident ended. Only `recovered` says that the trouble is over.
+    package enum EndReason: String, Hashable, Sendable, CaseIterable {
+        case recovered
+        /// Its nodes said goodbye.
+        case left
+        /// Its nodes are no longer watched.
+        case forgotten
+        /// Its nodes are still down, and belong to other incidents.
+        case merged
+        /// The setting that it rested on was changed.
+        case reconfigured
+    }
+
+    /// The kind and 16 hexadecimal digits, such as `node-5f0c9a7be3d1a246`. It is never used again.
+    public package(set) var id = ""
+    /// What happens, in one sentence without a full stop; at the end, how it ended.
+    public package(set) var summary = ""
+    /// When the trouble began, which is before the incident opened.
+    public package(set) var began = Timestamp(unixNanoseconds: 0)
+    /// Nil while it is open.
+    public package(set) var ended: Timestamp?
+    /// Number of its nodes; at the end, as many as it had at most.
+    public package(set) var count = 0
+    /// The first 100 of them, as `group/name`.
+    public package(set) var nodes: [String] = []
+    /// Whether a pause covers it, so that nobody needs to act.
+    public package(set) var isSilenced = false
+
+    package var kind = Kind.node
+    /// Counts its published versions, from 1.
+    package var revision = 1
+    package var endReason: EndReason?
+    /// What it is about, for its whole life: `db/db-1`, `rack=2`, a group, `all`, or a cause of blindness.
+    package var subject = ""
+    /// The group that it is about; nil if it may have nodes of several. Fixed for its life.
+    package var group: String?
+    /// The name of the node that it is about, within that group. Fixed for its life.
+    package var node: String?
+    /// The labels that all its nodes had when it opened. Fixed for its life.
+    package var labels: [String: String] = [:]
+    /// The groups of all nodes that it ever had. Empty if there are none, or too many to list.
+    package var groups: [String] = []
+    /// By name, the label values of all nodes that it ever had. An empty list stands for too many values, and the name `*` for too
+    /// many names.
+    package var labelValues: [String: [String]] = [:]
+
+    package init() {}
+
+    /// Whether a receiver that selects nodes by these labels may have one in it. Once true, it stays true. A blind observer concerns
+    /// all receivers.
+    package func concerns(labels wanted: [String: String]) -> Bool {
+        kind == .blind
+            || wanted.allSatisfy { name, value in
+                (labelValues[name] ?? labelValues["*"]).map { $0.isEmpty || $0.contains(value) } ?? false
+            }
+    }
+
+    /// The same for a receiver that selects a group.
+    package func concerns(group: String) -> Bool { groups.isEmpty || groups.contains(group) }
+}
+
+/// A published version of an incident.
+package struct IncidentChange: Hashable, Sendable {
+    package enum Step: String, Hashable, Sendable, CaseIterable {
+        case opened, changed, closed
+
+        /// The code of its notice.
+        package var code: String { "incident-\(rawValue)" }
+    }
+    package var step: Step
+    package var incident: Incident
+
+    package init(_ step: Step, _ incident: Incident) { (self.step, self.incident) = (step, incident) }
+}
+
+extension EventMessage {
+    /// The notice names no node, so that it never outlasts a forgotten one in the event log.
+    ///
+    /// - Parameter place: Returns the position of an event with this topic.
+    package init(_ change: IncidentChange, at place: (FeedTopic) -> EventPosition) {
+        var notice = NoticeMessage()
+        notice.code = change.step.code
+        notice.group = change.incident.group
+        notice.incident = change.incident
+        notice.numbers = ["count": Double(change.incident.count)]
+        notice.explanation = "Incident \(change.step.rawValue): \(change.incident.summary)."
+        notice.place = place(notice.topic)
+        self = .notice(notice)
+    }
+}
+
+extension Incident: JSONObject, Codable {
+    mutating func visit<Fields: JSONFields>(_ fields: inout Fields) throws(Fields.Failure) {
+        try fields.field("began", &began)
+        try fields.field("count", &count)
+        try fields.field("end_reason", &endReason)
+        try fields.field("ended", &ended)
+        try fields.field("group", &group)
+        try fields.field("groups", &groups)
+        try fields.field("id", &id)
+        try fields.field("kind", &kind)
+        try fields.field("label_values", &labelValues)
+        try fields.field("labels", &labels)
+        try fields.field("node", &node)
+        try fields.field("nodes", &nodes)
+        try fields.field("revision", &revision)
+        try fields.field("silenced", &isSilenced)
+        try fields.field("subject", &subject)
+        try fields.field("summary", &summary)
+    }
+
+    public func encode(to encoder: any Encoder) throws { try JSONFieldEncoder.encode(self, to: encoder) }
+    public init(from decoder: any Decoder) throws {
+        self = try JSONFieldReader.read(from: decoder.container(keyedBy: JSONFieldKey.self))
+    }
+}
+
+extension Incident.Kind: JSONScalar {}
+extension Incident.EndReason: JSONScalar {}
+extension [String]: JSONScalar { func write(to line: inout JSONLine) { line.add(self) } }

@@ -1,0 +1,13 @@
+/// When incidents open.
+package struct IncidentSettings: Hashable, Sendable {
+    /// How long a node must stay suspected, or a group short of nodes.
+    package var after = Duration.seconds(10)
+    /// The level whose verdicts count; nil: the first.
+    package var level: String?
+    /// Names of the labels that may form a domain; nil: all. Groups always may.
+    package var domains: [String]?
+    /// By name of a group, how many of its nodes must be trusted.
+    package var minTrusted: [String: Int] = [:]
+
+    package init() {}
+}
