@@ -1,3 +1,4 @@
+import Curl
 import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
@@ -21,7 +22,10 @@ final class EtcdClient {
 
     /// - Parameter stop: Ends each wait.
     init(_ access: EtcdAccess, stop: WakeUp) {
-        (self.access, transfers, self.stop) = (access, HTTPTransfers(access), stop)
+        var settings = HTTPTransfers.Settings()
+        (settings.caFile, settings.certFile, settings.keyFile) = (access.caFile, access.certFile, access.keyFile)
+        settings.maxReceived = 256 << 20
+        (self.access, transfers, self.stop) = (access, HTTPTransfers(settings), stop)
     }
 
     var isStopped: Bool { stop.isSignalled }
@@ -78,7 +82,7 @@ final class EtcdClient {
         let transfer = transfers.begin("\(endpoint)/\(path)", body: body, headers: headers, timeout: Self.timeout)
         while transfer.outcome == nil { transfers.proceed(within: Self.timeout) }
         do throws(EtcdError.Reason) {
-            try transfer.outcome?.get()
+            try transfer.outcome?.mapError(EtcdError.Reason.init).get()
             let bytes = isStreamed ? transfer.received.prefix { $0 != UInt8(ascii: "\n") } : transfer.received[...]
             return try EtcdAnswer(bytes, isStreamed: isStreamed)
         } catch { throw self.error(error) }
@@ -159,12 +163,21 @@ final class EtcdClient {
                 changes += (answer.events ?? []).map { $0.kv.version(isDeleted: $0.type == "DELETE") }
             }
             if end == 0, let outcome = transfer.outcome {
-                try outcome.get()
+                try outcome.mapError(EtcdError.Reason.init).get()
                 throw .unreachable("it ended the watch")
             }
         } catch { throw self.error(error) }
         transfer.received.removeFirst(end)
         watch?.searched = transfer.received.count
         return changes.filter { $0.revision > after }
+    }
+}
+
+extension EtcdError.Reason {
+    fileprivate init(_ failure: HTTPTransfers.Failure) {
+        switch failure {
+        case .tls(let detail): self = .tls(detail)
+        case .unreachable(let detail): self = .unreachable(detail)
+        }
     }
 }

@@ -1,19 +1,37 @@
+import Basics
 import CCurl
 import EventLoop
-import PhiAccrual
-import PhiConfiguration
 
 /// HTTP requests of one thread, as transfers of libcurl that keep their connections. They proceed only within `proceed`.
-final class HTTPTransfers {
+///
+/// Redirects are not followed.
+package final class HTTPTransfers {
+    /// How to connect. The files are paths.
+    package struct Settings: Sendable {
+        package var caFile: String?
+        package var certFile: String?
+        package var keyFile: String?
+        /// Whether `https_proxy` and the related variables apply.
+        package var usesProxy = false
+        /// A transfer fails if more bytes wait in it. Nil: answers are read and discarded.
+        package var maxReceived: Int?
+
+        package init() {}
+    }
+    package enum Failure: Error, Hashable, Sendable {
+        /// The text may name the host.
+        case tls(String)
+        case unreachable(String)
+    }
     /// A request, and what has arrived of its answer. It is cancelled when its last reference ends.
-    final class Transfer {
-        var received: [UInt8] = []
+    package final class Transfer {
+        package var received: [UInt8] = []
         /// Nil while it runs.
-        fileprivate(set) var outcome: Result<Void, EtcdError.Reason>?
+        package fileprivate(set) var outcome: Result<Void, Failure>?
         fileprivate let easy = curl_easy_init()
         fileprivate var headers: UnsafeMutablePointer<curl_slist>?
         fileprivate let errorText = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
-        private let owner: HTTPTransfers
+        fileprivate let owner: HTTPTransfers
 
         fileprivate init(of owner: HTTPTransfers) {
             self.owner = owner
@@ -25,23 +43,34 @@ final class HTTPTransfers {
             curl_slist_free_all(headers)
             errorText.deallocate()
         }
+
+        /// The status of the answer; 0 before it has arrived.
+        package var status: Int { number(CURLINFO_RESPONSE_CODE) }
+        /// What the header `Retry-After` asks for, in seconds or as a date.
+        package var retryAfter: Duration? {
+            let seconds = number(CURLINFO_RETRY_AFTER)
+            return seconds > 0 ? .seconds(seconds) : nil
+        }
+        private func number(_ info: CURLINFO) -> Int {
+            var value = 0
+            phi_curl_get(easy, info, &value)
+            return value
+        }
     }
     private let handle: UnsafeMutableRawPointer?
-    private let access: EtcdAccess
-    /// Maximum number of bytes that wait in a transfer.
-    private static let maxReceived = 256 << 20
+    private let settings: Settings
     private static let initialisation = curl_global_init(Int(CURL_GLOBAL_ALL))
 
-    init(_ access: EtcdAccess) {
+    package init(_ settings: Settings) {
         _ = Self.initialisation
-        (self.access, handle) = (access, curl_multi_init())
+        (self.settings, handle) = (settings, curl_multi_init())
     }
     deinit { curl_multi_cleanup(handle) }
 
     /// - Parameters:
     ///   - body: Nil for GET.
     ///   - timeout: Nil for a stream.
-    func begin(_ url: String, body: [UInt8]?, headers: [String], timeout: Duration?) -> Transfer {
+    package func begin(_ url: String, body: [UInt8]?, headers: [String], timeout: Duration?) -> Transfer {
         let transfer = Transfer(of: self)
         let easy = transfer.easy
         transfer.headers = (headers + ["Expect:"]).reduce(nil) { curl_slist_append($0, $1) }
@@ -49,11 +78,11 @@ final class HTTPTransfers {
         phi_curl_set_pointer(easy, CURLOPT_ERRORBUFFER, transfer.errorText)
         phi_curl_set_pointer(easy, CURLOPT_PRIVATE, Unmanaged.passUnretained(transfer).toOpaque())
         for case (let option, let text?) in [
-            (CURLOPT_URL, url), (CURLOPT_PROXY, ""), (CURLOPT_CAINFO, access.caFile),
-            (CURLOPT_SSLCERT, access.certFile), (CURLOPT_SSLKEY, access.keyFile),
+            (CURLOPT_URL, url), (CURLOPT_PROXY, settings.usesProxy ? nil : ""), (CURLOPT_CAINFO, settings.caFile),
+            (CURLOPT_SSLCERT, settings.certFile), (CURLOPT_SSLKEY, settings.keyFile),
         ] { phi_curl_set_pointer(easy, option, text) }
         // Otherwise the system's authorities would be trusted, too.
-        if access.caFile != nil { phi_curl_set_pointer(easy, CURLOPT_CAPATH, nil) }
+        if settings.caFile != nil { phi_curl_set_pointer(easy, CURLOPT_CAPATH, nil) }
         for (option, value) in [
             (CURLOPT_NOSIGNAL, 1), (CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1),
             (CURLOPT_TCP_KEEPALIVE, 1), (CURLOPT_TCP_KEEPIDLE, 3), (CURLOPT_TCP_KEEPINTVL, 1),
@@ -69,8 +98,9 @@ final class HTTPTransfers {
             { bytes, size, count, context in
                 guard let bytes, let context else { return 0 }
                 let transfer = Unmanaged<Transfer>.fromOpaque(context).takeUnretainedValue()
+                guard let maxReceived = transfer.owner.settings.maxReceived else { return size * count }
                 transfer.received += UnsafeRawBufferPointer(start: bytes, count: size * count)
-                return transfer.received.count > HTTPTransfers.maxReceived ? 0 : size * count  // 0 ends the transfer
+                return transfer.received.count > maxReceived ? 0 : size * count  // 0 ends the transfer
             }, Unmanaged.passUnretained(transfer).toOpaque())
         if curl_multi_add_handle(handle, easy) != CURLM_OK {
             transfer.outcome = .failure(.unreachable("out of memory"))
@@ -79,7 +109,7 @@ final class HTTPTransfers {
     }
 
     /// Waits until a transfer can proceed, a signal comes, or the time is over, and then sends and receives what it can.
-    func proceed(within time: Duration, orOn signals: [WakeUp] = []) {
+    package func proceed(within time: Duration, orOn signals: [WakeUp] = []) {
         var files = signals.map { curl_waitfd(fd: $0.fileDescriptor, events: Int16(CURL_WAIT_POLLIN), revents: 0) }
         var running: Int32 = 0
         curl_multi_poll(
@@ -96,7 +126,7 @@ final class HTTPTransfers {
         }
     }
 
-    private static func reason(_ code: CURLcode, _ detail: String) -> EtcdError.Reason {
+    private static func reason(_ code: CURLcode, _ detail: String) -> Failure {
         let tls = [
             CURLE_SSL_CONNECT_ERROR, CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CERTPROBLEM, CURLE_SSL_CACERT_BADFILE,
         ]
