@@ -6,6 +6,7 @@ extension ControlFrame {
         switch request {
         case .events(let query): self.init(id: id, query)
         case .history(let request): self.init(id: id, request)
+        case .incidents: self.init(id: id, do: .incidents)
         case .detector(let request): self.init(id: id, request)
         }
     }

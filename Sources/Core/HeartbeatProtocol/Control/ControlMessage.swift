@@ -320,6 +320,10 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var httpFailure: String?
     /// Nil from a detector before version 0.2.
     public var security: SecurityStatus?
+    /// Number of open incidents. Nil from a detector before version 0.3.
+    public var openIncidents: Int?
+    /// The receivers of notifications; nil without any.
+    public var receivers: [ReceiverStatus]?
     /// How many scopes have their own policies.
     public struct Overrides: Codable, Hashable, Sendable {
         /// Number of groups.
@@ -363,10 +367,13 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         cluster = try object.decodeIfPresent(ClusterStatus.self, forKey: .cluster)
         httpFailure = try object.decodeIfPresent(String.self, forKey: .httpFailure)
         security = try object.decodeIfPresent(SecurityStatus.self, forKey: .security)
+        openIncidents = try object.decodeIfPresent(Int.self, forKey: .openIncidents)
+        receivers = try object.decodeIfPresent([ReceiverStatus].self, forKey: .receivers)
     }
     private enum CodingKeys: String, CodingKey {
         case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
-        case security, cluster
+        case security, cluster, receivers
+        case openIncidents = "open_incidents"
         case stateStore = "state_store"
         case httpFailure = "http_failure"
         case uptimeSeconds = "uptime_seconds"

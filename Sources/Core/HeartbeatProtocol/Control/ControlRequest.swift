@@ -5,6 +5,7 @@ import PhiAccrual
 package enum ControlRequest: Hashable, Sendable {
     case events(EventQuery)
     case history(HistoryRequest)
+    case incidents
     case detector(DetectorRequest)
 
     /// Maximum number of items per answer, so that a long answer never delays events.
@@ -170,7 +171,7 @@ extension ControlFrame.Action {
     /// The fields that `request()` reads for it, besides `id` and `do`.
     package var fields: [String] {
         switch self {
-        case .status: []
+        case .status, .incidents: []
         case .nodes: ["node", "nodes", "group", "labels", "state", "fields", "cursor", "limit"]
         case .overview: ["nodes", "group", "labels", "order", "limit"]
         case .groups: ["cursor", "limit"]
@@ -214,6 +215,7 @@ extension ControlFrame {
         case .events: return .events(query(.all))
         case .snapshot: return .events(query(.snapshot))
         case .history: return .history(try historyRequest())
+        case .incidents: return .incidents
         case .explain: return .detector(.explain(try identity()))
         case .tune: return .detector(try tuning())
         case .whatIf:

@@ -303,6 +303,7 @@ struct EventPublisher: ~Copyable {
             case .events(let query):
                 received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
             case .history(let request): answer(request, to: received.sink)
+            case .incidents: throw .tooManyRequests
             case .detector(let request):
                 try forward(request, received.sink)
                 if received.sender == nil { operatorLog.log(request, from: received.address) }

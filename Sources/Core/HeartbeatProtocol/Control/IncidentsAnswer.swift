@@ -1,0 +1,39 @@
+/// Answer to `incidents`.
+package struct IncidentsAnswer: Codable, Hashable, Sendable {
+    /// The oldest first.
+    package var open: [Incident]
+    /// Those that ended last, in the order of their ends.
+    package var closed: [Incident]
+
+    package init(open: [Incident], closed: [Incident]) { (self.open, self.closed) = (open, closed) }
+}
+
+/// How the notifications of one receiver fare. It contains no secret.
+public struct ReceiverStatus: Codable, Hashable, Sendable {
+    /// Its `name` in the configuration, or one that is made of its kind.
+    public var name: String
+    /// Such as `webhook` or `alertmanager`.
+    public var kind: String
+    /// Number of messages that wait for it.
+    public var pending = 0
+    /// Number of requests that it accepted since the detector started.
+    public var sent = 0
+    /// Number of attempts that failed.
+    public var failed = 0
+    /// Number of ended incidents that it will not learn of, because too many waited.
+    public var dropped = 0
+    /// Why the last attempt failed; nil while it works.
+    public var failure: String?
+    /// Nil while it works.
+    public var failingSince: Timestamp?
+    /// When it last accepted a request; nil before the first.
+    public var lastSent: Timestamp?
+
+    package init(name: String, kind: String) { (self.name, self.kind) = (name, kind) }
+
+    private enum CodingKeys: String, CodingKey {
+        case name, kind, pending, sent, failed, dropped, failure
+        case failingSince = "failing_since"
+        case lastSent = "last_sent"
+    }
+}
