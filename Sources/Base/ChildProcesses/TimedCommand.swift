@@ -1,7 +1,6 @@
 import Basics
 import Dispatch
 import Platform
-import PlatformFoundation
 import Synchronization
 
 /// A program that runs once per input, with a time limit.
@@ -52,13 +51,15 @@ package struct TimedCommand: Sendable {
     ///   - input: The command's standard input. The command may ignore it.
     ///   - environment: Variables in addition to our own environment.
     ///   - group: Can end the command before its time.
+    ///   - output: Receives its output in place of our standard error.
     package func run(
-        input: [UInt8] = [], environment: [String: String] = [:], in group: RunningCommands? = nil
+        input: [UInt8] = [], environment: [String: String] = [:], in group: RunningCommands? = nil,
+        output: CommandOutput? = nil
     ) -> Ending {
         let process: CommandProcess
         do throws(CannotRun) {
             process = try (group ?? RunningCommands()).start { () throws(CannotRun) in
-                CommandProcess(try start(input, environment), isProbe: isProbe)
+                CommandProcess(try start(input, environment, output), isProbe: isProbe)
             }
         } catch {
             return .notStarted(reason: error.reason)
@@ -72,6 +73,7 @@ package struct TimedCommand: Sendable {
         timer.resume()
         defer { timer.cancel() }
         let (status, wasSignalled) = process.waitForEnd()
+        output?.drain()
         // A probe may have succeeded just before.
         if wasSignalled, !isProbe || status != .exited(0) { return .overtime(timeLimit) }
         return switch status {
@@ -84,50 +86,46 @@ package struct TimedCommand: Sendable {
     /// end would otherwise wait for the other processes that have the pipe open.
     private static let starting = Mutex(())
 
-    private func start(_ input: [UInt8], _ environment: [String: String]) throws(CannotRun) -> pid_t {
+    private func start(_ input: [UInt8], _ environment: [String: String], _ output: CommandOutput?) throws(CannotRun)
+        -> pid_t
+    {
         try Self.starting.withLock { _ throws(CannotRun) in
             let inputEnd = try readingEnd(of: input)
             defer { close(inputEnd) }
             let nothing = isProbe ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1
             defer { if nothing >= 0 { close(nothing) } }
             return try startGroupLeader(
-                arguments, adding: environment, input: inputEnd, output: nothing >= 0 ? nothing : STDERR_FILENO)
+                arguments, adding: environment, input: inputEnd,
+                output: nothing >= 0 ? nothing : output?.descriptor ?? STDERR_FILENO)
         }
     }
 
-    /// The read end of a pipe that already contains all of `bytes`, so no thread has to stay to write them. Many events do not fit in
-    /// a pipe, and go through a file without a name.
+    /// The read end of a pipe with `bytes`. A thread writes what does not fit at once: a file would need a writable folder with room.
     private func readingEnd(of bytes: [UInt8]) throws(CannotRun) -> Int32 {
         let ends = try PipeEnds()
         _ = fcntl(ends.writing, F_SETFL, O_NONBLOCK)
-        defer { close(ends.writing) }
-        guard write(ends.writing, bytes, bytes.count) == bytes.count else {
-            close(ends.reading)
-            return try unnamedFile(with: bytes)
+        let rest = Array(bytes.dropFirst(max(0, write(ends.writing, bytes, bytes.count))))
+        guard !rest.isEmpty else {
+            close(ends.writing)
+            return ends.reading
         }
+        let (thread, code) = SystemThread.start(name: "phi-input") {
+            // The command need not read its input.
+            var signals = sigset_t()
+            sigemptyset(&signals)
+            sigaddset(&signals, SIGPIPE)
+            pthread_sigmask(SIG_BLOCK, &signals, nil)
+            _ = writeAll(rest, to: ends.writing)
+            close(ends.writing)
+        }
+        guard let thread else {
+            close(ends.reading)
+            close(ends.writing)
+            throw CannotRun(path: arguments.first ?? "", code: code)
+        }
+        thread.detach()
         return ends.reading
     }
-
-    private func unnamedFile(with bytes: [UInt8]) throws(CannotRun) -> Int32 {
-        var path = Array((ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp").utf8CString.dropLast())
-        path += Array("/phi-events-XXXXXX".utf8CString)
-        let file = mkstemp(&path)
-        guard file >= 0 else {
-            throw CannotRun(
-                path: program, reason: "cannot create a file for its input: \(String(cString: strerror(errno)))")
-        }
-        unlink(path)
-        _ = fcntl(file, F_SETFD, FD_CLOEXEC)
-        if let code = writeAll(bytes, to: file) {
-            close(file)
-            throw CannotRun(
-                path: program, reason: "cannot write a file for its input: \(String(cString: strerror(code)))")
-        }
-        lseek(file, 0, SEEK_SET)
-        return file
-    }
-
-    private var program: String { arguments.first ?? "" }
 }
 
 /// The commands that a program has started and that have not ended.

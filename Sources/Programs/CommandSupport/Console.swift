@@ -1,4 +1,6 @@
+import Basics
 import Platform
+import Synchronization
 
 /// Output for people and programs: results on standard output, everything else on standard error.
 package enum Console {
@@ -7,19 +9,38 @@ package enum Console {
     /// Whether to use colour: on a terminal, unless the user turned it off with NO_COLOR (no-color.org).
     package static var isColourful: Bool { isTerminal && (getenv("NO_COLOR").map { $0.pointee == 0 } ?? true) }
 
+    private static let mayBlock = Atomic(true)
+
+    /// For a program whose work matters more than its output. From now on, `print` and `note` neither wait for a reader nor end
+    /// the program. Lines that cannot be written are dropped and counted.
+    package static func neverBlock() { mayBlock.store(false, ordering: .relaxed) }
+
     /// Prints one line of results, unbuffered: a reader of the pipe may be waiting for it.
     package static func print(_ line: String) { print(Array(line.utf8)) }
     package static func print(_ line: [UInt8]) {
+        guard mayBlock.load(ordering: .relaxed) else {
+            return QueuedOutput.results.write(line + [UInt8(ascii: "\n")], reportDropped: noteDroppedResults)
+        }
         if let code = write(line + [UInt8(ascii: "\n")], to: STDOUT_FILENO) {
             if code == EPIPE { exit(128 + SIGPIPE) }  // the status of a program that the signal ended
             error("cannot write to standard output: \(String(cString: strerror(code)))")
             exit(2)
         }
     }
+    static func noteDroppedResults(_ count: Int) {
+        note("dropped \(counted(count, "line")), because standard output was not read or could not be written")
+    }
     /// Clears the terminal.
     package static func clear() { write(Array("\u{1B}[H\u{1B}[2J".utf8), to: STDOUT_FILENO) }
     /// Prints a message on standard error.
-    package static func note(_ line: String) { write(Array((line + "\n").utf8), to: STDERR_FILENO) }
+    package static func note(_ line: String) { passOn(Array((line + "\n").utf8)) }
+    /// Writes text to standard error as it is.
+    package static func passOn(_ text: [UInt8]) {
+        guard !mayBlock.load(ordering: .relaxed) else { return _ = write(text, to: STDERR_FILENO) }
+        QueuedOutput.messages.write(text) {
+            note("dropped \(counted($0, "message")), because standard error was not read or could not be written")
+        }
+    }
     /// Whether standard error is a terminal, so that progress is worth showing.
     package static var showsProgress: Bool { isatty(STDERR_FILENO) == 1 }
     /// Overwrites the progress line; an empty text clears it.
