@@ -19,8 +19,12 @@ package struct EventFilter: Hashable, Sendable {
     }
 
     package func admits(_ message: EventMessage) -> Bool {
-        guard concerns(message), kinds.isEmpty || kinds.contains(message.kind) else { return false }
+        let hasKind = kinds.isEmpty || kinds.contains(message.kind) || kinds.contains(.incident) && message.isOfIncident
+        guard hasKind, concerns(message) else { return false }
         guard case .transition(let transition) = message else { return from.isEmpty && to.isEmpty }
+        // The suspicion of a node with fewer than three heartbeats ends in `learning`. That is its recovery.
+        let isYoungRecovery = transition.from == .suspected && transition.to == .learning
+        if isYoungRecovery, from.contains(.suspected), to.contains(.trusted) { return true }
         return (from.isEmpty || from.contains(transition.from)) && (to.isEmpty || to.contains(transition.to))
     }
 
@@ -33,5 +37,12 @@ package struct EventFilter: Hashable, Sendable {
         case .notice(let notice):
             levels.isEmpty && nodes.contains(group: notice.group, node: notice.node, labels: notice.labels)
         }
+    }
+}
+
+extension EventMessage {
+    /// Whether it says that an incident opened, changed, or closed.
+    package var isOfIncident: Bool {
+        if case .notice(let notice) = self { notice.code.hasPrefix("incident-") } else { false }
     }
 }

@@ -9,7 +9,8 @@ public enum EventMessage: Hashable, Sendable {
     /// Something else happened, such as a hold or a change of policy.
     case notice(NoticeMessage)
 
-    package enum Kind: String, Hashable, Sendable, CaseIterable { case transition, notice, hold, tune }
+    /// `incident` is only for filters: it selects some of the notices.
+    package enum Kind: String, Hashable, Sendable, CaseIterable { case transition, notice, hold, tune, incident }
     package var kind: Kind {
         switch self {
         case .transition: .transition
