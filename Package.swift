@@ -62,7 +62,13 @@ let clients: [Target] = [
     .module(.clients, "PhiClient", ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "ZeroMQ"], settings: .computing),
     .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .serviceLifecycle]),
     .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle]),
-    .module(.clients, "EventHooks", ["ChildProcesses", "HeartbeatProtocol", "PhiClient", "Platform"]),
+    .module(.clients, "EventHooks", ["ChildProcesses", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "Platform"]),
+    .module(
+        .clients, "Notifications",
+        [
+            "Basics", "ChildProcesses", "CSodium", "Curl", "EventLoop", "HeartbeatProtocol", "Incidents", "PhiAccrual",
+            "Platform", "PlatformFoundation",
+        ]),
     .module(
         .clients, "LoadGenerator", ["EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ZeroMQ"]),
 ]
@@ -99,7 +105,10 @@ let services: [Target] = [
     // Not `Configuration`: swift-configuration has a module of that name, and many packages depend on it.
     .module(
         .services, "PhiConfiguration",
-        ["HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Platform", "Probes", "Roles", "ZeroMQ", .yams]),
+        [
+            "HeartbeatProtocol", "Incidents", "NetworkProfiles", "PhiAccrual", "Platform", "Probes", "Roles", "ZeroMQ",
+            .yams,
+        ]),
     .module(
         .services, "StateStore",
         ["BinaryCoding", "CZlib", "HeartbeatProtocol", "PhiAccrual", "Platform", .deque, .grdb]),
@@ -220,7 +229,8 @@ let tests: [Target] = [
     .tests(
         .services, "DetectorServiceTests",
         [
-            "DetectorService", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatPublisherLifecycle",
+            "ArrivalReport", "BinaryCoding", "DetectorService", "Evaluation", "EventLoop", "HeartbeatProtocol",
+            "HeartbeatPublisher", "HeartbeatPublisherLifecycle",
             "PhiAccrual", "PhiClient", "PhiClientLifecycle", "PhiConfiguration", "Platform", "ReceivingService",
             "Recordings", "Roles", "StateStore", "TestSupport", "ZeroMQ", .logging, .serviceLifecycle,
         ]),

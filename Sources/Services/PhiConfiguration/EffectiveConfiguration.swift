@@ -75,11 +75,15 @@ struct ConfigurationText {
         let expected = Dictionary(grouping: builder.configuration.expected, by: \.group)
         let locations = Dictionary(builder.expected.map { ($0.node, $0.location) }) { first, _ in first }
         let overridden = overrides.keys.compactMap { if case .group(let name) = $0 { name } else { nil } }
-        let groups = Set(overridden + expected.keys + builder.groupSettings.keys).sorted()
+        let groups = Set(overridden).union(expected.keys).union(builder.groupSettings.keys).union(
+            builder.minTrusted.keys)
         if !groups.isEmpty { lines.append("groups:") }
-        for group in groups {
+        for group in groups.sorted() {
             lines.append("  \(group.asYAML):")
             lines += builder.yaml(ofGroup: group).map { "    \($0)" }
+            if let count = configuration.incidents.minTrusted[group], let location = builder.minTrusted[group] {
+                add(depth: 2, "min_trusted", "\(count)", location.description)
+            }
             addPolicies(for: .group(group))
             guard let nodes = expected[group] else { continue }
             lines.append("    expect:")

@@ -1,3 +1,4 @@
+import Incidents
 import NetworkProfiles
 import PhiAccrual
 import Roles
@@ -36,6 +37,8 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var suspicion = Suspicion()
     /// What groups have instead of the settings above, by name.
     package var groups: [String: GroupSettings] = [:]
+    /// With the `min_trusted` of groups.
+    package var incidents = IncidentSettings()
     /// The folder of the state store; nil persists nothing.
     package var state: String?
     /// Where all inputs of the detector are recorded; nil records nothing.

@@ -43,7 +43,9 @@ import Testing
         change.scope = .local
         let message = EventMessage.transition(change)
         #expect(try names(in: ["Fields of all events", "Fields of transitions"]) == keys(of: message))
-        let notice = EventMessage.notice(NoticeMessage(.stopped, at: place))
+        let notice = EventMessage(IncidentChange(.opened, Incident())) { _ in place }
+        let incident = try JSONSerialization.jsonObject(with: Data(WireJSON.encode(Incident())))
+        #expect(try names(in: ["Fields of incidents"]) == Set(#require(incident as? [String: Any]).keys))
         #expect(try names(in: ["Fields of all events", "Fields of notices"]) == keys(of: notice))
     }
 
@@ -73,9 +75,10 @@ import Testing
         let holds: [HoldChange.Phase] = [.begins, .released, .expired, .omitted]
         let codes =
             notices.map { NoticeMessage($0, at: `An event as JSON`.place).code } + Notice.Code.allCases.map(\.rawValue)
-            + holds.map(\.rawValue)
+            + holds.map(\.rawValue) + IncidentChange.Step.allCases.map(\.code)
         let sections = [
-            "Notices about a node", "Notices about groups", "Notices about the detector", "Holds", "Policy changes",
+            "Notices about a node", "Notices about groups", "Notices about incidents", "Notices about the detector",
+            "Holds", "Policy changes",
         ]
         #expect(try names(in: sections) == Set(codes))
     }

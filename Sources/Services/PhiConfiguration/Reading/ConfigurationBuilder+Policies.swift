@@ -25,12 +25,13 @@ extension ConfigurationBuilder {
             let path = "groups.\(name)"
             entries(
                 of: entry.value, path, expected: "a mapping with keys such as levels and expect",
-                keys: ["levels", "expect"] + ConfigurationKey.ofGroups.map(\.name)
+                keys: ["levels", "expect", "min_trusted"] + ConfigurationKey.ofGroups.map(\.name)
             ) {
                 builder, key, value in
                 switch key {
                 case "levels": builder.parseOverrides(value, "\(path).levels", for: .group(name))
                 case "expect": builder.parseExpected(value, "\(path).expect", group: name)
+                case "min_trusted": builder.parseMinTrusted(value, "\(path).min_trusted", group: name)
                 default:
                     guard let key = ConfigurationKey.ofGroups.first(where: { $0.name == key }) else { return }
                     builder.groupSettings[name, default: []].append(GroupSetting(key: key, value: value))

@@ -31,6 +31,8 @@ struct ConfigurationBuilder {
     var expected: [(node: NodeIdentity, location: SourceLocation)] = []
     /// By the name of the group.
     var groupSettings: [String: [GroupSetting]] = [:]
+    /// Where each group's `min_trusted` was set.
+    var minTrusted: [String: SourceLocation] = [:]
     /// Endpoints by key. Their key's check runs after all sources are parsed.
     var endpoints: [String: [(endpoint: Endpoint, location: SourceLocation)]] = [:]
     /// Where each name of version 0.1.0 was used first.

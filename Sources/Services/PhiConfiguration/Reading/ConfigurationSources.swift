@@ -45,7 +45,7 @@ package struct ConfigurationSources: Sendable {
         return EffectiveConfiguration(
             builder,
             warnings: warnings + builder.formerNameWarnings + builder.configuration.policies.warnings
-                + builder.configuration.limits.warnings)
+                + builder.configuration.limits.warnings + builder.configuration.incidentWarnings)
     }
 
     /// Checks the options alone, each by itself.

@@ -1,0 +1,106 @@
+import Incidents
+import PhiAccrual
+
+extension ConfigurationKey {
+    static let incidents = ConfigurationKey(
+        "incidents",
+        .mapping([
+            .init(
+                "incidents.after",
+                .text(
+                    \.incidents.after, expected: "a duration from 0s to 30d",
+                    parse: { text in
+                        let time = try Duration(parsing: text)
+                        guard time >= .zero, time <= .seconds(30 * 86_400) else { throw Unexpected() }
+                        return time
+                    }, notation: \.notation),
+                meaning: "How long a node must stay suspected, or a group below `min_trusted`, until an incident opens."
+            ),
+            .init(
+                "incidents.level",
+                .automatic(
+                    \.incidents.level, expected: "the name of a level, or auto", parse: { $0 }, notation: { $0 }),
+                meaning: "The level whose suspicions count. `auto`: the first."),
+            .init(
+                "incidents.domains", .domains,
+                meaning:
+                    "Names of the labels that can form a domain, such as `[zone, rack]`. `auto`: all. Groups always can."
+            ),
+        ]).checking { builder, _, _ in builder.finishIncidents() },
+        reload: .incidents, meaning: "When [incidents](../explanation/incidents.md) open.")
+}
+
+extension ValueCodec {
+    fileprivate static let domains = ValueCodec(
+        parse: { builder, value, path in
+            if case .text("auto") = value.content {
+                return builder.set(path, \.incidents.domains, nil, at: value.location)
+            }
+            guard let items = builder.items(of: value, path, expected: "auto, or a list of label names") else { return }
+            for (name, location) in items where name.isEmpty || name.contains(where: { "=,".contains($0) }) {
+                builder.report(
+                    location,
+                    "\"\(name.escapingControls)\" is not the name of a label: write, for example, [zone, rack]")
+            }
+            builder.set(path, \.incidents.domains, items.map(\.text), at: value.location)
+        },
+        print: { text, path in
+            guard let names = text.configuration.incidents.domains else { return text.add(path, "auto") }
+            text.add(path, list: names)
+        }, isEqual: { $0.incidents.domains == $1.incidents.domains }, standard: "auto")
+}
+
+extension ReloadRule {
+    fileprivate static let incidents = ReloadRule.applied { new, reload in
+        let running = reload.configuration
+        var settings = new.incidents
+        // New levels need a restart, and no incident would open at a level that does not run.
+        if let level = settings.level, running.policies.level(named: level) == nil {
+            reload.refused.append(
+                "incidents.level is \(level.escapingControls), a level that needs a restart: the old value stays in effect"
+            )
+            settings.level = running.incidents.level
+        }
+        guard settings != running.incidents else { return }
+        reload.configuration.incidents = settings
+        reload.applied.append("settings of incidents changed")
+    }
+}
+
+extension ConfigurationBuilder {
+    mutating func parseMinTrusted(_ value: RawValue, _ path: String, group: String) {
+        let expected = "a whole number from 0 to \(Int32.max)"
+        guard let text = text(of: value, path, expected: expected) else { return }
+        guard let count = Int32(text), count >= 0 else { return report(value, path, expected: expected) }
+        refusePattern(group, at: value.location)
+        configuration.incidents.minTrusted[group] = count > 0 ? Int(count) : nil
+        minTrusted[group] = count > 0 ? value.location : nil
+    }
+
+    fileprivate mutating func finishIncidents() {
+        guard !hasBrokenLevels, let level = configuration.incidents.level, let location = locations["incidents.level"],
+            configuration.policies.level(named: level) == nil
+        else { return }
+        report(
+            location,
+            "unknown level \"\(level.escapingControls)\": \(level.suggestion(from: configuration.levels.map(\.name)))")
+    }
+}
+
+extension ServiceConfiguration {
+    private var watchesAllNodes: Bool { shard == .whole && cluster.name == nil }
+
+    /// A detector that watches a share of the nodes cannot count those of a group. A reader of all shares can.
+    package var incidentsOfDetector: IncidentSettings {
+        var settings = incidents
+        if !watchesAllNodes { settings.minTrusted = [:] }
+        return settings
+    }
+
+    var incidentWarnings: [String] {
+        guard incidentsOfDetector != incidents else { return [] }
+        return [
+            "min_trusted has no effect in a detector that watches a share of the nodes: use it with 'phi watch --notify'"
+        ]
+    }
+}
