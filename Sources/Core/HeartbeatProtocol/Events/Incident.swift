@@ -30,7 +30,7 @@ public struct Incident: Hashable, Sendable {
         case reconfigured
     }
 
-    /// The kind and 16 hexadecimal digits, such as `node-5f0c9a7be3d1a246`. It is never used again.
+    /// The kind and 16 hexadecimal digits, such as `node-5f0c9a7be3d1a246`. It depends on no label.
     public package(set) var id = ""
     /// What happens, in one sentence without a full stop; at the end, how it ended.
     public package(set) var summary = ""
@@ -38,7 +38,7 @@ public struct Incident: Hashable, Sendable {
     public package(set) var began = Timestamp(unixNanoseconds: 0)
     /// Nil while it is open.
     public package(set) var ended: Timestamp?
-    /// Number of its nodes; at the end, as many as it had at most.
+    /// Number of its nodes. The end repeats the last one that was published.
     public package(set) var count = 0
     /// The first 100 of them, as `group/name`.
     public package(set) var nodes: [String] = []

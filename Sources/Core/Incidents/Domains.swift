@@ -1,0 +1,145 @@
+import PhiAccrual
+
+/// Sets of nodes that can fail together, with their counts: the fleet, each group, and each label value.
+struct Domains: Sendable {
+    typealias ID = Int32
+    static let fleet: ID = 0
+    private static let maxLabelsPerNode = 16
+    /// Further label values form no domain.
+    private static let maxLabelValues = 250_000
+    /// How long a node that changed a label still counts for the old value.
+    private static let memoryOfRelabelling = Duration.seconds(3600)
+
+    enum Key: Hashable {
+        case fleet
+        case group(String)
+        case label(name: String, value: String)
+    }
+
+    struct Domain {
+        var key: Key
+        /// Nodes that are up or down; not those that left.
+        fileprivate(set) var watched: Int32 = 0
+        /// Trusted or learning, and not paused: a paused node may be down unnoticed.
+        fileprivate(set) var up: Int32 = 0
+        fileprivate(set) var down: Set<Fleet.Slot> = []
+        fileprivate var references: Int32 = 0
+        fileprivate var relabelled: Int32 = 0
+        fileprivate var relabelledUntil = Instant(nanoseconds: .min)
+
+        var isMostlyDown: Bool { down.count > up }
+
+        /// Nodes that speak against a common cause. These include nodes that now have another value: in the last step of a rolling
+        /// deploy, all that remain with the old version are down.
+        func exceptions(at now: Instant) -> Int { Int(up) + (now < relabelledUntil ? Int(relabelled) : 0) }
+    }
+
+    private var domains = [Domain(key: .fleet, references: 1)]
+    private var ids: [Key: ID] = [.fleet: Domains.fleet]
+    private var free: [ID] = []
+    private var valueCounts: [String: Int] = [:]
+    private var labelValues = 0
+
+    subscript(id: ID) -> Domain { domains[Int(id)] }
+
+    var count: Int { ids.count }
+
+    /// The number of values of a label.
+    func values(of name: String) -> Int { valueCounts[name] ?? 0 }
+
+    /// Keeps a domain until it is released.
+    mutating func retain(_ key: Key) -> ID {
+        let id = ids[key] ?? add(key)
+        domains[Int(id)].references += 1
+        return id
+    }
+
+    /// Retains the domains of a node.
+    ///
+    /// - Parameter names: The labels that may form a domain; nil: all.
+    mutating func retain(group: String, labels: [String: String], names: [String]?) -> [ID] {
+        var retained = [retain(.fleet), retain(.group(group))]
+        let allowed = labels.filter { names?.contains($0.key) ?? true }.sorted { $0.key < $1.key }
+        for (name, value) in allowed.prefix(Self.maxLabelsPerNode) {
+            let key = Key.label(name: name, value: value)
+            if labelValues < Self.maxLabelValues || ids[key] != nil { retained.append(retain(key)) }
+        }
+        return retained
+    }
+
+    mutating func release(_ id: ID) {
+        domains[Int(id)].references -= 1
+        guard self[id].references == 0 else { return }
+        if case .label(let name, _) = self[id].key {
+            labelValues -= 1
+            valueCounts[name] = values(of: name) > 1 ? values(of: name) - 1 : nil
+        }
+        ids[self[id].key] = nil
+        domains[Int(id)] = Domain(key: .fleet)
+        free.append(id)
+    }
+
+    /// - Parameter sign: 1 adds the node to the counts of its domains, and -1 removes it.
+    mutating func count(_ node: Fleet.Node, in slot: Fleet.Slot, sign: Int32) {
+        for index in node.domains.lazy.map(Int.init) where node.verdict != .left {
+            domains[index].watched += sign
+            if !node.isDown {
+                if !node.isPaused { domains[index].up += sign }
+            } else if sign > 0 {
+                domains[index].down.insert(slot)
+            } else {
+                domains[index].down.remove(slot)
+                if domains[index].down.isEmpty { domains[index].down = [] }  // returns the memory
+            }
+        }
+    }
+
+    mutating func noteRelabelling(from old: [ID], to new: [ID], at now: Instant) {
+        for index in old.lazy.filter({ !new.contains($0) }).map(Int.init) {
+            if now >= domains[index].relabelledUntil {
+                domains[index].relabelled = 0
+                domains[index].relabelledUntil = now + Self.memoryOfRelabelling
+            }
+            if domains[index].relabelled < .max { domains[index].relabelled += 1 }
+        }
+        for index in new.lazy.filter({ !old.contains($0) }).map(Int.init) where domains[index].relabelled > 0 {
+            domains[index].relabelled -= 1
+        }
+    }
+
+    private mutating func add(_ key: Key) -> ID {
+        if case .label(let name, _) = key {
+            labelValues += 1
+            valueCounts[name, default: 0] += 1
+        }
+        let id = free.popLast() ?? ID(domains.count)
+        if id == domains.count { domains.append(Domain(key: key)) } else { domains[Int(id)].key = key }
+        ids[key] = id
+        return id
+    }
+}
+
+extension Domains.Key {
+    var subject: String {
+        switch self {
+        case .fleet: "all"
+        case .group(let name): name
+        case .label(let name, let value): "\(name)=\(value)"
+        }
+    }
+
+    /// Follows the word “nodes” in a sentence.
+    var phrase: String {
+        switch self {
+        case .fleet: ""
+        case .group(let name): " of group \(name)"
+        case .label: " with \(subject)"
+        }
+    }
+
+    /// The domain that an incident is about.
+    init(of incident: Incident) {
+        let labels = incident.labels.map { Self.label(name: $0.key, value: $0.value) }
+        self = incident.group.map(Self.group) ?? labels.first { $0.subject == incident.subject } ?? .fleet
+    }
+}

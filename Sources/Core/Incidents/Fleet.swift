@@ -1,0 +1,114 @@
+import PhiAccrual
+
+/// The last verdict on each node, and the counts that follow from them.
+struct Fleet: Sendable {
+    /// A node keeps its slot until it is forgotten.
+    typealias Slot = Int32
+
+    struct Node {
+        var identity: NodeIdentity
+        var verdict: Verdict
+        var since: Timestamp
+        var isPaused = false
+        var domains: [Domains.ID] = []
+        var cause: Evidence.Cause?
+        /// Empty while it is trusted: such nodes are many, and their labels are not needed.
+        var labels: [String: String] = [:]
+
+        var isDown: Bool { verdict == .suspected }
+
+        /// The node that the label `parent` names.
+        var parent: NodeIdentity? {
+            guard let text = labels["parent"]?.utf8, let slash = text.firstIndex(of: UInt8(ascii: "/")) else {
+                return nil
+            }
+            return try? NodeIdentity(
+                group: String(Substring(text[..<slash])), name: String(Substring(text[slash...].dropFirst())))
+        }
+    }
+
+    struct Group {
+        var trusted = 0
+        var learning = 0
+        /// Nodes that are not trusted, and paused.
+        var excused = 0
+        /// Nodes that are suspected or have left.
+        var missing: Set<Slot> = []
+
+        fileprivate var isEmpty: Bool { trusted == 0 && learning == 0 && missing.isEmpty }
+    }
+
+    var domains = Domains()
+    private(set) var groups: [String: Group] = [:]
+    private(set) var slots: [NodeIdentity: Slot] = [:]
+    private var nodes: [Node] = []
+    private var free: [Slot] = []
+    /// By parent, the nodes that are down.
+    private var downChildren: [NodeIdentity: Set<Slot>] = [:]
+
+    subscript(slot: Slot) -> Node { nodes[Int(slot)] }
+
+    func downParent(of slot: Slot) -> Slot? {
+        self[slot].parent.flatMap { slots[$0] }.flatMap { $0 != slot && self[$0].isDown ? $0 : nil }
+    }
+
+    func downChildren(of slot: Slot) -> [Slot] { downChildren[self[slot].identity]?.sorted() ?? [] }
+
+    /// The nodes in the order of their verdicts.
+    func chronological(_ slots: some Sequence<Slot>) -> [Slot] {
+        slots.map { (self[$0].since, $0) }.sorted(by: <).map(\.1)
+    }
+
+    /// - Parameter names: The labels that may form a domain; nil: all.
+    mutating func set(_ verdict: NodeVerdict, isPaused: Bool, names: [String]?, at now: Instant) -> Slot {
+        var node = Node(identity: verdict.node, verdict: verdict.verdict, since: verdict.since, isPaused: isPaused)
+        node.cause = verdict.cause.flatMap(Evidence.Cause.init)
+        node.domains = domains.retain(group: verdict.node.group, labels: verdict.labels, names: names)
+        if node.verdict != .trusted { node.labels = verdict.labels }
+        let slot: Slot
+        if let known = slots[verdict.node] {
+            slot = known
+            let old = self[slot]
+            if old.isDown, node.isDown { (node.since, node.cause) = (old.since, old.cause) }
+            count(slot, sign: -1)
+            domains.noteRelabelling(from: old.domains, to: node.domains, at: now)
+            for id in old.domains { domains.release(id) }
+        } else {
+            slot = free.popLast() ?? Slot(nodes.count)
+            slots[verdict.node] = slot
+        }
+        if slot == nodes.count { nodes.append(node) } else { nodes[Int(slot)] = node }
+        count(slot, sign: 1)
+        return slot
+    }
+
+    mutating func setPaused(_ isPaused: Bool, _ slot: Slot) {
+        count(slot, sign: -1)
+        nodes[Int(slot)].isPaused = isPaused
+        count(slot, sign: 1)
+    }
+
+    mutating func remove(_ slot: Slot) {
+        count(slot, sign: -1)
+        for id in self[slot].domains { domains.release(id) }
+        slots[self[slot].identity] = nil
+        nodes[Int(slot)] = Node(identity: self[slot].identity, verdict: .forgotten, since: self[slot].since)
+        free.append(slot)
+    }
+
+    private mutating func count(_ slot: Slot, sign: Int) {
+        let node = self[slot]
+        domains.count(node, in: slot, sign: Int32(sign))
+        var group = groups.removeValue(forKey: node.identity.group) ?? Group()
+        switch node.verdict {
+        case .trusted: group.trusted += sign
+        case .learning: group.learning += sign
+        default: if sign > 0 { group.missing.insert(slot) } else { group.missing.remove(slot) }
+        }
+        if node.isPaused, node.verdict != .trusted { group.excused += sign }
+        if !group.isEmpty { groups[node.identity.group] = group }
+        guard node.isDown, let parent = node.parent else { return }
+        if sign > 0 { downChildren[parent, default: []].insert(slot) } else { downChildren[parent]?.remove(slot) }
+        if downChildren[parent]?.isEmpty == true { downChildren[parent] = nil }
+    }
+}

@@ -1,0 +1,55 @@
+import HeapModule
+import PhiAccrual
+
+/// At most one deadline per key. Equal deadlines come in the order in which they were set.
+struct Timers<Key: Hashable & Sendable>: Sendable {
+    private struct Entry: Comparable {
+        var at: Instant
+        var number: Int
+        var key: Key
+
+        static func < (a: Entry, b: Entry) -> Bool { (a.at, a.number) < (b.at, b.number) }
+    }
+    private var entries: [Key: Entry] = [:]
+    /// Also has entries that were replaced, but never at its top.
+    private var heap = Heap<Entry>()
+    private var lastNumber = 0
+
+    var next: Instant? { heap.min?.at }
+
+    subscript(key: Key) -> Instant? {
+        get { entries[key]?.at }
+        set {
+            guard newValue != entries[key]?.at else { return }
+            lastNumber += 1
+            let entry = newValue.map { Entry(at: $0, number: lastNumber, key: key) }
+            entries[key] = entry
+            if let entry { heap.insert(entry) }
+            if heap.count > 2 * entries.count + 64 { heap = Heap(entries.values) }
+            while let top = heap.min, entries[top.key]?.number != top.number { heap.removeMin() }
+        }
+    }
+
+    mutating func popDue(at now: Instant) -> Key? {
+        guard let top = heap.min, top.at <= now else { return nil }
+        self[top.key] = nil
+        return top.key
+    }
+}
+
+/// The present on both clocks. The monotonic one decides, and the wall clock is only shown.
+struct Moment {
+    var now: Instant
+    var time: Timestamp
+
+    func time(of earlier: Instant) -> Timestamp {
+        Timestamp(unixNanoseconds: time.unixNanoseconds.subtractingSaturated((now - earlier).nanoseconds))
+    }
+
+    /// For people: the time that has passed.
+    func elapsed(since earlier: Timestamp) -> String {
+        max(0, time.unixNanoseconds.subtractingSaturated(earlier.unixNanoseconds)).seconds.formattedDuration
+    }
+}
+
+func earliest(_ instants: Instant?...) -> Instant? { instants.compactMap { $0 }.min() }
