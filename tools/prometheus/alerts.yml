@@ -4,32 +4,45 @@
 groups:
   - name: phi
     rules:
+      # One alert for each node. Above limits.node_metrics, some have no series, and one more alert counts the whole group.
       - alert: PhiNodesSuspected
-        expr: last_over_time(phi_nodes{level="suspect", state="suspected"}[2m]) > 0
+        expr: |
+          last_over_time(phi_node_state{level="suspect", state="suspected"}[2m]) > 0
+            or last_over_time(phi_nodes{level="suspect", state="suspected"}[2m]) > 0
+              unless last_over_time(phi_nodes{level="suspect", state="suspected"}[2m])
+                <= sum without (node) (last_over_time(phi_node_state{level="suspect", state="suspected"}[2m]))
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} suspected in group {{ $labels.group }}"
+          summary: >-
+            {{ if $labels.node }}{{ $labels.group }}/{{ $labels.node }} is suspected{{ else }}{{ $value }} suspected in group {{ $labels.group }}{{ end }}
           runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phinodessuspected
           runbook: >-
-            Run 'phi status' for the names, and 'phi explain GROUP/NODE' for the reason. Check the process, its machine, and its network.
+            'phi explain GROUP/NODE' gives the reason. Check the process, its machine, and its network.
 
       - alert: PhiNodesEvicted
-        expr: last_over_time(phi_nodes{level="evict", state="suspected"}[2m]) > 0
+        expr: |
+          last_over_time(phi_node_state{level="evict", state="suspected"}[2m]) > 0
+            or last_over_time(phi_nodes{level="evict", state="suspected"}[2m]) > 0
+              unless last_over_time(phi_nodes{level="evict", state="suspected"}[2m])
+                <= sum without (node) (last_over_time(phi_node_state{level="evict", state="suspected"}[2m]))
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} evicted in group {{ $labels.group }}"
+          summary: >-
+            {{ if $labels.node }}{{ $labels.group }}/{{ $labels.node }} is evicted{{ else }}{{ $value }} evicted in group {{ $labels.group }}{{ end }}
           runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phinodesevicted
           runbook: >-
-            The nodes are almost certainly down or cut off. Restart or replace them. Use 'phi forget GROUP/NODE' for one that is gone for good.
+            The node is almost certainly down or cut off. Restart or replace it. Use 'phi forget GROUP/NODE' if it is gone for good.
 
       - alert: PhiSuspicionsHeld
-        expr: max_over_time(phi_holds[1m]) > 0
+        expr: |
+          (max without (level, state) (max_over_time(phi_nodes{state="held"}[1m])) > 0 and ignoring (group) max_over_time(phi_holds[1m]) > 0)
+            or ignoring (group) max_over_time(phi_holds[1m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Many nodes fell silent at once"
+          summary: "Many nodes{{ with $labels.group }} of group {{ . }}{{ end }} fell silent at once"
           runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phisuspicionsheld
           runbook: >-
-            Check the network between the detector and its nodes first, then what the nodes share. 'phi history --since 10m' names the group.
+            Check the network between the detector and its nodes first, then what the nodes share.
 
       - alert: PhiDetectorDown
         expr: up{job="phi"} == 0
@@ -40,6 +53,17 @@ groups:
           runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phidetectordown
           runbook: >-
             Its nodes may be unwatched. Run 'systemctl status phi' and 'journalctl -u phi'. If it runs, check its http address and the firewall.
+
+      # With service discovery, a detector that is gone is no target, and so is not down.
+      - alert: PhiDetectorMissing
+        expr: absent(up{job="phi"}) or count by (job) (up{job="phi"}) < quantile_over_time(0.5, count by (job) (up{job="phi"})[6h:1m])
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A detector is missing from the targets of Prometheus"
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phidetectormissing
+          runbook: >-
+            Its nodes may be unwatched. Find out why its pod or machine is gone. If you removed it, silence this alert for three hours.
 
       - alert: PhiDetectorStalled
         expr: phi_detector_loop_age_seconds > 10
