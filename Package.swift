@@ -48,7 +48,7 @@ let core: [Target] = [
     .module(.core, "PhiAccrual", ["Basics", "BinaryCoding", "CMath", "CPrefetch"], settings: .computing),
     .module(.core, "HeartbeatProtocol", ["Basics", "HeartbeatFormat", "PhiAccrual", "Platform", "PlatformFoundation"]),
     .module(.core, "Gossip", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual"], settings: .computing),
-    .module(.core, "Incidents", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual", .heap], settings: .computing),
+    .module(.core, "Incidents", ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", .heap], settings: .computing),
     .module(.core, "Probes", ["PhiAccrual"]),
     // The files in `Network` are embedded.
     .target(
@@ -106,7 +106,8 @@ let services: [Target] = [
     .module(
         .services, "PhiConfiguration",
         [
-            "HeartbeatProtocol", "Incidents", "NetworkProfiles", "PhiAccrual", "Platform", "Probes", "Roles", "ZeroMQ",
+            "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual", "Platform", "Probes",
+            "Roles", "ZeroMQ",
             .yams,
         ]),
     .module(
@@ -169,7 +170,8 @@ let programs: [Target] = [
             "ArrivalReport", "ChildProcesses", "CommandSupport", "Comparison", "ComparisonReport", "DetectorCluster",
             "DetectorHTTP", "DetectorService", "Evaluation", "EventHooks", "EventLoop", "Gossip", "GossipService",
             "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
-            "NodeCommands", "PhiAccrual", "PhiClient", "PhiConfiguration", "Planning", "Platform", "Prober", "Probes",
+            "NodeCommands", "Notifications", "PhiAccrual", "PhiClient", "PhiConfiguration", "Planning", "Platform",
+            "Prober", "Probes",
             "ReceivingService", "Recordings", "Roles", "Simulation", "Traces", "ZeroMQ", .argumentParser, .logging,
             .serviceLifecycle, .unixSignals,
         ]),

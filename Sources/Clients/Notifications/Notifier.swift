@@ -1,0 +1,175 @@
+import Dispatch
+import EventLoop
+import HeartbeatProtocol
+import Synchronization
+
+/// Keeps receivers up to date with incidents.
+///
+/// Each receiver has a thread, so a slow one delays no other, and another thread saves what they have acknowledged. No method but `stop`
+/// waits for any of them.
+package final class Notifier: Sendable {
+    private struct State {
+        var reconciler: Reconciler
+        /// Wakes the thread of each receiver, by its key.
+        var bells: [String: Bell] = [:]
+        var isStopped = false
+    }
+    private let state: Mutex<State>
+    private let sender: Sender
+    private let senders = DispatchGroup()
+    private let news = Bell()
+    /// Whether the last save failed. Locked while saving, so that an older state cannot overwrite a newer one.
+    private let isUnsaved = Mutex(false)
+    private let canJudge: @Sendable () -> Bool
+    private let save: @Sendable ([UInt8]) throws -> Void
+    private let log: @Sendable (_ sentence: String, _ isProblem: Bool) -> Void
+
+    /// Sends nothing before `synchronize`. End it with `stop`.
+    /// - Parameters:
+    ///   - saved: What `save` got last.
+    ///   - canJudge: Whether the source of the incidents works. `alive` is called only then, and only while no incident is `blind`.
+    ///   - save: Stores the state, at most five times a second. It may block. If it fails, it is called again.
+    /// - Throws: At the system's limits on threads and open files.
+    package init(
+        _ receivers: [Receiver], restoring saved: [UInt8]?, canJudge: @escaping @Sendable () -> Bool,
+        save: @escaping @Sendable ([UInt8]) throws -> Void,
+        log: @escaping @Sendable (_ sentence: String, _ isProblem: Bool) -> Void
+    ) throws {
+        var ledgers = SavedLedgers()
+        do { if let saved { ledgers = try SavedLedgers(saved) } } catch {
+            log("the state of the receivers is ignored, because \(error): open incidents are sent again", true)
+        }
+        let reconciler = Reconciler(
+            receivers, restoring: ledgers, seed: .random(in: 0 ... .max), at: MonotonicClock.now)
+        (self.canJudge, self.save, self.log, sender) = (canJudge, save, log, try Sender())
+        state = Mutex(State(reconciler: reconciler))
+        _ = try SocketThread(name: "phi-notify-save") { self.keepSaving() }
+        change { _ in }
+    }
+
+    package var receivers: [ReceiverState] { state.withLock { $0.reconciler }.states }
+
+    /// - Parameter open: All open incidents. Others have ended.
+    package func synchronize(open: [Incident]) {
+        change { $0.synchronize(open: open, at: MonotonicClock.now, time: .present) }
+    }
+
+    /// - Parameter changed: The new versions of incidents that opened, changed, or closed.
+    package func update(_ changed: [Incident]) {
+        if !changed.isEmpty { change { $0.update(changed, at: MonotonicClock.now) } }
+    }
+
+    package func reload(_ receivers: [Receiver]) { change { $0.reload(receivers, at: MonotonicClock.now) } }
+
+    /// Gives what is due a second and a half to be delivered, and saves the state. `save` is not called afterwards.
+    package func stop() {
+        state.withLock { $0.isStopped = true }
+        change { _ in }
+        if senders.wait(timeout: .now() + .milliseconds(1500)) == .timedOut {
+            sender.cancel()
+            _ = senders.wait(timeout: .now() + .milliseconds(500))
+        }
+        saveNews(isLast: true)
+    }
+
+    /// Applies an input, and lets each receiver's thread look at it.
+    private func change(_ body: (inout Reconciler) -> Void) {
+        let problem: (any Error)? = state.withLock { state in
+            body(&state.reconciler)
+            for bell in state.bells.values { bell.ring() }
+            for key in state.reconciler.keys where state.bells[key] == nil && !state.isStopped {
+                let bell = Bell()
+                senders.enter()
+                do { _ = try SocketThread(name: "phi-notify") { self.serve(key, bell) } } catch {
+                    senders.leave()
+                    return error
+                }
+                state.bells[key] = bell
+            }
+            return nil
+        }
+        news.ring()
+        if let problem { log("a receiver waits for the next incident, because it has no thread: \(problem)", true) }
+    }
+
+    private func serve(_ key: String, _ bell: Bell) {
+        defer { senders.leave() }
+        while let turn = nextTurn(of: key) {
+            switch turn {
+            case .wait(let time): bell.wait(for: time.map { $0 - MonotonicClock.now })
+            case .send(let delivery):
+                let outcome = sender.send(Request(delivery, at: .present), to: delivery.receiver)
+                let (entries, isStopped) = state.withLock { state in
+                    let now = MonotonicClock.now
+                    return (
+                        state.reconciler.finish(delivery, for: key, with: outcome, at: now, time: .present),
+                        state.isStopped
+                    )
+                }
+                news.ring()
+                if isStopped, outcome != .accepted { return }
+                for entry in entries { log(entry.sentence, entry.isProblem) }
+            }
+        }
+    }
+
+    /// Nil if the receiver's thread has nothing more to do.
+    private func nextTurn(of key: String) -> Reconciler.Turn? {
+        let canJudge = canJudge()
+        return state.withLock { state in
+            var turn = state.reconciler.next(for: key, canJudge: canJudge && !state.isStopped, at: MonotonicClock.now)
+            if state.isStopped, case .wait = turn { turn = nil }
+            if turn == nil { state.bells[key] = nil }
+            return turn
+        }
+    }
+
+    private func keepSaving() {
+        let pause = Bell()
+        while !state.withLock({ $0.isStopped }) {
+            news.wait(for: isUnsaved.withLock { $0 } ? .seconds(5) : nil)
+            let began = MonotonicClock.now
+            // A large state takes at most a fifth of a core.
+            if saveNews(isLast: false) { pause.wait(for: max(.milliseconds(200), (MonotonicClock.now - began) * 4)) }
+        }
+    }
+
+    /// - Returns: Whether there were any.
+    @discardableResult
+    private func saveNews(isLast: Bool) -> Bool {
+        isUnsaved.withLock { isUnsaved in
+            let reconciler: Reconciler? = state.withLock { state in
+                guard state.reconciler.hasNews || isUnsaved, isLast || !state.isStopped else { return nil }
+                state.reconciler.hasNews = false
+                return state.reconciler
+            }
+            guard let reconciler else { return false }
+            do {
+                try save(reconciler.saved.bytes)
+                isUnsaved = false
+            } catch {
+                if !isUnsaved { log("\(error); notifications go on, and a restart may repeat some", true) }
+                isUnsaved = true
+            }
+            return true
+        }
+    }
+}
+
+/// Wakes one thread. Rings do not add up.
+private final class Bell: Sendable {
+    private let semaphore = DispatchSemaphore(value: 0)
+    private let isRinging = Atomic(false)
+
+    func ring() { if !isRinging.exchange(true, ordering: .acquiringAndReleasing) { semaphore.signal() } }
+
+    /// - Parameter time: Nil waits for a ring alone.
+    func wait(for time: Duration?) {
+        let end: DispatchTime = time.map { .now() + .nanoseconds(Int(max(0, $0.nanoseconds))) } ?? .distantFuture
+        if semaphore.wait(timeout: end) == .success { isRinging.store(false, ordering: .releasing) }
+    }
+}
+
+extension Timestamp {
+    fileprivate static var present: Timestamp { Timestamp(unixNanoseconds: WallClock.now) }
+}

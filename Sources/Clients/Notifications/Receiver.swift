@@ -1,0 +1,92 @@
+import CSodium
+import HeartbeatProtocol
+
+/// Where notifications go: one item of the configuration's `notify`.
+package struct Receiver: Hashable, Sendable, CustomStringConvertible {
+    package enum Kind: String, Hashable, Sendable, CaseIterable {
+        case alertmanager, webhook, slack, ntfy, pagerduty, exec
+        /// A dead man's switch. It gets no incidents, but a call at regular times.
+        case alive
+    }
+
+    package let kind: Kind
+    /// A URL, or a line for the shell. Each part of it may be a secret, even the host.
+    package var target: String
+    /// For logs, `status`, and metrics.
+    package var name: String
+    /// The signing key of a webhook, the routing key of PagerDuty, or else a bearer token.
+    package var secret: [UInt8]?
+    /// The path of the authorities to trust instead of the system's.
+    package var caFile: String?
+    /// It gets only incidents that have a node with these labels.
+    package var labels: [String: String] = [:]
+    /// It gets only incidents that have a node of this group.
+    package var group: String?
+    /// Labels for each alert in Alertmanager.
+    package var alertLabels: [String: String] = [:]
+    /// Time between the repeats for Alertmanager, and between the calls of `alive`.
+    package var every: Duration
+    /// Time limit of one request or command.
+    package var timeout = Duration.seconds(20)
+
+    /// Each has a thread.
+    package static let maxCount = 100
+    /// Alertmanager ends an alert this long after its last repeat. A restart or an upgrade of the sender must fit in.
+    package static let alertLifetime = Duration.seconds(3600)
+    /// What tells alerts apart, and so cannot be among `alertLabels`.
+    package static let reservedAlertLabels = ["kind", "subject", "group", "node"]
+
+    package init(_ kind: Kind, _ target: String) {
+        (self.kind, self.target, name) = (kind, target, kind.rawValue)
+        every = .seconds(kind == .alive ? 60 : 10)
+    }
+
+    package var description: String { name }
+
+    func wants(_ incident: Incident) -> Bool {
+        kind != .alive && incident.concerns(labels: labels) && group.map(incident.concerns(group:)) ?? true
+    }
+
+    /// Names the place that remembers what it was sent. It stays the same if a filter, a name, or a signing key changes.
+    fileprivate var destination: String {
+        let routingKey = kind == .pagerduty ? String(decoding: secret ?? [], as: UTF8.self) : ""
+        return fingerprint([kind.rawValue, target, routingKey] + alertLabels.map { "\($0)=\($1)" }.sorted())
+    }
+}
+
+extension [Receiver] {
+    /// What identifies each receiver through reloads and restarts. It reveals no secret.
+    var keys: [String] {
+        var seen: [String: Int] = [:]
+        return map(\.destination).map { destination in
+            seen[destination, default: 0] += 1
+            return "\(destination)-\(seen[destination] ?? 1)"
+        }
+    }
+}
+
+/// 24 hexadecimal digits of a hash.
+func fingerprint(_ parts: [String]) -> String {
+    let bytes = Array(parts.joined(separator: "\0").utf8)
+    var hash = [UInt8](repeating: 0, count: Int(crypto_hash_sha256_BYTES))
+    crypto_hash_sha256(&hash, bytes, UInt64(bytes.count))
+    return hash.prefix(12).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+}
+
+/// How a receiver fares, for `status` and metrics. It has no secrets.
+package struct ReceiverState: Hashable, Sendable {
+    package var name: String
+    package var kind: String
+    /// Incidents of which it has not acknowledged the beginning, a silence, or the end.
+    package var pending = 0
+    /// Requests of this run that it accepted.
+    package var delivered = 0
+    /// Attempts of this run that failed.
+    package var failed = 0
+    /// Ended incidents that were dropped from its full backlog in this run.
+    package var dropped = 0
+    /// Why it fails; nil while it works.
+    package var failure: String?
+    package var failingSince: Timestamp?
+    package var lastDelivery: Timestamp?
+}

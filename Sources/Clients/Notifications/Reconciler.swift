@@ -1,0 +1,124 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Compares the incidents with what each receiver has acknowledged, and says what to send next.
+///
+/// It has no clock and sends nothing. For each of its `keys`, ask `next`, send the delivery, and pass the outcome to `finish`.
+struct Reconciler: Sendable {
+    enum Turn: Hashable, Sendable {
+        case send(Delivery)
+        /// Ask again then, or after the next input. Nil: only after an input.
+        case wait(until: Instant?)
+    }
+
+    private(set) var keys: [String] = []
+    private var outboxes: [String: Outbox] = [:]
+    /// Nil until the first complete list, since restored incidents may have ended.
+    private var open: [String: Incident]?
+    private var random: SplitMix64
+    /// Whether `saved` has changed since this was reset.
+    var hasNews = false
+
+    init(_ receivers: [Receiver], restoring saved: SavedLedgers = SavedLedgers(), seed: UInt64, at now: Instant) {
+        random = SplitMix64(seed: seed)
+        reload(receivers, at: now)
+        for (key, entries) in saved.receivers { outboxes[key]?.ledger.restore(entries, at: now) }
+        hasNews = false
+    }
+
+    var states: [ReceiverState] { keys.compactMap { outboxes[$0]?.state } }
+    var saved: SavedLedgers { SavedLedgers(receivers: outboxes.mapValues(\.ledger.saved)) }
+
+    /// - Parameter incidents: All that are open. Others have ended.
+    mutating func synchronize(open incidents: [Incident], at now: Instant, time: Timestamp) {
+        open = [:]
+        update(incidents, at: now)
+        let ids = Set(incidents.map(\.id))
+        for key in keys where outboxes[key]?.ledger.endAll(but: ids, at: now, time: time) == true { hasNews = true }
+    }
+
+    /// - Parameter incidents: The new versions of those that opened, changed, or closed.
+    mutating func update(_ incidents: [Incident], at now: Instant) {
+        for incident in incidents { open?[incident.id] = incident.ended == nil ? incident : nil }
+        for key in keys where outboxes[key]?.update(incidents, at: now) == true { hasNews = true }
+    }
+
+    /// A receiver that stays keeps what it has acknowledged, and is tried again at once. A new one gets the open incidents.
+    mutating func reload(_ receivers: [Receiver], at now: Instant) {
+        let incidents = (open ?? [:]).values.sorted { ($0.began, $0.id) < ($1.began, $1.id) }
+        hasNews = hasNews || !keys.isEmpty || !receivers.isEmpty
+        keys = receivers.keys
+        outboxes = Dictionary(
+            uniqueKeysWithValues: zip(keys, receivers).map { key, receiver in
+                var outbox = outboxes[key] ?? Outbox(receiver, at: now)
+                outbox.change(to: receiver, at: now)
+                _ = outbox.update(incidents, at: now)
+                return (key, outbox)
+            })
+    }
+
+    /// Nil if the receiver was removed.
+    /// - Parameter canJudge: Whether the source of the incidents works.
+    mutating func next(for key: String, canJudge: Bool = true, at now: Instant) -> Turn? {
+        guard let kind = outboxes[key]?.receiver.kind else { return nil }
+        guard let open else { return .wait(until: nil) }
+        if kind == .alive, !canJudge || open.values.contains(where: { $0.kind == .blind }) {
+            return .wait(until: now + .seconds(1))
+        }
+        return outboxes[key]?.next(at: now)
+    }
+
+    /// - Returns: What there is to log.
+    mutating func finish(
+        _ delivery: Delivery, for key: String, with outcome: Outcome, at now: Instant, time: Timestamp
+    ) -> [LogEntry] {
+        guard let before = outboxes[key]?.state else { return [] }
+        let jitter = Double.random(in: 0.75...1, using: &random)
+        if outboxes[key]?.finish(delivery, with: outcome, jitter: jitter, at: now, time: time) == true {
+            hasNews = true
+        }
+        var entries: [LogEntry] = []
+        if let dropped = outboxes[key]?.dequeueDropped(), dropped > 0 {
+            let incidents = counted(dropped, "ended incident")
+            entries.append(LogEntry("receiver \(before.name) is too far behind: \(incidents) dropped", isProblem: true))
+        }
+        let failure = outboxes[key]?.state.failure
+        if let failure, before.failure == nil {
+            entries.append(LogEntry("receiver \(before.name) fails: \(failure)", isProblem: true))
+        } else if failure == nil, before.failure != nil {
+            entries.append(LogEntry("receiver \(before.name) works again", isProblem: false))
+        }
+        return entries
+    }
+}
+
+struct LogEntry: Hashable, Sendable {
+    let sentence: String
+    let isProblem: Bool
+    init(_ sentence: String, isProblem: Bool) { (self.sentence, self.isProblem) = (sentence, isProblem) }
+}
+
+/// What all receivers have acknowledged, as it outlasts a restart.
+struct SavedLedgers: Codable, Sendable {
+    private static let currentVersion = 1
+    private var version = Self.currentVersion
+    /// By their keys.
+    var receivers: [String: [Ledger.Record]] = [:]
+
+    struct Unreadable: Error, CustomStringConvertible { let description: String }
+    private struct Head: Decodable { let version: Int }
+
+    init(receivers: [String: [Ledger.Record]] = [:]) { self.receivers = receivers }
+
+    init(_ bytes: [UInt8]) throws(Unreadable) {
+        if let head = try? WireJSON.decode(Head.self, from: bytes), head.version > Self.currentVersion {
+            throw Unreadable(description: "a newer version of Phi wrote it")
+        }
+        guard let saved = try? WireJSON.decode(Self.self, from: bytes) else {
+            throw Unreadable(description: "it is damaged")
+        }
+        self = saved
+    }
+
+    var bytes: [UInt8] { (try? WireJSON.encode(self)) ?? [] }
+}
