@@ -10,7 +10,8 @@ import Synchronization
 /// is no longer read, ZeroMQ drops what exceeds its queue, and the subscriber later fetches the missing events by
 /// sequence number.
 ///
-/// An `EventCursor` says which events are done. With a file for it, a watcher that starts again goes on there.
+/// An `EventCursor` says which events are done. With a file for it, a watcher that starts again goes on there. Commands also run
+/// while the file cannot be written: a repeated page is better than none.
 package final class EventHooks: Sendable {
     /// Does work after a delay, and returns at once.
     package typealias Schedule = @Sendable (_ delay: Duration, _ work: @escaping @Sendable () -> Void) -> Void
@@ -18,18 +19,23 @@ package final class EventHooks: Sendable {
     fileprivate struct Hook: Sendable {
         var message: EventMessage
         var json: [UInt8]
-        /// `State.log` when it was received.
-        var log: Int
+        /// `State.log` when it was received; nil for an event of `DetectorAlarm`, which is in no log.
+        var log: Int?
     }
     /// The events of one command.
     fileprivate struct Run: Sendable {
         var hooks: [Hook]
         var failures = 0
+        /// Whether it is for `HookPlan.afterFailure`.
+        var isFailure = false
         func events(ofLog log: Int) -> [UInt64] { hooks.filter { $0.log == log }.map(\.message.place.sequence) }
     }
     fileprivate struct State {
         var queue: KeyedSerialQueue<FeedTopic, Run>
         var cursor: EventCursor?
+        /// These two are as in `WatchRecord`.
+        var hasGap: Bool
+        var outage: DetectorOutage?
         /// Counts the event logs. The numbers of an earlier one mean other events, so the cursor must not get them.
         var log = 0
         var persisted: UInt64 = 0
@@ -40,8 +46,9 @@ package final class EventHooks: Sendable {
         /// Number of commands that failed and will be repeated.
         var repeating = 0
         var isStopping = false
-        /// Whether the cursor could not be persisted.
-        var isBroken = false
+        /// Why the file is behind the cursor.
+        var writeError: CursorError?
+        var willWriteAgain = false
         var wasFull = false
         var run = 0
         var failed = 0
@@ -51,7 +58,6 @@ package final class EventHooks: Sendable {
     private let file: CursorFile?
     private let schedule: Schedule
     private let note: @Sendable (String) -> Void
-    private let onError: @Sendable (any Error) -> Void
     private let state: Mutex<State>
     private let room = DispatchSemaphore(value: 0)
     private let running = DispatchGroup()
@@ -61,6 +67,8 @@ package final class EventHooks: Sendable {
     /// Time before the first repetition. It doubles with each further one.
     private static let firstBackoff: Duration = .seconds(1)
     private static let maxBackoff: Duration = .seconds(60)
+    /// Time after which a failed write of the cursor is repeated, unless an event comes first.
+    private static let writeInterval: Duration = .seconds(10)
 
     /// Waits for at most a hundred years: timers accept no more than three hundred.
     package static let systemSchedule: Schedule = { delay, work in
@@ -69,16 +77,17 @@ package final class EventHooks: Sendable {
     }
 
     /// - Parameters:
-    ///   - cursor: The contents of `file`.
-    ///   - note: Receives messages for people.
-    ///   - onError: Called if the cursor cannot be persisted any more, also during `stop`. No further command starts.
+    ///   - record: The contents of `file`.
+    ///   - note: Receives messages for people. It must not block.
     package init(
-        _ plan: HookPlan, cursor: EventCursor?, in file: CursorFile?, schedule: @escaping Schedule = systemSchedule,
-        note: @escaping @Sendable (String) -> Void, onError: @escaping @Sendable (any Error) -> Void
+        _ plan: HookPlan, record: WatchRecord?, in file: CursorFile?, schedule: @escaping Schedule = systemSchedule,
+        note: @escaping @Sendable (String) -> Void
     ) {
-        (self.plan, self.file, self.schedule) = (plan, file, schedule)
-        (self.note, self.onError) = (note, onError)
-        state = Mutex(State(queue: KeyedSerialQueue(atOnce: plan.jobs, capacity: Self.backlog), cursor: cursor))
+        (self.plan, self.file, self.schedule, self.note) = (plan, file, schedule, note)
+        state = Mutex(
+            State(
+                queue: KeyedSerialQueue(atOnce: plan.jobs, capacity: Self.backlog), cursor: record?.cursor,
+                hasGap: record?.hasGap ?? false, outage: record?.outage))
     }
 
     // MARK: Events
@@ -100,6 +109,26 @@ package final class EventHooks: Sendable {
         startReady()
     }
 
+    /// Queues the command for an event of `DetectorAlarm` at once. A loss that is not wanted goes to the command for failures.
+    package func receive(ofDetector message: TransitionMessage, isWanted: Bool) {
+        let event = EventMessage.transition(message)
+        let run = Run(hooks: [Hook(message: event, json: event.json, log: nil)], isFailure: !isWanted)
+        state.withLock { state in
+            guard !state.isStopping else { return }
+            if message.to == .suspected { state.outage = DetectorOutage(epoch: message.place.epoch) }
+            if isWanted || message.to == .suspected && plan.afterFailure != nil {
+                add(run, to: &state)
+            } else {
+                state.finish(run)
+            }
+            persist(&state)
+        }
+        startReady()
+    }
+
+    /// The detector lacks the events after the cursor, and this watcher ends for that.
+    package func noteGap() { state.withLock { $0.hasGap = true } }
+
     /// The detector lost events that it had published. Its state follows, with numbers that were used before.
     package func forgetEvents() { state.withLock { $0.forgetLog() } }
 
@@ -108,7 +137,7 @@ package final class EventHooks: Sendable {
         state.withLock { state in
             var cursor = state.cursor(ofEpoch: epoch, before: sequence + 1)
             cursor.receive(through: sequence)
-            state.cursor = cursor
+            (state.cursor, state.hasGap) = (cursor, false)
             // What else an interrupted command got is not wanted any more.
             let rest = state.interrupted
             state.interrupted = []
@@ -178,14 +207,6 @@ package final class EventHooks: Sendable {
             }
             if !beginning.isEmpty { persist(&state) }
             if wasFull, !state.queue.isFull { room.signal() }
-            // The next watcher would repeat a command that the file does not name, as if it were the first attempt.
-            if state.isBroken {
-                for (subject, run, _) in beginning {
-                    state.queue.end(of: subject)
-                    state.notStarted += run.hooks.count
-                }
-                beginning = []
-            }
             for _ in beginning { running.enter() }
             return beginning
         }
@@ -201,23 +222,21 @@ package final class EventHooks: Sendable {
 
     private func perform(_ run: Run, attempt: Int, of subject: FeedTopic) {
         let environment = EventMessage.environment(ofAll: run.hooks.map(\.message), attempt: attempt)
-        let ending = plan.command(input(of: run), environment)
+        let ending = ((run.isFailure ? plan.afterFailure : nil) ?? plan.command)(input(of: run), environment)
         let isOver = state.withLock { state in
             state.run += 1
             return ending.isGood || run.failures >= plan.retries
         }
         if !ending.isGood { note("command for \(run.description) \(ending)") }
         guard isOver else { return repeatLater(run, of: subject) }
-        if !ending.isGood, let afterFailure = plan.afterFailure {
+        if !ending.isGood, !run.isFailure, let afterFailure = plan.afterFailure {
             let ending = afterFailure(input(of: run), environment)
             if !ending.isGood { note("command of --on-failure for \(run.description) \(ending)") }
         }
         state.withLock { state in
             if !ending.isGood { state.failed += 1 }
             state.queue.end(of: subject)
-            let events = run.events(ofLog: state.log)
-            guard !events.isEmpty else { return }
-            state.cursor?.finish(events)
+            state.finish(run)
             persist(&state)
         }
     }
@@ -249,12 +268,23 @@ package final class EventHooks: Sendable {
     }
 
     private func persist(_ state: inout State) {
-        guard let file, let cursor = state.cursor, !state.isBroken else { return }
-        do { try file.write(cursor) } catch {
-            (state.isBroken, state.isStopping) = (true, true)
-            onError(error)
-        }
+        guard let file, let cursor = state.cursor else { return }
         state.persisted = cursor.through
+        do {
+            try file.write(WatchRecord(cursor: cursor, hasGap: state.hasGap, outage: state.outage))
+            if state.writeError.take() != nil { note("the cursor file \(file.path) is up to date again") }
+        } catch {
+            if exchange(&state.writeError, with: error) == nil, !state.isStopping {
+                note("\(error); commands go on, but the next watcher may repeat them")
+            }
+            guard !exchange(&state.willWriteAgain, with: true) else { return }
+            schedule(Self.writeInterval) { [self] in
+                self.state.withLock { state in
+                    state.willWriteAgain = false
+                    if state.writeError != nil, !state.isStopping { persist(&state) }
+                }
+            }
+        }
     }
 
     // MARK: End
@@ -276,6 +306,9 @@ package final class EventHooks: Sendable {
             if file == nil { state.failed += state.repeating }
         }
     }
+
+    /// Why the file is behind the commands that have run.
+    package var cursorError: CursorError? { state.withLock { $0.writeError } }
 
     package var hasFailures: Bool { state.withLock { $0.failed > 0 } }
 
@@ -305,6 +338,14 @@ extension EventHooks.State {
     fileprivate mutating func start(_ run: EventHooks.Run) -> Int {
         let events = run.events(ofLog: log)
         return (events.isEmpty ? nil : cursor?.start(events)) ?? run.failures + 1
+    }
+
+    fileprivate mutating func finish(_ run: EventHooks.Run) {
+        let (first, events) = (run.hooks[0], run.events(ofLog: log))
+        if !events.isEmpty { cursor?.finish(events) }
+        guard first.log == nil, case .transition(let message) = first.message, message.place.epoch == outage?.epoch
+        else { return }
+        if message.to == .suspected { outage?.isReported = true } else { outage = nil }
     }
 }
 

@@ -10,7 +10,7 @@ package struct HookPlan: Sendable {
     var jobs: Int
     /// How often a failed command is repeated.
     var retries: Int
-    /// Runs when the last try has failed.
+    /// Runs when the last try has failed, and for a loss of the detector that `command` does not get.
     var afterFailure: Command?
     /// Events that come within this time of the first one are given to one command together.
     var gathering: Duration?
@@ -24,7 +24,8 @@ package struct HookPlan: Sendable {
     }
 
     /// A line for the shell.
-    package static func shell(_ line: String, timeLimit: Duration) -> Command {
-        { TimedCommand(line: line, timeLimit: timeLimit).run(input: $0, environment: $1) }
+    /// - Parameter output: Nil for our standard error.
+    package static func shell(_ line: String, timeLimit: Duration, output: CommandOutput? = nil) -> Command {
+        { TimedCommand(line: line, timeLimit: timeLimit).run(input: $0, environment: $1, output: output) }
     }
 }

@@ -52,6 +52,8 @@ package struct FeedSubscriber: ~Copyable {
     private var listening = ReportedListening()
     private var lastBeacon: Beacon?
     private var lastHeard = MonotonicClock.now
+    /// Whether nothing has arrived since the start, or since silence was reported.
+    private var isSilent = true
     /// Since when a request has been unanswered.
     private var unansweredSince: Instant?
     /// How often in a row silence was reported.
@@ -138,6 +140,15 @@ package struct FeedSubscriber: ~Copyable {
         }
     }
 
+    /// Whether the last `next` ended because `wakeUp` was signalled.
+    package var isStopped: Bool { loop.isStopped }
+
+    /// Whether a node that fails now would be reported here.
+    package var detectorCanJudge: Bool {
+        !isSilent && (unansweredSince == nil || controlSilences == 0) && listening.last != .stalled
+            && listening.last != .overloaded
+    }
+
     /// For a thread that waits for several subscribers.
     func add(to loop: inout EventLoop) {
         loop.add(events)
@@ -153,7 +164,7 @@ package struct FeedSubscriber: ~Copyable {
     private mutating func silence() throws(ZeroMQError) -> Item? {
         let now = MonotonicClock.now
         if now - lastHeard > Self.silenceTimeout {
-            lastHeard = now
+            (lastHeard, isSilent) = (now, true)
             try connectors.events.reconnect(events)
             return .feedSilent
         }
@@ -185,7 +196,7 @@ package struct FeedSubscriber: ~Copyable {
         for _ in 0..<1000 {
             guard let frames = try events.receiveMultipart(maximumFrames: 3) else { return }
             guard frames.count == 3, let header = FeedHeader(decoding: frames[1]) else { continue }
-            lastHeard = MonotonicClock.now
+            (lastHeard, isSilent) = (MonotonicClock.now, false)
             if frames[0].starts(with: Array(Beacon.topic.utf8)) {
                 let beacon = try? WireJSON.decode(Beacon.self, from: frames[2])
                 // The numbers of other events say nothing about those of some topics.
@@ -245,7 +256,7 @@ package struct FeedSubscriber: ~Copyable {
 /// What beacons say about the detector's listening. A single one may meet a pause of a tenth of a second.
 private struct ReportedListening {
     private var reported = Listening.yes
-    private var last = Listening.yes
+    private(set) var last = Listening.yes
     private var change: Listening?
 
     mutating func receive(_ said: Listening) {

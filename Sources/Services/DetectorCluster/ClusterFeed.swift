@@ -17,6 +17,8 @@ package struct ClusterFeed: ~Copyable {
         /// Why nothing can be read at present.
         case problem(String)
     }
+    /// If set, it gets the number of detectors that are registered, about once a second while the feed is live.
+    package var onDetectors: (@Sendable (Int) -> Void)?
     private var reader: ClusterReader
     private let start: PhiEvents.Start
     /// Nil if that of the position is not known.
@@ -85,7 +87,15 @@ package struct ClusterFeed: ~Copyable {
         position = last
         /// etcd does not say when a watch has caught up, so a silent second stands for that. Nil afterwards.
         var lastChange: Instant? = MonotonicClock.now
-        try reader.watch(reader.keys.feed, after: whole, in: definition) { changes in
+        var nextCount = MonotonicClock.now
+        try reader.watch(reader.keys.feed, after: whole, in: definition) { [onDetectors] changes in
+            if let onDetectors, lastChange == nil, MonotonicClock.now >= nextCount {
+                var count = 0
+                // The watch reports why etcd does not answer.
+                _ = try? reader.etcd.read(reader.keys.detectors) { count += $0.count }
+                onDetectors(count)
+                nextCount = MonotonicClock.now + .seconds(1)
+            }
             for event in changes.compactMap(ClusterEvent.init).sorted(by: {
                 $0.message.place.sequence < $1.message.place.sequence
             })

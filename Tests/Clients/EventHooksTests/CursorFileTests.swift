@@ -17,59 +17,55 @@ import Testing
         var reason: String { String(cString: strerror(self == .folder ? EISDIR : ENOSPC)) }
     }
 
-    @Test(arguments: Obstacle.allCases) func `lets no command start, and keeps its contents`(obstacle: Obstacle) throws
-    {
+    @Test(arguments: Obstacle.allCases) func `by replacing it is overwritten`(obstacle: Obstacle) throws {
         let bench = try HookBench()
         bench.hooks.receive(through: 4, epoch: 7)
-        let before = try bench.cursor
         try obstacle.block(bench)
         try bench.receive(5, of: "a")
-        try bench.receive(6, of: "b")
-        #expect(bench.stop().isEmpty)
-        #expect(bench.hooks.summary == "0 commands run, 0 failed; no command started for 2 events")
-        #expect(
-            bench.errors.all == [
-                "cannot use the cursor file \(bench.path): cannot write \(bench.path).new: \(obstacle.reason)"
-            ])
-        #expect(try bench.cursor == before)
+        let call = try bench.calls.next()
+        let running = try bench.cursor
+        try? FileManager.default.removeItem(atPath: bench.path + ".new")
+        try obstacle.block(bench)
+        call.succeed()
+        bench.stop()
+        #expect(bench.hooks.cursorError == nil && !bench.notes.all.contains { $0.contains("cursor") })
 
-        let next = try HookBench(cursor: before)
-        try next.receive(5, of: "a")
-        #expect(next.stop().map(\.attempt) == ["1"])
+        for (left, attempts) in [(running, ["2"]), (try bench.cursor, [])] {
+            let next = try HookBench(cursor: left)
+            try next.receive(5, of: "a")
+            #expect(next.stop().map(\.attempt) == attempts)
+        }
     }
 
-    @Test func `lets no repetition start`() throws {
+    @Test func `at all stops no command, is reported once, and catches up`() throws {
         let bench = try HookBench(retries: 1)
-        try bench.receive(1, of: "a")
-        try bench.calls.next().fail()
-        let timer = try bench.timers.next()
         try Obstacle.folder.block(bench)
-        timer.fire()
-        #expect(bench.stop().isEmpty && bench.errors.all.count == 1)
-        #expect(try bench.cursor.contains(#"{"attempts":1,"events":[1]}"#))
+        try bench.receive(5, of: "a")
+        let writeAgain = try bench.timers.next()
+        try bench.calls.next().fail()
+        try bench.timers.next().fire()
+        let repeated = try bench.calls.next()
+        #expect(repeated.id == "7-5" && repeated.attempt == "2")
+        #expect(
+            bench.notes.all.filter { $0.contains("cursor") } == [
+                "cannot use the cursor file \(bench.path): cannot write \(bench.path).new: \(Obstacle.folder.reason); "
+                    + "commands go on, but the next watcher may repeat them"
+            ])
+        rmdir(bench.path + ".new")
+        writeAgain.fire()
+        #expect(try bench.cursor.contains(#"{"attempts":2,"events":[5]}"#))
+        #expect(bench.notes.all.last?.hasSuffix("is up to date again") == true)
+        repeated.succeed()
+        bench.stop()
+        #expect(bench.hooks.cursorError == nil)
     }
 
-    @Test func `lets no command for gathered events start`() throws {
+    @Test func `at all stops no command for gathered events`() throws {
         let bench = try HookBench(gathering: .seconds(1))
         for sequence in [1, 2] as [UInt64] { try bench.receive(sequence, of: "a") }
         try Obstacle.folder.block(bench)
         try bench.timers.next().fire()
-        #expect(bench.stop().isEmpty && bench.errors.all.count == 1)
-        #expect(bench.hooks.summary.hasSuffix("no command started for 2 events"))
-    }
-
-    @Test func `after a command lets no other start, and the next watcher marks the repeat`() throws {
-        let bench = try HookBench()
-        for sequence in [1, 2] as [UInt64] { try bench.receive(sequence, of: "a") }
-        let call = try bench.calls.next()
-        try Obstacle.folder.block(bench)
-        call.succeed()
-        _ = try bench.errors.next()
-        #expect(bench.stop().isEmpty && bench.errors.all.isEmpty)
-
-        let next = try HookBench(cursor: bench.cursor)
-        try next.receive(1, of: "a")
-        #expect(next.stop().map(\.attempt) == ["2"])
+        #expect(bench.stop().map(\.environment["PHI_EVENT_COUNT"]) == ["2"])
     }
 
     @Test func `at the stop is an error`() throws {
@@ -77,7 +73,7 @@ import Testing
         try bench.receive(1, of: "a", isWanted: false)
         try Obstacle.folder.block(bench)
         bench.stop()
-        #expect(bench.errors.all.count == 1)
+        #expect(bench.hooks.cursorError != nil)
     }
 }
 
@@ -92,9 +88,21 @@ import Testing
     @Test(arguments: [
         "", "{", "\0\0\0\0", #"{"epoch":7,"finished":[],"started":[],"thr"#,
         #"{"epoch":7,"finished":[3],"started":[],"through":5}"#,
+        #"{"epoch":7,"finished":[],"outage":{"epoch":-1},"started":[],"through":5}"#,
     ]) func `that is damaged is refused, with advice`(contents: String) throws {
         try contents.write(toFile: path, atomically: false, encoding: .utf8)
         #expect(problem { _ = try CursorFile(path: path).read() }?.contains("damaged; remove it") == true)
+    }
+
+    @Test func `has a gap until the next watcher is up to date`() throws {
+        let bench = try HookBench()
+        bench.hooks.receive(through: 4, epoch: 7)
+        bench.hooks.noteGap()
+        bench.stop()
+        #expect(try bench.cursor.contains(#""gap":true"#))
+        let next = try HookBench(cursor: bench.cursor)
+        next.hooks.receive(through: 2, epoch: 8)
+        #expect(try next.cursor == #"{"epoch":8,"finished":[],"started":[],"through":2}"# + "\n")
     }
 
     @Test func `must be a regular file`() throws {

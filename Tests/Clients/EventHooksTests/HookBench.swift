@@ -28,7 +28,7 @@ final class HookBench: Sendable {
     let path = temporaryPath()
     let hooks: EventHooks
     let (calls, timers) = (Mailbox<Call>(), Mailbox<Timer>())
-    let (notes, errors) = (Mailbox<String>(), Mailbox<String>())
+    let notes = Mailbox<String>()
 
     /// - Parameter cursor: What an earlier watcher left in the file.
     init(
@@ -36,7 +36,7 @@ final class HookBench: Sendable {
         cursor: String? = nil
     ) throws {
         try cursor?.write(toFile: path, atomically: false, encoding: .utf8)
-        let (calls, timers, notes, errors) = (calls, timers, notes, errors)
+        let (calls, timers, notes) = (calls, timers, notes)
         func command(isAfterFailure: Bool) -> HookPlan.Command {
             { input, environment in
                 let call = Call(
@@ -51,8 +51,8 @@ final class HookBench: Sendable {
             afterFailure: hasAfterFailure ? command(isAfterFailure: true) : nil, gathering: gathering)
         let file = try CursorFile(path: path)
         hooks = EventHooks(
-            plan, cursor: try file.read(), in: file, schedule: { timers.put(Timer(delay: $0, fire: $1)) },
-            note: { notes.put($0) }, onError: { errors.put("\($0)") })
+            plan, record: try file.read(), in: file, schedule: { timers.put(Timer(delay: $0, fire: $1)) },
+            note: { notes.put($0) })
     }
     deinit { for suffix in ["", ".new", ".lock"] { remove(path + suffix) } }
 

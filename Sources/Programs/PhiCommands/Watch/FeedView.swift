@@ -1,6 +1,5 @@
 import CommandSupport
 import DetectorCluster
-import Evaluation
 import EventHooks
 import HeartbeatProtocol
 import PhiAccrual
@@ -12,7 +11,7 @@ final class FeedView: Sendable {
     private let filter: EventFilter
     /// Nil: JSON.
     private let text: EventText?
-    private let hooks: EventHooks?
+    private let hooks: WatchHooks?
     /// Where an earlier watcher ended, if this one may not begin anywhere else.
     private let known: EventCursor?
     private let onError: @Sendable (any Error) -> Void
@@ -30,7 +29,7 @@ final class FeedView: Sendable {
     }
 
     init(
-        filter: EventFilter, text: EventText?, hooks: EventHooks?, known: EventCursor?,
+        filter: EventFilter, text: EventText?, hooks: WatchHooks?, known: EventCursor?,
         onError: @escaping @Sendable (any Error) -> Void
     ) {
         (self.filter, self.text, self.hooks, self.known, self.onError) = (filter, text, hooks, known, onError)
@@ -39,6 +38,16 @@ final class FeedView: Sendable {
     var isConnected: Bool { state.withLock { $0.isConnected } }
     var isReceiving: Bool { state.withLock { $0.liveEpoch != nil } }
     var summary: String { state.withLock { $0.tally.summary } }
+
+    /// Before the first connection, the watcher's own time limit applies.
+    func note(canJudge: Bool) {
+        if state.withLock({ $0.isConnected && !$0.isOver }) { hooks?.alarm.note(canJudge: canJudge) }
+    }
+
+    func recall(_ message: EventMessage) {
+        state.withLock { $0.isConnected = true }
+        hooks?.recall(message)
+    }
 
     func show(_ item: ClusterFeed.Item) {
         switch item {
@@ -52,6 +61,7 @@ final class FeedView: Sendable {
                 "etcd has compacted the events after revision \(revision); the last change of each node since then follows, unless it was forgotten"
             )
         case .problem(let problem):
+            note(canJudge: false)
             let isNew = state.withLock { state in
                 state.liveEpoch = nil
                 return state.problems.note(problem)
@@ -63,6 +73,7 @@ final class FeedView: Sendable {
     func show(_ item: FeedSubscriber.Item) {
         if let problem = problem(with: item) {
             state.withLock { $0.isOver = true }
+            hooks?.commands.noteGap()
             onError(problem)
         }
         guard state.withLock({ !$0.isOver }) else { return }
@@ -72,16 +83,27 @@ final class FeedView: Sendable {
         }
         switch item {
         case .event(let message, let json):
-            let isWanted = filter.admits(message)
+            let selected =
+                if let hooks { hooks.select(message, json: json) } else {
+                    filter.admits(message) ? (message: message, json: json) : nil
+                }
             state.withLock { state in
                 state.isConnected = true
-                if filter.concerns(message) { state.tally.count(message, isShown: isWanted) }
+                if filter.concerns(message) || selected != nil { state.tally.count(message, isShown: selected != nil) }
             }
-            if isWanted { if let text { Console.print(text.line(message)) } else { Console.print(json) } }
-            hooks?.receive(message, json: json, isWanted: isWanted)
+            if let selected { EventText.print(selected.message, json: selected.json, as: text) }
+            hooks?.commands.receive(
+                selected?.message ?? message, json: selected?.json ?? json, isWanted: selected != nil)
+            // Only the notices of a quorum about its votes have these numbers.
+            if case .notice(let notice) = message, let voting = notice.numbers["voting"],
+                let required = notice.numbers["required"]
+            {
+                note(canJudge: voting >= required)
+            }
         case .unknown(let json):
             if text == nil { Console.print(json) }
         case .live(let epoch, let sequence):
+            hooks?.noteLive(through: sequence, epoch: epoch)
             // Not after each repair: a key that sees only some topics finds holes in the numbers all the time.
             if state.withLock({ exchange(&$0.liveEpoch, with: epoch) }) != epoch {
                 Console.note("up to date at event \(sequence) of epoch \(epoch)")
@@ -91,7 +113,6 @@ final class FeedView: Sendable {
                 return !state.isLive && state.tally.isEmpty && filter != EventFilter()
             }
             if hasNone { Console.note("no event matches the filters yet; waiting for the first one") }
-            hooks?.receive(through: sequence, epoch: epoch)
         case .feedSilent:
             Console.note("no events received: check that 'phi detect' runs with this endpoint as --events")
         case .controlSilent:
@@ -108,7 +129,7 @@ final class FeedView: Sendable {
                 "the detector lost its events after event \(sequence), for example in a crash; "
                     + "the current state follows"
             )
-            hooks?.forgetEvents()
+            hooks?.commands.forgetEvents()
         }
     }
 
@@ -134,7 +155,7 @@ private enum CannotContinue: Error, CustomStringConvertible {
     case lost(after: UInt64)
 
     var description: String {
-        let advice = "to go on without them, add --start now, beginning, or snapshot"
+        let advice = "the next 'phi watch' goes on without them, from the current state or from its --start"
         return switch self {
         case .otherEpoch(let epoch, let expected):
             "the detector has a new event log (epoch \(epoch)), and the cursor is of epoch \(expected), "
@@ -142,6 +163,13 @@ private enum CannotContinue: Error, CustomStringConvertible {
         case .gone(let sequence): "the detector no longer keeps the events from event \(sequence + 1) on: \(advice)"
         case .lost(let sequence): "the detector lost its events after event \(sequence): \(advice)"
         }
+    }
+}
+
+extension EventText {
+    /// - Parameter text: Nil for JSON.
+    static func print(_ message: EventMessage, json: [UInt8], as text: EventText?) {
+        if let text { Console.print(text.line(message)) } else { Console.print(json) }
     }
 }
 
@@ -165,19 +193,12 @@ private struct WatchTally: Sendable {
     private var events = 0
     var isEmpty: Bool { events == 0 }
     private var suspicions = 0
-    private var endings = SuspicionEndings<FeedTopic>()
 
     mutating func count(_ message: EventMessage, isShown: Bool) {
         if isShown { events += 1 }
         guard case .transition(let transition) = message else { return }
         if transition.to == .suspected { suspicions += 1 }
-        endings.apply(transition.to, of: transition.topic, incarnation: transition.incarnation)
     }
 
-    var summary: String {
-        let sum = "\(counted(events, "event")), \(counted(suspicions, "suspicion"))"
-        guard endings.mistakes + endings.restarts > 0 else { return sum }
-        return
-            "\(sum); of those that ended, \(endings.restarts) after a restart of the node, \(endings.mistakes) without"
-    }
+    var summary: String { "\(counted(events, "event")), \(counted(suspicions, "suspicion"))" }
 }

@@ -50,6 +50,7 @@ struct LeadCommand: AsyncParsableCommand {
             throw ValidationError("leaders need a cluster: add --cluster and --etcd")
         }
         let signals = await trapStopSignals()
+        if command != nil { Console.neverBlock() }  // the job must stop although nobody reads the output
         let (items, feed) = AsyncStream<LeaderFeed.Item>.makeStream()
         let thread = try SubscriberThread { [group] stop in
             defer { feed.finish() }

@@ -1,5 +1,6 @@
 import CommandSupport
 import EventLoop
+import HeartbeatProtocol
 import PhiClient
 import Synchronization
 import ZeroMQ
@@ -16,15 +17,39 @@ final class SubscriberThread: Sendable {
         let error = Mutex<(any Error)?>(nil)
     }
 
+    /// - Parameters:
+    ///   - onState: If given, it receives the present state before the first item.
+    ///   - onJudging: Learns at least once a second whether the detector can judge.
     convenience init(
         events: Endpoint, control: Endpoint, from start: PhiEvents.Start, after cursor: EventCursor? = nil,
+        onState: (@Sendable (EventMessage) -> Void)? = nil, onJudging: @escaping @Sendable (Bool) -> Void = { _ in },
         onItem: @escaping @Sendable (FeedSubscriber.Item) -> Void
     ) throws {
         let wakeUp = try WakeUp()
+        @Sendable func next(of subscriber: inout FeedSubscriber) throws -> FeedSubscriber.Item? {
+            while true {
+                let item = try subscriber.next(timeout: .seconds(1))
+                onJudging(subscriber.detectorCanJudge)
+                if item != nil || subscriber.isStopped { return item }
+            }
+        }
         try self.init(
             FeedSubscriber(events: events, control: control, from: start, after: cursor, wakeUp: wakeUp), wakeUp
-        ) {
-            while let item = try $0.next() { onItem(item) }
+        ) { subscriber in
+            if let onState {
+                var state = try FeedSubscriber(events: events, control: control, wakeUp: wakeUp)
+                reading: while true {
+                    switch try next(of: &state) {
+                    case nil: return
+                    case .live: break reading
+                    case .event(let message, _): onState(message)
+                    case .feedSilent: onItem(.feedSilent)
+                    case .controlSilent: onItem(.controlSilent)
+                    default: break
+                    }
+                }
+            }
+            while let item = try next(of: &subscriber) { onItem(item) }
         }
     }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ChildProcesses
 import CommandSupport
 import DetectorCluster
 import Evaluation
@@ -24,10 +25,14 @@ struct WatchCommand: AsyncParsableCommand {
             other. If commands are slower than events, 'phi watch' receives events more slowly, and loses none. After \
             SIGTERM or SIGINT, no more commands start, and running ones have at most --exec-timeout to end.
 
+            If the detector is unreachable or cannot judge for --timeout, the command gets a suspicion of the node \
+            phi/detector@ADDRESS, and later its recovery. If the filters leave that out, --on-failure gets the suspicion. \
+            Incidents reach the command only with --kind incident. docs/how-to/run-a-command.md has the details.
+
             With --cursor, the next 'phi watch' continues where this one ended, so the command runs at least once for each \
             event. It runs again only for events whose command was interrupted: PHI_EVENT_ATTEMPT is then above 1, and \
-            PHI_EVENT_ID is the same. If the detector no longer has the next event, 'phi watch' exits with status 2. Add \
-            --start to continue from there instead.
+            PHI_EVENT_ID is the same. If the detector no longer has the next event, 'phi watch' exits with status 2, and the \
+            next one continues from the current state. With --start, it continues at once.
 
             With several --from, it prints only the verdicts on which a quorum of those detectors agrees, with their votes. \
             docs/how-to/high-availability.md shows the steps. If commands are slow, a suspicion that has already ended \
@@ -60,7 +65,8 @@ struct WatchCommand: AsyncParsableCommand {
         help: ArgumentHelp(
             """
             Where to begin: 'snapshot' (the current state, the default), 'beginning' (the oldest event that the detector \
-            has), or 'now' (only new events, the default with --cursor).
+            has), or 'now' (only new events). With a new --cursor, the default is the nodes that are suspected, and \
+            then new events.
             """, valueName: "place"))
     var start: PhiEvents.Start?
     @Option(help: "Only events of this level, such as suspect (repeatable).")
@@ -72,7 +78,7 @@ struct WatchCommand: AsyncParsableCommand {
     var to: [Verdict] = []
     @Option(
         help: ArgumentHelp(
-            "Only events of these kinds, separated by commas: transition, notice, hold, tune (repeatable).",
+            "Only events of these kinds, separated by commas: transition, notice, hold, tune, incident (repeatable).",
             valueName: "kinds"),
         transform: Parsing.kinds)
     var kind: [[EventMessage.Kind]] = []
@@ -103,7 +109,7 @@ struct WatchCommand: AsyncParsableCommand {
     var retry = 0
     @Option(
         help: ArgumentHelp(
-            "Run this shell command if the command of --exec failed after all its retries.",
+            "Run this shell command if the command of --exec failed after all its retries, or does not get the loss of the detector.",
             valueName: "command"))
     var onFailure: String?
     @Option(
@@ -114,7 +120,8 @@ struct WatchCommand: AsyncParsableCommand {
     var gather: Duration?
     @Option(
         help: ArgumentHelp(
-            "Exit with status 2 if no detector was reached in this time (default 30s).", valueName: "duration"),
+            "Exit with status 2 if no detector was reached in this time (default 30s). With --exec, report a later loss after it.",
+            valueName: "duration"),
         transform: Parsing.duration)
     var timeout: Duration = .seconds(30)
     @Option(
@@ -182,28 +189,29 @@ struct WatchCommand: AsyncParsableCommand {
 
     func run() async throws {
         let signals = await trapStopSignals()  // before the first command starts
+        if command != nil { Console.neverBlock() }
         var quorum = try detectors.detectors(cluster.cluster == nil ? keys.secured : { $0 })
         (quorum.undecidedAfter, quorum.requiresTimeout) = (undecidedAfter ?? quorum.undecidedAfter, requireCause != nil)
         if let warning = quorum.warning { Console.note(warning) }
         let file = try cursor.map { try CursorFile(path: $0) }
         let known = try file?.read()
         let (first, (problems, report)) = (FirstProblem(), AsyncStream<Void>.makeStream())
-        // The cursor is also written after the wait for problems has ended.
-        let onError: @Sendable (any Error) -> Void = { error in
+        let asJSON = output == .json || output == nil && (json || !Console.isTerminal)
+        let (filter, text) = (try filter, asJSON ? nil : EventText(times: times.text()))
+        let hooks = try command.map { line in
+            try WatchHooks(
+                plan(for: line), filter: filter, text: text, record: known, in: file,
+                takesOnlySuspicions: file != nil && known == nil && start == nil && afterRevision == nil,
+                detector: cluster.cluster ?? Self.place(of: quorum), timeout: timeout)
+        }
+        let view = FeedView(
+            filter: filter, text: text, hooks: hooks,
+            known: start == nil && known?.hasGap == false ? known?.cursor : nil
+        ) { error in
             first.note(error)
             report.finish()
         }
-        let hooks = command.map { line in
-            let plan = HookPlan(
-                command: HookPlan.shell(line, timeLimit: execTimeout), jobs: jobs, retries: retry,
-                afterFailure: onFailure.map { HookPlan.shell($0, timeLimit: execTimeout) }, gathering: gather)
-            return EventHooks(plan, cursor: known, in: file, note: Console.note, onError: onError)
-        }
-        let asJSON = output == .json || output == nil && (json || !Console.isTerminal)
-        let view = FeedView(
-            filter: try filter, text: asJSON ? nil : EventText(times: times.text()), hooks: hooks,
-            known: start == nil ? known : nil, onError: onError)
-        let subscriber = try subscribe(view, to: quorum, after: known)
+        let subscriber = try subscribe(view, to: quorum, after: known, hooks: hooks)
         await untilStopped(by: signals) { [time, timeout, quorum, name = cluster.cluster] in
             await withTaskGroup { group in
                 group.addTask { for await _ in subscriber.ended {} }
@@ -212,6 +220,8 @@ struct WatchCommand: AsyncParsableCommand {
                 group.addTask {
                     guard (try? await Task.sleep(for: timeout)) != nil else { return }
                     if !view.isConnected {
+                        // An earlier watcher had a detector, so this is no wrong address.
+                        if known != nil { hooks?.alarm.expire() }
                         return first.note(NoDetector(quorum: quorum, cluster: name, timeout: timeout))
                     }
                     try? await Task.sleep(for: .forever)
@@ -220,24 +230,41 @@ struct WatchCommand: AsyncParsableCommand {
                 group.cancelAll()
             }
         }
-        hooks?.stop()  // first: the subscriber may be blocked in a hook
+        hooks?.commands.stop()  // first: the subscriber may be blocked in a hook
         try subscriber.stop()
-        if let error = first.error { throw error }
+        if let error = first.error ?? hooks?.commands.cursorError { throw error }
         Console.note(view.summary)
-        if let hooks {
+        if let hooks = hooks?.commands {
             Console.note(hooks.summary)
             if hooks.hasFailures { throw ExitCode(1) }
         }
     }
 
-    private func subscribe(_ view: FeedView, to quorum: Quorum, after known: EventCursor?) throws -> SubscriberThread {
-        let start = start ?? (cursor == nil ? .snapshot : .now)
+    private func plan(for line: String) throws -> HookPlan {
+        let output = try CommandOutput(receive: Console.passOn)
+        return HookPlan(
+            command: HookPlan.shell(line, timeLimit: execTimeout, output: output), jobs: jobs, retries: retry,
+            afterFailure: onFailure.map { HookPlan.shell($0, timeLimit: execTimeout, output: output) },
+            gathering: gather)
+    }
+
+    private static func place(of quorum: Quorum) -> String {
+        guard quorum.detectors.count == 1 else { return "quorum" }
+        return quorum.detectors[0].events.address.replacing("tcp://", with: "").replacing("ipc://", with: "")
+    }
+
+    private func subscribe(_ view: FeedView, to quorum: Quorum, after record: WatchRecord?, hooks: WatchHooks?) throws
+        -> SubscriberThread
+    {
+        // Without a gap, a watcher that finds another log ends before it begins anywhere.
+        let (start, known) = (start ?? .snapshot, record?.cursor)
         if let (name, etcd) = try cluster.access(isInsecure: keys.isInsecure) {
             let position =
                 known.map { (Optional($0.epoch), $0.through) }
                 ?? afterRevision.map { (nil, ClusterEvent.lastSequence(of: $0)) }
             return try SubscriberThread { stop in
                 var feed = ClusterFeed(cluster: name, etcd: etcd, from: start, after: position, stop: stop)
+                if hooks != nil { feed.onDetectors = { view.note(canJudge: $0 > 0) } }
                 try feed.run { view.show($0) }
             }
         }
@@ -245,7 +272,9 @@ struct WatchCommand: AsyncParsableCommand {
             detectors.isVoting
             ? try SubscriberThread(quorum, skipsState: start == .now) { view.show($0) }
             : try SubscriberThread(
-                events: quorum.detectors[0].events, control: quorum.detectors[0].control, from: start, after: known
+                events: quorum.detectors[0].events, control: quorum.detectors[0].control, from: start, after: known,
+                onState: known != nil && hooks?.followsPauses == true ? view.recall : nil,
+                onJudging: view.note(canJudge:)
             ) { view.show($0) }
         try quorum.detectors.map(\.events).reportSecurityProblems(as: .subscribe, unless: { view.isReceiving })
         return subscriber

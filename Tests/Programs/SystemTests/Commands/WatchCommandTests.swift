@@ -73,7 +73,7 @@ extension SystemTests {
         }
 
         @Test(.enabled(if: FileManager.default.fileExists(atPath: "/proc/self/fd"), "reads /proc"))
-        func `passes only the event and standard error to the command`() async throws {
+        func `passes only the event and a pipe for its output to the command`() async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 // `grep` reads its own masks: the shell blocks signals briefly while it waits for a child.
@@ -90,7 +90,7 @@ extension SystemTests {
                     return Set(lines.map { $0.split(separator: " ").suffix(3).joined(separator: " ") })
                 }
                 let own = try files("files").subtracting(files("inherited"))
-                #expect(own.allSatisfy { $0.hasPrefix("0 ") || $0.hasPrefix("1 ") }, "\(own)")
+                #expect(own.allSatisfy { ["0 ", "1 ", "2 "].contains($0.prefix(2)) }, "\(own)")
                 let masks = try bed.contents("signals").split(separator: "\n").map { line in
                     try #require(UInt64(line.split(separator: "\t")[1], radix: 16))
                 }
