@@ -1,5 +1,6 @@
 import Incidents
 import NetworkProfiles
+import Notifications
 import PhiAccrual
 import Roles
 import ZeroMQ
@@ -39,6 +40,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var groups: [String: GroupSettings] = [:]
     /// With the `min_trusted` of groups.
     package var incidents = IncidentSettings()
+    package var notify: [Receiver] = []
     /// The folder of the state store; nil persists nothing.
     package var state: String?
     /// Where all inputs of the detector are recorded; nil records nothing.

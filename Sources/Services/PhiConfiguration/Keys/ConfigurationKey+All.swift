@@ -4,7 +4,7 @@ extension ConfigurationKey {
     /// Every top-level key, in the order in which a configuration is printed and documented.
     package static let all: [ConfigurationKey] =
         endpoints + detection + [levels, retention, joinWithin, interval, groups, nodes, maintenance]
-        + suspicion + [incidents] + storage + operation
+        + suspicion + [incidents, notify] + storage + operation
 
     private static let endpoints: [ConfigurationKey] = [
         .init(

@@ -57,7 +57,7 @@ package struct ConfigurationSources: Sendable {
 }
 
 extension ConfigurationBuilder {
-    fileprivate mutating func parse(_ contents: [UInt8], named name: String) {
+    mutating func parse(_ contents: [UInt8], named name: String) {
         let first = SourceLocation.line(1, of: name)
         guard contents.count <= ConfigurationSources.maxFileSize else {
             return report(first, "the file is larger than the maximum of \(ConfigurationSources.maxFileSize) bytes")
