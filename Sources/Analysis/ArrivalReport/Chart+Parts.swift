@@ -77,4 +77,5 @@ extension Mark.NotedPoint {
 extension Pen {
     static let threshold = Pen.other(1)
     static let mistake = Pen.other(7)
+    static let outage = Pen.ink
 }

@@ -42,18 +42,22 @@ package struct NodeCharts {
         let limit = thresholds.map(\.y).max() ?? highest
         let top = 1.1 * min(max(highest, limit), 3 * limit)  // an outage must not flatten the rest
         var marks = last.compactMap { gap in value(gap).map { Mark.strokes([time(gap)], from: 0, to: $0, .accent) } }
-        let mistakes = last.filter(\.isMistake).map {
-            Mark.NotedPoint(Point(time($0), min(top, value($0) ?? top)), "heard after \($0.seconds.formattedDuration)")
-        }
-        marks += [
-            .line(thresholds, .threshold), .notedDots(mistakes, .mistake),
-            .boxes([span * 0.02...span * 0.05], from: 0, to: now ?? 0, .ink),
+        marks += [.line(thresholds, .threshold), .boxes([span * 0.02...span * 0.05], from: 0, to: now ?? 0, .ink)]
+        var legend: [Chart.LegendEntry] = [
+            .init("heartbeat", .accent), .init("threshold", .threshold), .init("now", .ink, .box),
         ]
+        for (name, pen, isOutage) in [("false suspicion", Pen.mistake, false), ("outage", .outage, true)] {
+            let dots = last.filter { $0.ending != nil && ($0.ending == .outage) == isOutage }.map {
+                Mark.NotedPoint(
+                    Point(time($0), min(top, value($0) ?? top)), "\(name): heard after \($0.seconds.formattedDuration)")
+            }
+            guard !dots.isEmpty else { continue }
+            marks.append(.notedDots(dots, pen))
+            legend.append(.init(name, pen, .lineWithDots))
+        }
         return Chart(
             title: title, x: Axis(secondsFrom: -span, to: span * 0.07, label: "time, to the last heartbeat"), y: y(top),
-            marks: marks,
-            legend: [.init("heartbeat", .accent), .init("threshold", .threshold), .init("now", .ink, .box)]
-                + (mistakes.isEmpty ? [] : [.init("false suspicion", .mistake, .lineWithDots)]))
+            marks: marks, legend: legend)
     }
 
     private var phi: Chart? {

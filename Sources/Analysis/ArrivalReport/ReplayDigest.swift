@@ -34,6 +34,8 @@ package struct ReplayDigest {
     /// Numbers of gaps by the logarithm of their length.
     private var lengths: [Int: Int] = [:]
     private var lastGaps: [String: [JudgedGap]] = [:]
+    /// The last late gap of each node that is still suspected: trust may return some heartbeats later.
+    private var lateGaps: [String: Mistake] = [:]
 
     static let maxMistakes = 50
     private static let maxPeriods = 512.0
@@ -52,12 +54,12 @@ package struct ReplayDigest {
         periods[Int(time / periodLength), default: Period()].merge(
             Period(
                 longest: gap.seconds, shortest: gap.seconds, phi: gap.phi,
-                timeouts: gap.timeout.map { ($0, 1) } ?? (0, 0), mistakes: gap.isMistake ? 1 : 0))
+                timeouts: gap.timeout.map { ($0, 1) } ?? (0, 0), mistakes: gap.ending == .mistake ? 1 : 0))
         lengths[Int((log(max(1e-9, gap.seconds)) / Self.resolution).rounded()), default: 0] += 1
         var before = lastGaps.removeValue(forKey: node) ?? []
-        if gap.isMistake {
-            mistakes.insert(
-                Mistake(node: node, gap: gap, before: before), at: mistakes.count { $0.gap.seconds >= gap.seconds })
+        if gap.isLate { lateGaps[node] = Mistake(node: node, gap: gap, before: before) }
+        if let ending = gap.ending, let late = lateGaps.removeValue(forKey: node), ending == .mistake {
+            mistakes.insert(late, at: mistakes.count { $0.gap.seconds >= late.gap.seconds })
             if mistakes.count > Self.maxMistakes { mistakes.removeLast() }
         }
         if before.count == Self.gapsBefore { before.removeFirst() }

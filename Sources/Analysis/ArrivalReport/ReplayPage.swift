@@ -28,6 +28,7 @@ package struct ReplayPage {
             <div><dt>mean detection time</dt><dd>\(quality.detectionTime?.formattedDuration ?? "unknown")</dd></div>
             <div><dt>false suspicions</dt><dd>\(quality.mistakes)<small>in \(counted(quality.samples, "heartbeat"))</small></dd></div>
             <div><dt>false suspicions per node and month</dt><dd>\(NumberFormatting.perMonth(quality.mistakes, in: quality.observedTime))</dd></div>
+            <div><dt>outages</dt><dd>\(quality.outages)<small>no false suspicions: the node was away</small></dd></div>
             </dl>
             <div class="charts">
             \(charts)</div>
@@ -58,7 +59,7 @@ package struct ReplayPage {
             marks: periods.map { .strokes([$0.time], from: 0, to: $0.gaps.phi ?? 0, .accent) } + [
                 suspicions { min(top, $0.phi ?? 0) }
             ],
-            legend: [.init("φ", .accent), .init("suspected", .mistake, .lineWithDots)])
+            legend: [.init("φ", .accent), .init("false suspicion", .mistake, .lineWithDots)])
     }
 
     /// From the usual gap to the longest one: heartbeats that arrive together would stretch the axis to nanoseconds.
@@ -87,7 +88,8 @@ package struct ReplayPage {
                 suspicions(at: \.longest),
             ],
             legend: [
-                .init("gaps", .accent), .init("mean timeout", .threshold), .init("suspected", .mistake, .lineWithDots),
+                .init("gaps", .accent), .init("mean timeout", .threshold),
+                .init("false suspicion", .mistake, .lineWithDots),
             ])
     }
 
@@ -116,7 +118,8 @@ package struct ReplayPage {
         let rows = digest.mistakes.sorted { $0.gap.end < $1.gap.end }.map { mistake -> Markup in
             let gap = mistake.gap
             let before = mistake.before.map {
-                $0.seconds.formattedDuration + ($0.isMistake ? " (suspected)" : $0.lost > 0 ? " (\($0.lost) lost)" : "")
+                $0.seconds.formattedDuration
+                    + ($0.ending != nil ? " (suspected)" : $0.lost > 0 ? " (\($0.lost) lost)" : "")
             }
             return """
                 <tr><th scope="row">\(mistake.node.escapingControls)</th><td>\(digest.time(of: gap).decimals(1)) s</td>\

@@ -6,6 +6,8 @@ package struct FollowedNodes: Sendable {
         let key: NodeKey
         var gaps: [JudgedGap] = []
         var until: Instant
+        /// Whether a failure was reported in the present silence.
+        var isReported = false
     }
     private var nodes: [Node] = []
 
@@ -45,8 +47,10 @@ package struct FollowedNodes: Sendable {
             guard let index = nodes.firstIndex(where: { $0.key == heartbeat.key }) else { continue }
             detector.receive(batch.extracting(start..<position), at: now, into: &events)
             start = position + 1
-            let gap = Self.gap(endedBy: heartbeat, in: detector, at: now)
-            guard detector.receive(heartbeat, at: now, into: &events).isNew, let gap else { continue }
+            let gap = Self.gap(endedBy: heartbeat, isReported: nodes[index].isReported, in: detector, at: now)
+            let outcome = detector.receive(heartbeat, at: now, into: &events)
+            if outcome.isNew || outcome == .failureReport { nodes[index].isReported = !outcome.isNew }
+            guard outcome.isNew, let gap else { continue }
             nodes[index].gaps.append(gap)
             if nodes[index].gaps.count >= 2 * Self.maxGaps { nodes[index].gaps.removeFirst(Self.maxGaps) }
         }
@@ -54,20 +58,30 @@ package struct FollowedNodes: Sendable {
     }
 
     /// Nil for the first heartbeat of a start, for reports that the node is down, and for a silence that had another cause.
-    private static func gap<Model>(endedBy heartbeat: Heartbeat, in detector: Detector<Model>, at now: Instant)
+    private static func gap<Model>(
+        endedBy heartbeat: Heartbeat, isReported: Bool, in detector: Detector<Model>, at now: Instant
+    )
         -> JudgedGap?
     {
         guard !heartbeat.isLeaving, heartbeat.report != .failed,
             let status = detector.status(of: heartbeat.key, at: now),
             status.incarnation == heartbeat.incarnation, let last = status.lastArrival, let sequence = status.sequence,
-            let level = status.levels.first,
-            level.verdict == .suspected || !detector.isSilenceExempt(of: heartbeat.key, at: now)
+            let level = status.levels.first
         else { return nil }
+        let isExempt = detector.isSilenceExempt(of: heartbeat.key, at: now)
+        guard level.verdict == .suspected || !isExempt else { return nil }
+        // A node may be followed from the middle of a suspicion on, so the facts come from its status, and not from events.
+        let isLate = level.verdict == .suspected && level.deadline.map { $0 <= now } ?? true
+        let isLong = SuspicionEnding.lastLevel(of: status.levels.count).map { status.levels[$0].verdict == .suspected }
+        let isClosed = level.deadline.map { ($0 - last).nanoseconds < level.timeout ?? 0 } ?? false
+        let ending = SuspicionEnding(
+            cause: isReported ? .failureReported : isClosed ? .connectionClosed : .timeout,
+            isAway: isExempt || isLong == true)
         return JudgedGap(
             end: now.nanoseconds, seconds: (now - last).nanoseconds.seconds,
             lost: max(1, Int64(Int32(bitPattern: heartbeat.sequence &- sequence))) - 1, phi: status.phi,
             timeout: level.timeout?.seconds,
             thresholdPhi: level.timeout.flatMap { detector.phi(of: heartbeat.key, at: last + .nanoseconds($0)) },
-            isMistake: level.verdict == .suspected)
+            isLate: isLate, ending: isLate || isReported ? ending : nil)
     }
 }

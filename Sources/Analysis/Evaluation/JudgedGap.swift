@@ -11,5 +11,8 @@ package struct JudgedGap: Hashable, Sendable {
     package var timeout: Double?
     /// φ at the deadline; nil if it was not asked for.
     package var thresholdPhi: Double?
-    package var isMistake: Bool
+    /// Whether it outlasted the deadline of a trusted node.
+    package var isLate: Bool
+    /// What the suspicion was that its end ended; nil without one.
+    package var ending: SuspicionEnding?
 }

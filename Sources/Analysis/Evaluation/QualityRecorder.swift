@@ -26,7 +26,7 @@ package struct QualityRecorder: Sendable {
     package init(warmUp: Int = 0) { self.warmUp = warmUp }
 
     /// Records one fresh arrival. Arrivals of one node must be in order; nodes may be interleaved in any way.
-    /// - Returns: The gap that it ends; nil during the warm-up, and if it neither follows a heartbeat of the same start nor is a mistake.
+    /// - Returns: The gap that it ends; nil during the warm-up, and unless it follows a heartbeat of the same start.
     @discardableResult
     package mutating func record(_ arrival: JudgedArrival) -> JudgedGap? {
         let mistakesBefore = mistakes.count
@@ -47,14 +47,12 @@ package struct QualityRecorder: Sendable {
             phis += 1
             for (index, level) in Calibration.levels.enumerated() where phi > Double(level) { exceedances[index] += 1 }
         }
-        let isMistake = mistakes.count > mistakesBefore
-        guard let last, arrival.step != nil || isMistake else { return nil }
+        guard let last, let step = arrival.step else { return nil }
         return JudgedGap(
             end: arrival.at, seconds: max(0, arrival.at.subtractingSaturated(last)).seconds,
-            lost: max(arrival.step ?? 1, 1) - 1,
-            phi: arrival.phi,
+            lost: max(step, 1) - 1, phi: arrival.phi,
             timeout: arrival.previousDeadline.map { MistakeRule.timeout(from: last, until: $0).seconds },
-            isMistake: isMistake)
+            isLate: mistakes.count > mistakesBefore)
     }
 
     private mutating func index(of node: Int) -> Int {
@@ -67,8 +65,19 @@ package struct QualityRecorder: Sendable {
         return nodes.count - 1
     }
 
-    /// The quality of everything recorded so far.
-    package func report() -> QualityReport {
+    /// The quality of everything recorded so far. Every late heartbeat is a mistake.
+    package func report() -> QualityReport { report(with: mistakes) }
+
+    /// The same with the false suspicions and outages that the events of a detector show.
+    func report(with tally: MistakeTally) -> QualityReport {
+        var sums = tally.sums
+        (sums.gaps, sums.observedTime) = (mistakes.gaps, mistakes.observedTime)
+        var report = report(with: sums)
+        (report.closingMistakes, report.outages) = (tally.counts.closingMistakes, tally.counts.outages)
+        return report
+    }
+
+    private func report(with mistakes: MistakeSums) -> QualityReport {
         let intervals = nodes.map(\.interval)  // s
         let isDelayIncluded = isEveryDelayKnown && samples > 0
         let detection = timeouts.detectionTimes(intervals: intervals, includingDelays: isDelayIncluded)
@@ -86,7 +95,7 @@ package struct QualityRecorder: Sendable {
             mistakeDuration: mean(mistakes.duration, of: mistakes.count),
             mistakeRecurrence: mean(mistakes.recurrence, of: mistakes.recurrences),
             queryAccuracy: ratio(seconds(mistakes.duration), seconds(mistakes.observedTime)).map { 1 - min($0, 1) },
-            margin: mean(margin, of: deadlines),
+            margin: mean(margin, of: deadlines), medianTimeout: median(timeouts.meanTimeouts),
             delay: isDelayIncluded ? mean(delay, of: samples) : nil,
             detectionTime: detection?.mean,
             detectionTimeMedian: detection?.median, detectionTimeP90: detection?.p90,

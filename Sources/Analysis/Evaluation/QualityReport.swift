@@ -13,7 +13,10 @@ package struct QualityReport: Hashable, Sendable {
     package var interval: Double?  // s; median over nodes of the mean gap per sequence step, whole trace
 
     package var observedTime: Double  // s; up-time with a deadline in force, summed over nodes
-    package var mistakes: Int  // by `MistakeRule`
+    /// In a replay, by `SuspicionEnding`. In a comparison or a forecast, whose nodes are always up, by `MistakeRule`.
+    package var mistakes: Int
+    package var closingMistakes = 0  // only in a replay; not among `mistakes`
+    package var outages = 0  // likewise
     package var mistakeRate: Double?  // λ_M; per second of observed time
     package var mistakesPerHeartbeat: Double?  // per sample with a deadline in force before it
     package var mistakeDuration: Double?  // E[T_M], s
@@ -21,10 +24,11 @@ package struct QualityReport: Hashable, Sendable {
     package var queryAccuracy: Double?  // P_A, 0 ... 1; share of observed time without suspicion
 
     package var margin: Double?  // s; mean of deadline − arrival that set it; below 0 if most had already passed
+    package var medianTimeout: Double?  // s; median over nodes of their mean timeouts
     /// Mean of arrival − sent, in seconds. Nil if some send time is unknown; detection times then assume delays of 0.
     package var delay: Double?
     package var detectionTime: Double?  // E[T_D], s; includes `delay`
-    // Detection times that so many of 100 crashes do not exceed, in seconds.
+    // Detection times that so many of 100 crashes do not exceed, in seconds. Here and in the mean, all nodes crash equally often.
     package var detectionTimeMedian: Double?
     package var detectionTimeP90: Double?
     package var detectionTimeP99: Double?

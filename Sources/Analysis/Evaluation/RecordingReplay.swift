@@ -27,7 +27,7 @@ package struct RecordingReplay<Model: ArrivalModel> {
     ///   - warmUp: Number of fresh heartbeats per node before judging begins.
     package init(of choice: String, model: Model.Parameters, policy: Policy? = nil, warmUp: Int = 0) {
         (self.choice, self.model, self.policy) = (choice, model, policy)
-        accumulator = QualityAccumulator(warmUp: warmUp)
+        accumulator = QualityAccumulator(SuspicionEndings(level: 0, of: 1), warmUp: warmUp)
     }
 
     /// Runs the recording to its end. Every segment start restarts the detector from its checkpoint. The exception is a
@@ -75,15 +75,19 @@ package struct RecordingReplay<Model: ArrivalModel> {
         }
     }
 
-    package func report() -> QualityReport { accumulator.quality.report() }
+    package func report() -> QualityReport { accumulator.report() }
 
     private mutating func begin(_ header: RecordingHeader, _ checkpoint: [UInt8]) throws {
         guard header.detector == choice else { throw DetectorMismatch(made: header.detector, replayed: choice) }
         var reader = BinaryReader(checkpoint[...])
         let detector = try Detector<Model>(model: model, from: &reader)
         defer { isWhole = true }
+        let isContinued = isWhole && judged.map { $0.detector.lastArrival == detector.lastArrival } == true
         // Only the verdicts in a checkpoint depend on policies.
-        if policy != nil, isWhole, let judged, judged.detector.lastArrival == detector.lastArrival { return }
+        if policy != nil, isContinued { return }
+        if !isContinued || judged?.detector.levels.count != detector.levels.count {
+            accumulator.tally.beginRun(SuspicionEndings(level: 0, of: detector.levels.count))
+        }
         judged = ReplayedDetector(detector, at: header.start, under: policy == nil ? nil : overridden)
     }
 

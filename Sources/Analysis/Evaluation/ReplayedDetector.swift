@@ -18,7 +18,10 @@ package struct ReplayedDetector<Model: ArrivalModel> {
     /// Maps the recorded policies to those that apply instead; nil: the recorded ones apply.
     private let policies: ((PolicyTable) -> PolicyTable)?
     private let isJudged: (NodeKey) -> Bool
+    /// Those that the accumulator has not seen yet.
     private var events: [Event] = []
+    private var countedEvents: [Event] = []
+    private var keys: [NodeIdentity: NodeKey] = [:]
 
     /// - Parameters:
     ///   - detector: The detector in its initial state.
@@ -26,7 +29,7 @@ package struct ReplayedDetector<Model: ArrivalModel> {
     ///   - policies: Maps the recorded policies to those that apply instead; nil: the recorded ones apply. Other
     ///     policies set deadlines at other instants than those in the recorded inputs, so the detector then handles
     ///     each deadline at its own instant.
-    ///   - isJudged: Whether the heartbeats of a node count.
+    ///   - isJudged: Whether the heartbeats and suspicions of a node count.
     package init(
         _ detector: Detector<Model>, at start: Instant, level: Int = 0,
         under policies: ((PolicyTable) -> PolicyTable)? = nil,
@@ -34,27 +37,46 @@ package struct ReplayedDetector<Model: ArrivalModel> {
     ) {
         self.detector = detector
         (self.level, self.policies, self.isJudged) = (level, policies, isJudged)
+        for (key, identity) in detector.identities { keys[identity] = key }
         if let policies { self.detector.apply(.policies(policies(detector.policies), at: start), into: &events) }
     }
 
-    /// Returns and clears the events emitted since the last call.
+    /// Returns and clears the events up to the last input.
     package mutating func dequeueEvents() -> [Event] {
-        defer { events = [] }
-        return events
+        defer { countedEvents = [] }
+        return countedEvents
     }
 
     package mutating func apply(
         _ input: DetectorInput, by accumulator: inout QualityAccumulator, onHeartbeat: (JudgedHeartbeat) throws -> Void
     ) rethrows {
         if policies != nil, let now = input.instant { detector.advanceIdeally(before: now, into: &events) }
+        _ = countEvents(by: &accumulator)
         switch input {
         case .heartbeats(let heartbeats, let now):
             for heartbeat in heartbeats { try record(heartbeat, at: now, by: &accumulator, onHeartbeat) }
         case .policies(let proposed, let isGradual, let now):
             detector.apply(
                 .policies(policies?(proposed) ?? proposed, isGradual: isGradual, at: now), into: &events)
+        case .announcement(let identity, let key, _), .expectation(let identity, let key, _, _):
+            keys[identity] = key
+            detector.apply(input, into: &events)
         default: detector.apply(input, into: &events)
         }
+        _ = countEvents(by: &accumulator)
+    }
+
+    /// - Returns: What the last suspicion was that the new events end.
+    private mutating func countEvents(by accumulator: inout QualityAccumulator) -> SuspicionEnding? {
+        guard !events.isEmpty else { return nil }
+        var ending: SuspicionEnding?
+        for event in events {
+            guard let key = event.concernedNode.flatMap({ keys[$0] }), isJudged(key) else { continue }
+            ending = accumulator.count(event, of: key) ?? ending
+        }
+        countedEvents += events
+        events.removeAll(keepingCapacity: true)
+        return ending
     }
 
     private mutating func record(
@@ -62,29 +84,42 @@ package struct ReplayedDetector<Model: ArrivalModel> {
         _ onHeartbeat: (JudgedHeartbeat) throws -> Void
     ) rethrows {
         let key = heartbeat.key
-        guard let replayed = detector.replay(heartbeat, at: now, level: level, into: &events), isJudged(key) else {
-            return
-        }
+        let replayed = detector.replay(heartbeat, at: now, level: level, into: &events)
+        let ending = countEvents(by: &accumulator)
+        guard let replayed, isJudged(key) else { return }
         let (phi, deadline) = (replayed.phi, replayed.deadline)
-        let gap = accumulator.record(
-            heartbeat, at: now, phi: phi, deadlineBefore: replayed.previousDeadline, deadline: deadline)
+        var gap = accumulator.record(
+            heartbeat, at: now, phi: phi, deadlineBefore: ending == .outage ? nil : replayed.previousDeadline,
+            deadline: deadline)
+        gap?.ending = ending
         try onHeartbeat(
             JudgedHeartbeat(key: key, sequence: heartbeat.sequence, at: now, phi: phi, deadline: deadline, gap: gap))
     }
 }
 
-/// Accumulates the quality of service over fresh heartbeats, across several segment starts.
+/// Accumulates the quality of service over fresh heartbeats and events, across several segment starts.
 package struct QualityAccumulator {
     private struct Last {
         var number: Int
+        var arrivals: Int
         var incarnation: UInt32
         var sequence: UInt32
     }
-    package private(set) var quality: QualityRecorder
+    package internal(set) var tally: MistakeTally
+    private var quality: QualityRecorder
+    private let warmUp: Int
     private var last: [NodeKey: Last] = [:]
 
     /// - Parameter warmUp: Number of fresh heartbeats per node before judging begins.
-    package init(warmUp: Int = 0) { quality = QualityRecorder(warmUp: warmUp) }
+    package init(_ endings: SuspicionEndings, warmUp: Int = 0) {
+        (tally, quality, self.warmUp) = (MistakeTally(endings), QualityRecorder(warmUp: warmUp), warmUp)
+    }
+
+    package func report() -> QualityReport { quality.report(with: tally) }
+
+    mutating func count(_ event: Event, of key: NodeKey) -> SuspicionEnding? {
+        last[key]?.arrivals ?? 0 >= warmUp ? tally.apply(event) : nil
+    }
 
     mutating func record(
         _ heartbeat: Heartbeat, at now: Instant, phi: Double?, deadlineBefore: Instant?, deadline: Instant?
@@ -92,7 +127,8 @@ package struct QualityAccumulator {
         let before = last[heartbeat.key]
         let number = before?.number ?? last.count
         last[heartbeat.key] = Last(
-            number: number, incarnation: heartbeat.incarnation, sequence: heartbeat.sequence)
+            number: number, arrivals: (before?.arrivals ?? 0) + 1, incarnation: heartbeat.incarnation,
+            sequence: heartbeat.sequence)
         let ahead = before.map { Int64(Int32(bitPattern: heartbeat.sequence &- $0.sequence)) }
         return quality.record(
             JudgedArrival(

@@ -18,13 +18,23 @@ package struct TraceReplay<Model: ArrivalModel> {
         package var gap: JudgedGap?
     }
 
+    private struct Node {
+        var lastFresh: Int64?  // sequence number
+        var lastArrival: Int64  // ns
+        var arrivals = 0
+        var restarts: UInt32 = 0
+    }
+
     private var detector: Detector<Model>
     private let announcedInterval: Int64?
     private let needsSteps: Bool
     private var quality: QualityRecorder
-    private var lastFresh: [Int64?] = []  // sequence number, by the trace's index of the node
-    private var lastArrivals: [Int64] = []  // ns, by the same index
-    private var restarts: [UInt32] = []  // by the same index
+    private var tally: MistakeTally
+    private let warmUp: Int
+    /// By the trace's index of the node.
+    private var nodes: [Node] = []
+    private var identities: [NodeIdentity] = []
+    private var warmingUp: Set<NodeIdentity> = []
     /// Times in which no node was heard, so long that the recorder cannot have listened. They are left out.
     package private(set) var holes: [Duration] = []
     private var lastHole = Int64.min  // ns, its end
@@ -40,7 +50,8 @@ package struct TraceReplay<Model: ArrivalModel> {
         self.needsSteps = needsSteps
         detector = Detector(.init(levels: levels, model: model, retention: nil, capacity: Int(Int32.max)))
         announcedInterval = interval?.nanoseconds
-        quality = QualityRecorder(warmUp: warmUp)
+        (quality, self.warmUp) = (QualityRecorder(warmUp: warmUp), warmUp)
+        tally = MistakeTally(SuspicionEndings(level: 0, of: levels.count))
     }
 
     /// Runs the trace to its end. A node that falls silent before the end is suspected. The end of the trace itself
@@ -62,7 +73,7 @@ package struct TraceReplay<Model: ArrivalModel> {
         while let item = try trace.next() {
             guard case .arrival(let row) = item else {
                 if case .note(let note) = item { onNote(note) }
-                if let end = apply(item, into: &events) { last = max(last, end) }
+                if let end = try apply(item, &events, onEvent) { last = max(last, end) }
                 continue
             }
             rows += 1
@@ -74,57 +85,80 @@ package struct TraceReplay<Model: ArrivalModel> {
             }
             last = row.arrival
             let key = NodeKey(rawValue: UInt64(row.node))
-            if row.node == lastFresh.count {
-                lastFresh.append(nil)
-                lastArrivals.append(row.arrival)
-                restarts.append(0)
+            if row.node == nodes.count {
                 let identity = Self.identity(ofNode: trace.nodes[row.node], numbered: row.node)
+                nodes.append(Node(lastArrival: row.arrival))
+                identities.append(identity)
+                if warmUp > 0 { warmingUp.insert(identity) }
                 detector.announce(identity, key: key, at: now, into: &events)
             }
             detector.advanceIdeally(before: now, into: &events)
+            if !events.isEmpty { try emit(&events, to: onEvent) }
+            let isExempt = row.silence != .gap || nodes[row.node].lastArrival < lastHole
             if row.silence != .gap { exemptSilence(before: row) }
+            if isExempt { tally.noteOutage(of: identities[row.node]) }
             let heartbeat = Heartbeat(
-                key: key, incarnation: restarts[row.node], sequence: UInt32(truncatingIfNeeded: row.sequence),
+                key: key, incarnation: nodes[row.node].restarts, sequence: UInt32(truncatingIfNeeded: row.sequence),
                 sent: row.sent, announcedInterval: announcedInterval ?? row.announcedInterval)
             let replayed = detector.replay(heartbeat, at: now, needsEveryPhi: needsSteps, into: &events)
-            if !events.isEmpty {
-                for event in events { try onEvent(event) }
-                events.removeAll(keepingCapacity: true)
-            }
+            let ending = events.isEmpty ? nil : try emit(&events, to: onEvent)
             guard let replayed else { continue }
 
             let (phi, previousDeadline, deadline) = (
                 replayed.phi, replayed.previousDeadline, replayed.deadline?.nanoseconds
             )
-            let isExempt = row.silence != .gap || lastArrivals[row.node] < lastHole
             let arrival = JudgedArrival(
                 node: row.node, at: row.arrival,
-                step: isExempt ? nil : lastFresh[row.node].map { max(1, row.sequence.subtractingSaturated($0)) },
+                step: isExempt ? nil : nodes[row.node].lastFresh.map { max(1, row.sequence.subtractingSaturated($0)) },
                 delay: row.sent.map { row.arrival.subtractingSaturated($0) }, phi: isExempt ? nil : phi,
-                previousDeadline: isExempt ? nil : previousDeadline?.nanoseconds, deadline: deadline)
+                previousDeadline: isExempt || ending == .outage ? nil : previousDeadline?.nanoseconds,
+                deadline: deadline)
             var gap: JudgedGap?
             if needsSteps { gap = quality.record(arrival) } else { background.record(arrival) }
-            (lastFresh[row.node], lastArrivals[row.node]) = (row.sequence, row.arrival)
+            gap?.ending = ending
+            (nodes[row.node].lastFresh, nodes[row.node].lastArrival) = (row.sequence, row.arrival)
+            nodes[row.node].arrivals += 1
+            if nodes[row.node].arrivals == warmUp { warmingUp.remove(identities[row.node]) }
             try onStep(
                 Step(
                     node: trace.nodes[row.node], sequence: row.sequence, arrival: row.arrival, phi: phi,
                     deadline: deadline, gap: gap))
         }
-        for event in events { try onEvent(event) }
+        try emit(&events, to: onEvent)
+    }
+
+    /// Counts the events, passes them on, and removes them.
+    ///
+    /// - Returns: What the last suspicion was that they end.
+    @discardableResult
+    private mutating func emit(_ events: inout [Event], to onEvent: (Event) throws -> Void) rethrows -> SuspicionEnding?
+    {
+        var ending: SuspicionEnding?
+        for event in events {
+            if let node = event.concernedNode, !warmingUp.contains(node) { ending = tally.apply(event) ?? ending }
+            try onEvent(event)
+        }
+        events.removeAll(keepingCapacity: true)
+        return ending
     }
 
     /// Applies what a recording says between its arrivals.
     ///
     /// - Returns: The end of a time in which no node could be heard, in nanoseconds.
-    private mutating func apply(_ item: TraceItem, into events: inout [Event]) -> Int64? {
+    private mutating func apply(_ item: TraceItem, _ events: inout [Event], _ onEvent: (Event) throws -> Void) rethrows
+        -> Int64?
+    {
         func key(_ node: Int) -> NodeKey { NodeKey(rawValue: UInt64(node)) }
         switch item {
         case .arrival, .note: break
         case .goodbye(let row):
             let now = advance(to: row.arrival, into: &events)
+            try emit(&events, to: onEvent)
             exemptSilence(before: row)
+            if row.silence != .gap { tally.noteOutage(of: identities[row.node]) }
             let goodbye = Heartbeat(
-                key: key(row.node), incarnation: restarts[row.node], sequence: UInt32(truncatingIfNeeded: row.sequence),
+                key: key(row.node), incarnation: nodes[row.node].restarts,
+                sequence: UInt32(truncatingIfNeeded: row.sequence),
                 announcedInterval: announcedInterval ?? row.announcedInterval, isLeaving: true)
             detector.receive(goodbye, at: now, into: &events)
         case .pause(let node, let until, let reason, let time):
@@ -156,13 +190,13 @@ package struct TraceReplay<Model: ArrivalModel> {
     /// The detector learns nothing from the time before this row.
     private mutating func exemptSilence(before row: TraceRow) {
         if row.silence == .restart {
-            restarts[row.node] &+= 1
+            nodes[row.node].restarts &+= 1
         } else {
             detector.exemptSilence(of: NodeKey(rawValue: UInt64(row.node)))
         }
     }
 
-    package func report() -> QualityReport { quality.report() }
+    package func report() -> QualityReport { quality.report(with: tally) }
 
     /// Six hours and a thousand usual gaps without any arrival are no silence of nodes: the recording has a hole.
     private mutating func noteHole(after last: Int64, before next: Int64, meanGap: Int64) {

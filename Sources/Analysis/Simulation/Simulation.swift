@@ -146,6 +146,8 @@ package struct SimulationOutcome: Hashable, Sendable {
         package var verdicts: VerdictReport
         /// What really happened, and what the detector said; of the first run if several were added up.
         package var evaluation: VerdictEvaluation
+        /// What a live detector would count, which does not know what really happened.
+        package var counted = SuspicionCounts()
     }
     package var levels: [LevelOutcome]
     /// How many holds on suspicions began.
@@ -162,6 +164,7 @@ package struct SimulationOutcome: Hashable, Sendable {
     package mutating func add(_ other: SimulationOutcome) {
         for (index, level) in other.levels.enumerated() where levels.indices.contains(index) {
             levels[index].verdicts.add(level.verdicts)
+            levels[index].counted = levels[index].counted + level.counted
         }
         holds += other.holds
         omittedHolds += other.omittedHolds
@@ -197,7 +200,9 @@ private final class EventRecorder {
     ) -> SimulationOutcome {
         let numbers = Dictionary(world.identities.enumerated().map { ($1, $0) }) { first, _ in first }
         var verdicts = levels.map { _ in world.truth }
+        var endings = levels.indices.map { SuspicionEndings(level: $0, of: levels.count) }
         for (transition, instant) in transitions {
+            for level in levels.indices where instant >= start { endings[level].apply(.transition(transition)) }
             guard let node = numbers[transition.node] else { continue }
             if transition.to == .suspected {
                 verdicts[transition.level].suspect(node, at: instant)
@@ -206,8 +211,10 @@ private final class EventRecorder {
             }
         }
         return SimulationOutcome(
-            levels: zip(levels, verdicts).map {
-                .init(name: $0.name, verdicts: $1.report(from: start, until: end), evaluation: $1)
+            levels: levels.indices.map {
+                .init(
+                    name: levels[$0].name, verdicts: verdicts[$0].report(from: start, until: end),
+                    evaluation: verdicts[$0], counted: endings[$0].counts)
             },
             holds: holds, omittedHolds: omittedHolds, heartbeats: world.heartbeatCount)
     }

@@ -13,7 +13,10 @@ import Testing
             let arrival = JudgedArrival(
                 node: 0, at: now, step: 1, delay: nil, phi: 0.3, previousDeadline: last + 2 * second,
                 deadline: now + 2 * second)
-            if let gap = recorder.record(arrival) { digest.add(gap, of: "<script>") }
+            if var gap = recorder.record(arrival) {
+                if gap.isLate { gap.ending = .mistake }
+                digest.add(gap, of: "<script>")
+            }
             last = now
         }
         return (digest, ReplayPage(facts: [("trace", "<script>")], recorder.report(), digest).html)

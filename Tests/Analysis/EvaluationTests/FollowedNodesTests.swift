@@ -8,7 +8,8 @@ import Testing
 
     /// All nodes beat each second, except that the second one loses ten heartbeats. The detector is away from second 80 to 90.
     private func run(_ followed: inout FollowedNodes) -> [NodeStatus] {
-        var (detector, events) = (Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init())), [Event]())
+        let level = Level.suspect(.mistakes(MistakeBudget(.perHeartbeat(1e-3))))
+        var (detector, events) = (Detector<AdaptiveModel>(.init(levels: [level], model: .init())), [Event]())
         for second in Array(UInt32(1)...80) + Array(90...100) {
             if second == 90 { detector.ignoreSilence(from: instant(80), to: instant(90)) }
             detector.advanceIdeally(before: instant(second), into: &events)
@@ -29,7 +30,7 @@ import Testing
         #expect(with == without)
         let gaps = try #require(followed[keys[1]])
         #expect(gaps.map(\.seconds).reduce(0, +) == 89)
-        #expect(gaps.filter(\.isMistake).map(\.lost) == [10])
+        #expect(gaps.filter { $0.ending == .mistake }.map(\.lost) == [10])
         #expect(followed[keys[2]] == nil)
     }
 

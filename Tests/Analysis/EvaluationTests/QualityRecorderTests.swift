@@ -59,7 +59,7 @@ import Testing
     }
     /// Node 0 (interval 1 s) is suspected from 2.5 s to 3 s and from 5.5 s to 6 s. Node −7 (interval 2 s) is suspected
     /// from 4.5 s to 6 s.
-    @Test func `is pooled over nodes, except for the recurrence of mistakes`() {
+    @Test func `is pooled over nodes, except for detection times and the recurrence of mistakes`() {
         var judgement = ArrivalBuilder()
         for (at, step) in [(0, 1), (1, 1), (3, 2), (4, 1), (6, 2)] as [(Double, Int64)] {
             judgement.add(0, at: at, step: step, deadline: at + 1.5)
@@ -73,8 +73,8 @@ import Testing
         #expect(report.mistakes == 3 && report.mistakeRate == 0.25 && report.mistakesPerHeartbeat == 0.5)
         #expect(isClose(report.mistakeDuration, 2.5 / 3) && report.mistakeRecurrence == 3)
         #expect(isClose(report.queryAccuracy, 1 - 2.5 / 12))
-        #expect(isClose(report.margin, (5 * 1.5 + 3 * 2.5) / 8))
-        #expect(isClose(report.detectionTime, (5 * 1 + 3 * 1.5) / 8))
+        #expect(isClose(report.margin, (5 * 1.5 + 3 * 2.5) / 8) && report.medianTimeout == 2)
+        #expect(isClose(report.detectionTime, (1 + 1.5) / 2))
     }
     @Test func `has no mistake if a heartbeat arrives exactly at its deadline`() {
         var judgement = ArrivalBuilder()
@@ -233,5 +233,18 @@ import Testing
         #expect(isClose(times.mean, 1.45, within: isWhole ? 1e-5 : 0.04))
         #expect(isClose(times.p99, 1.9449, within: isWhole ? 0.02 : 0.04))
         #expect(timeouts.detectionTimes(intervals: [nil, nil, nil, nil, 0.1], includingDelays: true) == nil)
+    }
+
+    /// Three fast nodes have nearly all heartbeats. Each of 58 slow ones has two, which a small sample must keep.
+    @Test(arguments: [1 << 20, 1000]) func `weigh nodes, and not heartbeats`(capacity: Int) throws {
+        var timeouts = TimeoutSample(capacity: capacity)
+        for index in 0..<30_000 {
+            timeouts.insert(node: index % 3, delay: 0, from: 0, until: 100_000_000)
+            if index % 250 == 0, index < 29_000 {
+                timeouts.insert(node: 3 + index / 250 % 58, delay: 0, from: 0, until: 3_000_000_000)
+            }
+        }
+        let times = try #require(timeouts.detectionTimes(intervals: (0..<61).map { _ in 0 }, includingDelays: false))
+        #expect(times.median == 3 && isClose(times.mean, (3 * 0.1 + 58 * 3) / 61))
     }
 }

@@ -202,7 +202,8 @@ import Testing
     }
     @Test func `to tune warns of a maximum below two intervals`() throws {
         func warning(_ policy: String, interval: Int64?) throws -> String? {
-            let effectivePolicy = PolicyTable.EffectivePolicy(policy: try Policy(parsing: policy))
+            let effectivePolicy = PolicyTable.EffectivePolicy(
+                policy: try Policy(parsing: policy), origin: Origin(.tune))
             return TuneAnswer(
                 level: "suspect", effectivePolicy: effectivePolicy,
                 timeouts: summary(of: [NodeTimeout(timeout: nil, interval: interval)])
@@ -217,8 +218,9 @@ import Testing
         }
     }
     @Test func `to tune warns of policies that hardly do anything`() {
-        func warning(_ timeouts: [NodeTimeout]) -> String? {
-            TuneAnswer(level: "evict", effectivePolicy: .init(policy: .phi(8)), timeouts: summary(of: timeouts)).warning
+        func warning(_ timeouts: [NodeTimeout], source: Origin.Source = .tune) -> String? {
+            let policy = PolicyTable.EffectivePolicy(policy: .phi(8), origin: Origin(source))
+            return TuneAnswer(level: "evict", effectivePolicy: policy, timeouts: summary(of: timeouts)).warning
         }
         let usual = NodeTimeout(timeout: .seconds(4), interval: .seconds(1))
         let longest = NodeTimeout(timeout: .seconds(101), interval: .seconds(1))
@@ -228,6 +230,8 @@ import Testing
         #expect(warning([usual, longest])?.contains("up to 101 intervals") == true)
         #expect(warning([capped, capped])?.contains("the maximum timeout decides") == true)
         #expect(warning([ordered])?.contains("the level before it") == true)
+        #expect(warning([longest, capped], source: .standard) == nil)
+        #expect(warning([NodeTimeout(timeout: .seconds(3), interval: .milliseconds(20))]) == nil)
     }
     @Test func `to what-if says when there is too little to decide`() {
         var answer = whatIf

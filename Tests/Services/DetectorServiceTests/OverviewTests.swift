@@ -1,3 +1,4 @@
+import Evaluation
 import HeartbeatProtocol
 import PhiAccrual
 import Testing
@@ -10,7 +11,7 @@ import Testing
         for second in stride(from: 0, through: hours * 3600, by: 20) {
             let closings = Int(second * closingsPerDay / 86_400)
             window.note(
-                total: Int(second / 28_800) + closings, afterClosing: closings,
+                total: SuspicionCounts(mistakes: Int(second / 28_800), closingMistakes: closings),
                 at: Instant(nanoseconds: second * 1_000_000_000))
         }
         var (overview, young) = (OverviewAnswer(at: Timestamp(unixNanoseconds: 0)), ProvisionalBudgets())

@@ -76,6 +76,7 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
         let time = minutes < 1 ? "the first minute" : minutes < 120 ? "\(minutes) min" : "\(minutes / 60) h"
         let closings = mistakes.afterClosing > 0 ? " (and \(mistakes.afterClosing) after closed connections)" : ""
         summary = "\(counted(states["trusted"] ?? 0, "node")) trusted\(others.joined()); "
+        if let outages = mistakes.outages, outages > 0 { summary += "\(counted(outages, "outage")) and " }
         summary += "\(counted(mistakes.count, "false suspicion")) in \(time)\(closings)"
         guard budgetPerDay > 0 else { return }
         summary += ", budget \(budgetPerDay < 0.01 ? "below 0.01" : budgetPerDay.formattedToThreeDigits)"
@@ -100,18 +101,20 @@ package struct ProvisionalBudgets: Sendable {
     }
 }
 
-/// False suspicions of the first level in the last day, or since the detector started if that is less.
+/// False suspicions and outages of the first level in the last day, or since the detector started if that is less.
 package struct MistakeCount: Codable, Hashable, Sendable {
     /// Without those that followed a closed connection.
     package var count: Int
     package var afterClosing: Int
+    /// Nil from a detector that does not count them.
+    package var outages: Int?
     package var seconds: Double
 
-    package init(count: Int = 0, afterClosing: Int = 0, seconds: Double = 0) {
-        (self.count, self.afterClosing, self.seconds) = (count, afterClosing, seconds)
+    package init(count: Int = 0, afterClosing: Int = 0, outages: Int = 0, seconds: Double = 0) {
+        (self.count, self.afterClosing, self.outages, self.seconds) = (count, afterClosing, outages, seconds)
     }
     private enum CodingKeys: String, CodingKey {
-        case count, seconds
+        case count, outages, seconds
         case afterClosing = "after_closing"
     }
 }

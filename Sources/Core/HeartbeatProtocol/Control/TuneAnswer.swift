@@ -19,7 +19,7 @@ package struct TimeoutSummary: Sendable {
         if let interval = node.interval { longestInterval = max(longestInterval ?? 0, interval) }
         guard let timeout = node.timeout else { return }
         timeouts.append(timeout)
-        if let interval = node.interval {
+        if let interval = node.interval, timeout > Self.shortTimeout {
             mostIntervals = max(mostIntervals, Double(timeout) / Double(max(1, interval)))
         }
         guard !node.isProvisional else { return }
@@ -39,6 +39,8 @@ package struct TimeoutSummary: Sendable {
 
     /// More intervals than this are hardly meant: a heartbeat per second would be missing for minutes.
     private static let manyIntervals = 100.0
+    /// Hosts pause for seconds, so a timeout up to this is not too long at any interval.
+    private static let shortTimeout: Int64 = 5_000_000_000  // ns
 
     /// Why the policy is hardly useful for these nodes.
     fileprivate func warnings(of policy: Policy, level: String) -> [String] {
@@ -133,13 +135,14 @@ public struct TuneAnswer: Codable, Hashable, Sendable {
     public var origin: String
     /// The timeouts of the nodes in the scope of the request.
     public var allows: TimeoutRange
-    /// Why the policy is valid, but hardly useful; nil if it is not.
+    /// Why the policy is valid, but hardly useful; nil if it is not, and for a default.
     public var warning: String?
 
     /// - Parameter timeouts: Those of the nodes in the scope of the request.
     package init(level: String, effectivePolicy: PolicyTable.EffectivePolicy, timeouts: TimeoutSummary) {
         allows = timeouts.range
-        let warnings = timeouts.warnings(of: effectivePolicy.policy, level: level)
+        let isDefault = effectivePolicy.origin.source == .standard
+        let warnings = isDefault ? [] : timeouts.warnings(of: effectivePolicy.policy, level: level)
         warning = warnings.isEmpty ? nil : warnings.joined(separator: ". ")
         (self.level, self.policy, self.origin) = (
             level, effectivePolicy.policy.description, effectivePolicy.origin.description
@@ -149,13 +152,23 @@ public struct TuneAnswer: Codable, Hashable, Sendable {
 
 /// Answer to `what-if`: the service's recent arrivals replayed under the effective policy and under the proposed one.
 package struct WhatIfAnswer: Codable, Hashable, Sendable {
+    package struct NodeMistakes: Codable, Hashable, Sendable {
+        /// As `group/name`.
+        package var node: String
+        package var mistakes: Int
+        package init(node: String, mistakes: Int) { (self.node, self.mistakes) = (node, mistakes) }
+    }
     package struct Outcome: Codable, Hashable, Sendable {
         package var policy: String
-        /// Suspicions of nodes that were up: false suspicions.
+        /// False suspicions.
         package var mistakes: Int
+        /// Nil from a detector that does not count them.
+        package var outages: Int?
+        /// The few nodes with the most false suspicions, in descending order; nil from a detector that does not name them.
+        package var mostMistakes: [NodeMistakes]?
         /// Number of heartbeats evaluated.
         package var heartbeats: Int
-        /// Mean time from a crash to its suspicion, over crashes at any instant; nil if nothing was evaluated.
+        /// Mean time from a crash to its suspicion, over crashes of any node at any instant; nil if nothing was evaluated.
         package var meanDetectionSeconds: Double?
         // Detection times that half of the crashes, 90 of 100, and 99 of 100 would not exceed.
         package var medianDetectionSeconds: Double?
@@ -171,7 +184,8 @@ package struct WhatIfAnswer: Codable, Hashable, Sendable {
             (self.meanDetectionSeconds, self.p99DetectionSeconds) = (meanDetectionSeconds, p99DetectionSeconds)
         }
         private enum CodingKeys: String, CodingKey {
-            case policy, mistakes, heartbeats
+            case policy, mistakes, outages, heartbeats
+            case mostMistakes = "most_mistakes"
             case meanDetectionSeconds = "mean_detection_seconds"
             case medianDetectionSeconds = "median_detection_seconds"
             case p90DetectionSeconds = "p90_detection_seconds"
@@ -238,7 +252,8 @@ extension WhatIfAnswer {
                 + "90 % of them within \(p90.formattedDuration)"
         }
         func line(_ label: String, _ outcome: Outcome) -> String {
-            "\(label) \(outcome.policy): \(counted(outcome.mistakes, "false suspicion")) in "
+            let outages = outcome.outages.flatMap { $0 > 0 ? " and \(counted($0, "outage"))" : nil } ?? ""
+            return "\(label) \(outcome.policy): \(counted(outcome.mistakes, "false suspicion"))\(outages) in "
                 + "\(counted(outcome.heartbeats, "heartbeat")), \(detection(outcome))"
         }
         var lines = [
@@ -246,6 +261,11 @@ extension WhatIfAnswer {
                 + "replayed:",
             line("current policy ", before), line("proposed policy", after),
         ]
+        for (name, outcome) in [("current", before), ("proposed", after)] {
+            guard let most = outcome.mostMistakes, !most.isEmpty else { continue }
+            let list = most.map { "\($0.node.escapingControls) (\($0.mistakes))" }.joined(separator: ", ")
+            lines.append("Most false suspicions under the \(name) policy: \(list).")
+        }
         if before.heartbeats < nodes * Self.minHeartbeatsPerNode {
             lines.append(
                 "Too few to decide: a node needs about \(Self.minHeartbeatsPerNode) heartbeats before its timeouts say much. "

@@ -21,7 +21,8 @@ struct ReplayReport: Encodable {
     var timing: Timing?
 
     private enum Keys: String, CodingKey {
-        case trace, detector, policy, profile, samples, nodes, losses, mistakes, calibration
+        case trace, detector, policy, profile, samples, nodes, losses, mistakes, outages, calibration
+        case closingMistakes = "closing_mistakes"
         case interval = "interval_seconds"
         case observed = "observed_seconds"
         case undefinedDeadlines = "undefined_deadlines"
@@ -31,8 +32,10 @@ struct ReplayReport: Encodable {
         case mistakeRecurrence = "mistake_recurrence_seconds"
         case queryAccuracy = "query_accuracy"
         case margin = "margin_seconds"
+        case medianTimeout = "timeout_median_seconds"
         case delay = "delay_seconds"
         case detectionTime = "detection_time_seconds"
+        case detectionTimeMedian = "detection_time_median_seconds"
         case detectionTimeP99 = "detection_time_p99_seconds"
         case elapsed = "elapsed_seconds"
         case heartbeatsPerSecond = "heartbeats_per_second"
@@ -66,14 +69,18 @@ struct ReplayReport: Encodable {
         try object.encode(quality.observedTime, forKey: .observed)
         try object.encode(quality.undefinedDeadlines, forKey: .undefinedDeadlines)
         try object.encode(quality.mistakes, forKey: .mistakes)
+        try object.encode(quality.closingMistakes, forKey: .closingMistakes)
+        try object.encode(quality.outages, forKey: .outages)
         try object.encode(quality.mistakeRate, forKey: .mistakesPerSecond)
         try object.encode(quality.mistakesPerHeartbeat, forKey: .mistakesPerHeartbeat)
         try object.encode(quality.mistakeDuration, forKey: .mistakeDuration)
         try object.encode(quality.mistakeRecurrence, forKey: .mistakeRecurrence)
         try object.encode(quality.queryAccuracy, forKey: .queryAccuracy)
         try object.encode(quality.margin, forKey: .margin)
+        try object.encode(quality.medianTimeout, forKey: .medianTimeout)
         try object.encode(quality.delay, forKey: .delay)
         try object.encode(quality.detectionTime, forKey: .detectionTime)
+        try object.encode(quality.detectionTimeMedian, forKey: .detectionTimeMedian)
         try object.encode(quality.detectionTimeP99, forKey: .detectionTimeP99)
         try object.encode(quality.calibration.map(EncodedCalibration.init), forKey: .calibration)
         if let timing {
@@ -94,11 +101,12 @@ struct ReplayReport: Encodable {
             ("heartbeats", "\(quality.samples) from \(counted(quality.nodes, "node")), \(quality.losses) lost"),
             ("interval", seconds(quality.interval)),
             ("mistakes", mistakes),
+            ("outages", "\(quality.outages)"),
             ("between mistakes", seconds(quality.mistakeRecurrence)),
             ("mistakes last", seconds(quality.mistakeDuration)),
             ("query accuracy", quality.queryAccuracy.map { "\($0.decimals(6))" } ?? "-"),
-            ("detection time", "\(seconds(quality.detectionTime)) mean, \(seconds(quality.detectionTimeP99)) p99"),
-            ("mean timeout", seconds(quality.margin)),
+            ("detection time", detectionTimes),
+            ("mean timeout", timeouts),
         ]
         for line in quality.calibration where line.log10Error != nil {
             rows.append(
@@ -121,8 +129,17 @@ struct ReplayReport: Encodable {
 
     private func seconds(_ value: Double?) -> String { value?.formattedDuration ?? "-" }
     private var mistakes: String {
-        let count = counted(quality.mistakes, "false suspicion")
-        guard let rate = quality.mistakesPerHeartbeat, rate > 0 else { return count }
-        return "\(count), 1 in \((1 / rate).decimals(0)) heartbeats"
+        var text = counted(quality.mistakes, "false suspicion")
+        if let rate = quality.mistakesPerHeartbeat, rate > 0 { text += ", 1 in \((1 / rate).decimals(0)) heartbeats" }
+        if quality.closingMistakes > 0 { text += " (and \(quality.closingMistakes) after closed connections)" }
+        return text
+    }
+    private var timeouts: String {
+        guard quality.nodes > 1, let median = quality.medianTimeout else { return seconds(quality.margin) }
+        return "\(seconds(quality.margin)) over all heartbeats, \(median.formattedDuration) for the median node"
+    }
+    private var detectionTimes: String {
+        "\(seconds(quality.detectionTime)) mean, \(seconds(quality.detectionTimeMedian)) median, "
+            + "\(seconds(quality.detectionTimeP99)) p99" + (quality.nodes > 1 ? "; every node weighs the same" : "")
     }
 }

@@ -11,6 +11,7 @@ struct SimulationReport: Encodable {
         var level: String
         var policy: String?
         var verdicts: VerdictReport
+        var counted: SuspicionCounts
         var holds: Int
         var omittedHolds: Int
 
@@ -18,6 +19,9 @@ struct SimulationReport: Encodable {
             case detector, level, policy, deaths, found, holds
             case mistakes = "false_suspicions"
             case mistakesInCuts = "false_suspicions_in_cuts"
+            case liveMistakes = "live_mistakes"
+            case liveClosingMistakes = "live_closing_mistakes"
+            case liveOutages = "live_outages"
             case omittedHolds = "mass_silences"
             case shortest = "detection_time_min_seconds"
             case median = "detection_time_seconds"
@@ -35,6 +39,9 @@ struct SimulationReport: Encodable {
             try object.encode(policy, forKey: .policy)
             try object.encode(verdicts.mistakes, forKey: .mistakes)
             try object.encode(verdicts.mistakesInCuts, forKey: .mistakesInCuts)
+            try object.encode(counted.mistakes, forKey: .liveMistakes)
+            try object.encode(counted.closingMistakes, forKey: .liveClosingMistakes)
+            try object.encode(counted.outages, forKey: .liveOutages)
             try object.encode(verdicts.deaths, forKey: .deaths)
             try object.encode(verdicts.detectionTimes.count, forKey: .found)
             for (key, quantile) in [(Keys.shortest, 0), (.median, 0.5), (.p99, 0.99), (.longest, 1)] {
@@ -75,13 +82,24 @@ struct SimulationReport: Encodable {
                 Row(
                     detector: settings.name, level: level.name,
                     policy: settings.detector.usesPolicy ? level.policy.description : nil, verdicts: result.verdicts,
-                    holds: outcome.holds, omittedHolds: outcome.omittedHolds))
+                    counted: result.counted, holds: outcome.holds, omittedHolds: outcome.omittedHolds))
         }
     }
 
     var table: [String] {
         [
             "DETECTOR             LEVEL     FALSE SUSPICIONS          CRASHES FOUND DETECTION TIME (p50, p99, max) HOLDS"
-        ] + rows.map(\.line) + [runs == 1 ? "seed \(seed)" : "\(runs) runs, seeds from \(seed) on"]
+        ] + rows.map(\.line) + liveCount + [runs == 1 ? "seed \(seed)" : "\(runs) runs, seeds from \(seed) on"]
+    }
+
+    /// Empty if the first row says the same.
+    private var liveCount: [String] {
+        guard let row = rows.first else { return [] }
+        let mistakes = row.counted.mistakes + row.counted.closingMistakes
+        guard mistakes != row.verdicts.mistakes else { return [] }
+        return [
+            "A live detector does not know the faults. At level \(row.level), it would count "
+                + "\(counted(mistakes, "false suspicion")) and \(counted(row.counted.outages, "outage"))."
+        ]
     }
 }

@@ -12,7 +12,8 @@ struct TuneCommand: ParsableCommand {
             Without a setting, the command shows the policy of each level, its scope, its origin, and the timeouts \
             that it gives. A setting applies at once and overrides the configuration for the same nodes. Node settings \
             override group settings, which override global ones. --what-if changes nothing: the detector replays its \
-            recent arrivals under the effective policy and under the proposed one.
+            recent arrivals under the effective policy and under the proposed one, and names the \
+            nodes with the most false suspicions.
 
             Examples:
             phi tune
@@ -21,7 +22,7 @@ struct TuneCommand: ParsableCommand {
             phi tune --what-if suspect=mistakes=1/1h
             """)
 
-    @Argument(help: "LEVEL=POLICY: a policy to set, such as suspect=mistakes=1/7d.", transform: Parsing.level)
+    @Argument(help: "LEVEL=POLICY: a policy to set, such as suspect=mistakes=1/7d.", transform: Parsing.setting)
     var setting: Level?
     @Option(help: ArgumentHelp("Remove the policy that 'phi tune' set at this level.", valueName: "level"))
     var unset: String?
@@ -113,12 +114,17 @@ struct TuneCommand: ParsableCommand {
 }
 
 extension Parsing {
+    /// Parses a policy to set, with its level.
+    static func setting(_ text: String) throws -> Level {
+        guard text.contains("="), try proposal(text).level == nil else { return try level(text) }
+        throw ValidationError("the policy has no level: write, for example, 'suspect=\(text)'")
+    }
+
     /// Parses a policy to try, with an optional level: `mistakes=1/1h` or `evict=mistakes=1/30d`.
     static func proposal(_ text: String) throws -> WhatIfRequest {
         if let policy = try? Policy(parsing: text) { return WhatIfRequest(policy: policy) }
-        // Text that begins like a policy is parsed as one, so that the error message is about the policy.
-        let name = text.prefix { $0 != "=" }
-        guard !["phi", "price", "mistakes"].contains(name), text.contains("=") else {
+        // Only a level puts a second '=' before the first comma. The error message is about what the text was meant to be.
+        guard text.prefix(while: { $0 != "," }).count(where: { $0 == "=" }) > 1 else {
             return WhatIfRequest(policy: try policy(text))
         }
         let level = try level(text)

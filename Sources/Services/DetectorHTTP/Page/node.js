@@ -10,6 +10,7 @@ const STOPS = {
   mistakes: ['1/10s', '1/1m', '1/10m', '1/1h', '1/1d', '1/7d', '1/30d', '1/365d'],
   phi: ['1', '2', '3', '5', '8', '10', '12', '16'],
   price: ['1', '10', '100', '1000', '10000', '100000', '1000000', '10000000'],
+  timeout: ['1.5x', '2x', '3x', '4x', '5x', '10x', '15x', '30x'],
 };
 // The only markup that the page takes from the detector, whose module `Charts` escapes every text in it.
 const markup = globalThis.trustedTypes?.createPolicy('charts', { createHTML: (text) => text });
@@ -74,7 +75,8 @@ async function report(place, path, body, sentences) {
   if (asked === name) update($(place), ...lines);
 }
 
-const outcome = (run) => `${counted(run.mistakes, 'false suspicion')} and a mean detection time of ${duration(run.mean_detection_seconds)}`;
+const outcome = (run) => `${counted(run.mistakes, 'false suspicion')}, ${counted(run.outages, 'outage')}, and a median detection time of ${duration(run.median_detection_seconds)}`;
+const worst = (run, nodes) => (nodes > 1 && run.most_mistakes.length ? ` Most false suspicions: ${run.most_mistakes.map((each) => `${each.node} (${each.mistakes})`).join(', ')}.` : '');
 let trials = Promise.resolve();
 let lastTrial = 0;
 
@@ -82,8 +84,8 @@ let lastTrial = 0;
 function tryPolicy() {
   const number = ++lastTrial;
   trials = trials.then(() => number === lastTrial && report('outcome', 'what-if', { ...scope(), policy: fields.policy.value }, (answer) => [
-    `${answer.after.policy}: ${outcome(answer.after)} on your last ${duration(answer.seconds)} (${counted(answer.nodes, 'node')}).`,
-    `At present, with ${answer.before.policy}: ${outcome(answer.before)}.`,
+    `${answer.after.policy}: ${outcome(answer.after)} on your last ${duration(answer.seconds)} (${counted(answer.nodes, 'node')}).${worst(answer.after, answer.nodes)}`,
+    `At present, with ${answer.before.policy}: ${outcome(answer.before)}.${worst(answer.before, answer.nodes)}`,
     answer.before.heartbeats < 100 * answer.nodes && 'These are too few heartbeats to decide. Try again later.',
   ]));
 }

@@ -9,8 +9,7 @@ package struct FeedStatistics: Sendable {
     package struct AtLevel: Sendable {
         /// By the new verdict.
         package var transitions: [Verdict: Int] = [:]
-        /// False suspicions, and those among them that followed a closed connection.
-        package var mistakes = 0, closingMistakes = 0
+        package var suspicions = SuspicionCounts()
     }
     package struct Store: Sendable {
         package var isLost: Bool
@@ -42,7 +41,7 @@ final class FeedReport: Sendable {
 /// Keeps a `FeedReport` up to date, on the thread of the event publisher.
 struct FeedCounter {
     private let report: FeedReport
-    private var endings: [SuspicionEndings<NodeIdentity>]
+    private var endings: [SuspicionEndings]
     /// The instants of transitions that are not published yet.
     private var unpublished: [Instant] = []
     private var lastDay: MistakeWindow
@@ -52,21 +51,17 @@ struct FeedCounter {
 
     init(_ report: FeedReport, at now: Instant) {
         (self.report, lastDay) = (report, MistakeWindow(at: now))
-        endings = report.statistics.withLock(\.levels).map { _ in SuspicionEndings() }
+        let levels = report.statistics.withLock(\.levels.count)
+        endings = (0..<levels).map { SuspicionEndings(level: $0, of: levels) }
     }
 
     mutating func count(_ event: Event) {
-        if case .notice(let notice) = event, notice.code == .restarted {
-            report.statistics.withLock { $0.restarts += 1 }
-        }
-        guard case .transition(let change) = event else { return }
-        let level = change.level
-        unpublished.append(change.at)
-        endings[level].apply(change.to, of: change.node, incarnation: change.life, cause: change.evidence.cause)
-        let mistakes = (endings[level].mistakes, endings[level].closingMistakes)
-        report.statistics.withLock {
-            $0.levels[level].transitions[change.to, default: 0] += 1
-            ($0.levels[level].mistakes, $0.levels[level].closingMistakes) = mistakes
+        for level in endings.indices { endings[level].apply(event) }
+        if case .transition(let change) = event { unpublished.append(change.at) }
+        report.statistics.withLock { [endings] in
+            if case .notice(let notice) = event, notice.code == .restarted { $0.restarts += 1 }
+            if case .transition(let change) = event { $0.levels[change.level].transitions[change.to, default: 0] += 1 }
+            for level in endings.indices { $0.levels[level].suspicions = endings[level].counts }
         }
     }
 
@@ -83,25 +78,25 @@ struct FeedCounter {
     }
 
     mutating func note(pending: Int, verdicts: [Verdict: Int], store: FeedStatistics.Store?, at now: Instant) {
-        lastDay.note(total: endings[0].mistakes, afterClosing: endings[0].closingMistakes, at: now)
+        lastDay.note(total: endings[0].counts, at: now)
         report.statistics.withLock { ($0.pending, $0.verdicts, $0.store) = (pending, verdicts, store) }
     }
 }
 
-/// Counts the false suspicions of the last day, to the minute.
+/// Counts the false suspicions and outages of the last day, to the minute.
 struct MistakeWindow {
-    private var totals: Deque<(at: Instant, all: Int, afterClosing: Int)>
+    private var totals: Deque<(at: Instant, counts: SuspicionCounts)>
     private(set) var count = MistakeCount()
 
-    init(at start: Instant) { totals = [(start, 0, 0)] }
+    init(at start: Instant) { totals = [(start, SuspicionCounts())] }
 
-    /// - Parameter total: Since the start, with those after a closed connection.
-    mutating func note(total: Int, afterClosing: Int, at now: Instant) {
-        if now - totals[totals.count - 1].at >= .seconds(60) { totals.append((now, total, afterClosing)) }
+    /// - Parameter total: Since the start.
+    mutating func note(total: SuspicionCounts, at now: Instant) {
+        if now - totals[totals.count - 1].at >= .seconds(60) { totals.append((now, total)) }
         while totals.count > 1, now - totals[1].at >= .seconds(86_400) { totals.removeFirst() }
-        let closings = afterClosing - totals[0].afterClosing
+        let recent = total - totals[0].counts
         count = MistakeCount(
-            count: total - totals[0].all - closings, afterClosing: closings,
+            count: recent.mistakes, afterClosing: recent.closingMistakes, outages: recent.outages,
             seconds: (now - totals[0].at).nanoseconds.seconds)
     }
 }

@@ -19,10 +19,10 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
         let effectivePolicy = policies.effectivePolicy(within: request.scope, level: level)
         let nodes = selection
         let before = evaluate(nodes, under: policies)
-        let after = evaluate(nodes, under: proposed)
+        let after = evaluate(nodes, under: proposed, longSilences: before.longSilences)
         return WhatIfAnswer(
             level: policies.levels[level].name, before: before.outcome(of: effectivePolicy.policy),
-            after: after.outcome(of: request.policy), closingMistakes: before.closingMistakes,
+            after: after.outcome(of: request.policy), closingMistakes: before.quality.closingMistakes,
             seconds: (now - recent.beginning.at).nanoseconds.seconds, nodes: before.quality.nodes)
     }
 
@@ -48,24 +48,25 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
         return selection
     }
 
-    private func evaluate(_ nodes: WhatIfSelection, under policies: PolicyTable) -> WhatIfResult {
+    /// - Parameter longSilences: See `SuspicionEndings`.
+    private func evaluate(
+        _ nodes: WhatIfSelection, under policies: PolicyTable, longSilences: Set<Silence>? = nil
+    ) -> WhatIfResult {
         let (detector, start) = recent.beginning
-        var (accumulator, endings) = (QualityAccumulator(), SuspicionEndings<NodeIdentity>())
+        let levels = policies.levels.count
+        var accumulator = QualityAccumulator(SuspicionEndings(level: level, of: levels, longSilences: longSilences))
         var judged = ReplayedDetector(detector, at: start, level: level, under: { _ in policies }) {
             nodes.contains($0)
         }
+        var suspected: Set<Silence>? = level == SuspicionEnding.lastLevel(of: levels) ? [] : nil
         recent.forEachInput { input in
             judged.apply(input, by: &accumulator) { _ in }
-            for case .transition(let change) in judged.dequeueEvents() where change.level == level {
-                if nodes.contains(NodeKey(of: change.node)) {
-                    endings.apply(
-                        change.to, of: change.node, incarnation: change.incarnation, cause: change.evidence.cause)
-                }
+            for case .transition(let change) in judged.dequeueEvents()
+            where change.level == level && change.to == .suspected {
+                suspected?.insert(Silence(of: change))
             }
         }
-        return WhatIfResult(
-            quality: accumulator.quality.report(), mistakes: endings.mistakes - endings.closingMistakes,
-            closingMistakes: endings.closingMistakes)
+        return WhatIfResult(quality: accumulator.report(), tally: accumulator.tally, longSilences: suspected)
     }
 }
 
@@ -76,17 +77,22 @@ private struct WhatIfSelection {
     func contains(_ key: NodeKey) -> Bool { keys.contains(key) != isExcluding }
 }
 
-/// Quality of a detector, and how many of its suspicions were mistakes. A held suspicion is no mistake.
+/// What came of one policy.
 private struct WhatIfResult {
     var quality: QualityReport
-    /// Without those that followed a closed connection, since no policy changes them.
-    var mistakes: Int
-    var closingMistakes: Int
+    var tally: MistakeTally
+    /// The silences that the judged level suspected, if it is the last one.
+    var longSilences: Set<Silence>?
+
+    private static let namedNodes = 5
 
     func outcome(of policy: Policy) -> WhatIfAnswer.Outcome {
-        WhatIfAnswer.Outcome(
-            policy: policy.description, mistakes: mistakes, heartbeats: quality.samples,
+        var outcome = WhatIfAnswer.Outcome(
+            policy: policy.description, mistakes: quality.mistakes, heartbeats: quality.samples,
             meanDetectionSeconds: quality.detectionTime, medianDetectionSeconds: quality.detectionTimeMedian,
             p90DetectionSeconds: quality.detectionTimeP90, p99DetectionSeconds: quality.detectionTimeP99)
+        outcome.outages = quality.outages
+        outcome.mostMistakes = tally.worstNodes(limit: Self.namedNodes).map { .init(node: $0, mistakes: $1) }
+        return outcome
     }
 }

@@ -43,7 +43,7 @@ def reads(run):
 
 def arrivals(run):
     """a node's arrivals from before the first request join the later ones, and a false suspicion is counted"""
-    detector = Detector(run)
+    detector = Detector(run, "--level=suspect=mistakes=1/1d")  # without a later level, no length makes the silence an outage
     node = detector.beat("g/a", "--every=50ms")
     until("heartbeats", lambda: detector.get("status")["heartbeats"]["fresh"] > 20)
     until("arrivals", lambda: detector.get("node", node="g/a")["arrivals"])

@@ -62,7 +62,7 @@ def operator(run):
     page.keyboard.press("Enter")
     expect(page.locator("#charts svg")).to_have_count(5)
     press(page, "[name=slider]", "ArrowRight")
-    expect(page.locator("#outcome")).to_contain_text(re.compile(r"mistakes=1/7d.*: 0 false suspicions and a mean detection time of \d"))
+    expect(page.locator("#outcome")).to_contain_text(re.compile(r"mistakes=1/7d.*: 0 false suspicions, 0 outages, and a median detection time of \d"))
     check_accessibility(page)
     press(page, "#apply")
     press(page, "#secret", text=detector.tokens["admin"])
