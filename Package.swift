@@ -48,7 +48,8 @@ let core: [Target] = [
     .module(.core, "PhiAccrual", ["Basics", "BinaryCoding", "CMath", "CPrefetch"], settings: .computing),
     .module(.core, "HeartbeatProtocol", ["Basics", "HeartbeatFormat", "PhiAccrual", "Platform", "PlatformFoundation"]),
     .module(.core, "Gossip", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual"], settings: .computing),
-    .module(.core, "Incidents", ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", .heap], settings: .computing),
+    .module(
+        .core, "Incidents", ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", .heap], settings: .computing),
     .module(.core, "Probes", ["PhiAccrual"]),
     // The files in `Network` are embedded.
     .target(
@@ -66,7 +67,7 @@ let clients: [Target] = [
     .module(
         .clients, "Notifications",
         [
-            "Basics", "ChildProcesses", "CSodium", "Curl", "EventLoop", "HeartbeatProtocol", "Incidents", "PhiAccrual",
+            "Basics", "BinaryCoding", "ChildProcesses", "CSodium", "Curl", "EventLoop", "HeartbeatProtocol", "Incidents", "PhiAccrual",
             "Platform", "PlatformFoundation",
         ]),
     .module(
@@ -116,9 +117,9 @@ let services: [Target] = [
     .module(
         .services, "DetectorService",
         [
-            "BinaryCoding", "Evaluation", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiConfiguration",
-            "Platform", "PlatformFoundation", "ReceivingService", "Recordings", "Roles", "StateStore", "ZeroMQ", .deque,
-            .logging, .serviceLifecycle,
+            "BinaryCoding", "Evaluation", "EventLoop", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual",
+            "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", "Recordings", "Roles",
+            "StateStore", "ZeroMQ", .deque, .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "DetectorHTTP",
@@ -190,6 +191,10 @@ let tests: [Target] = [
     .tests(.base, "ZeroMQTests", ["EventLoop", "Platform", "SocketTestSupport", "ZeroMQ"]),
     .tests(.core, "GossipTests", ["Gossip", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Simulation"]),
     .tests(.core, "HeartbeatProtocolTests", ["HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
+    .tests(
+        .core, "IncidentsTests",
+        ["BinaryCoding", "Incidents", "NetworkProfiles", "PhiAccrual", "Simulation", "TestSupport"],
+        exclude: ["Golden"]),
     .tests(.core, "NetworkProfilesTests", ["NetworkProfiles", "PhiAccrual"]),
     .tests(
         .core, "PhiAccrualTests", ["BinaryCoding", "PhiAccrual", "TestSupport"], exclude: ["Golden", "References"]),
@@ -199,6 +204,7 @@ let tests: [Target] = [
         ["ChildProcesses", "EventHooks", "HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
     .tests(.clients, "HeartbeatPublisherTests", ["HeartbeatPublisher"]),
     .tests(.clients, "LoadGeneratorTests", ["LoadGenerator", "PhiAccrual"]),
+    .tests(.clients, "NotificationsTests", ["HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual"]),
     .tests(.clients, "PhiClientTests", ["HeartbeatProtocol", "PhiAccrual", "PhiClient"]),
     .tests(.analysis, "ChartsTests", ["Charts", "PhiAccrual", "TestSupport"]),
     .tests(
@@ -221,7 +227,7 @@ let tests: [Target] = [
     .tests(.analysis, "TracesTests", ["CZlib", "Traces"], exclude: ["Fixtures"]),
     .tests(
         .services, "ConfigurationTests",
-        ["HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "PhiConfiguration", "Probes"]),
+        ["HeartbeatProtocol", "NetworkProfiles", "Notifications", "PhiAccrual", "PhiConfiguration", "Probes"]),
     .tests(
         .services, "DetectorClusterTests", ["DetectorCluster", "DetectorService", "HeartbeatProtocol", "PhiAccrual"]),
     .tests(

@@ -28,7 +28,7 @@ package struct Phi: AsyncParsableCommand {
                 name: "Monitoring",
                 subcommands: [
                     StatusCommand.self, TopCommand.self, WatchCommand.self, LeadCommand.self, ExplainCommand.self,
-                    HistoryCommand.self,
+                    IncidentsCommand.self, HistoryCommand.self,
                 ]),
             CommandGroup(
                 name: "Maintenance",

@@ -8,7 +8,8 @@ import Roles
 /// The operations below `/api/v1/` that have one answer. Most are requests of the control socket. `Page/openapi.yaml` describes them.
 struct API: Sendable {
     enum Operation: String, CaseIterable {
-        case status, overview, nodes, node, groups, log, history, policies, configuration, tune, pause, resume, forget
+        case status, overview, incidents, nodes, node, groups, log, history, policies, configuration
+        case tune, pause, resume, forget
         case whatIf = "what-if"
 
         var isChange: Bool { [.tune, .pause, .resume, .forget].contains(self) }
@@ -52,7 +53,7 @@ struct API: Sendable {
         if [.nodes, .groups, .history].contains(operation) { frame.cursor = try query.number("cursor") }
         if [.overview, .nodes, .groups, .log].contains(operation) { frame.limit = try query.number("limit") }
         switch operation {
-        case .status, .groups, .configuration: break
+        case .status, .incidents, .groups, .configuration: break
         case .overview: frame.order = try query.text("order")
         case .nodes:
             (frame.state, frame.fields) = (
@@ -96,7 +97,7 @@ struct NodeDocument: Encodable {
     init(of node: NodeArrivals, hasCharts: Bool = false) { (self.node, self.hasCharts) = (node, hasCharts) }
 
     private enum Key: String, CodingKey {
-        case model, sentences, arrivals, histogram, calibration, charts, at, phi, lost, mistake
+        case model, sentences, arrivals, histogram, calibration, charts, at, phi, lost, mistake, outage
         case hasEarlier = "has_earlier_arrivals"
         case gap = "gap_seconds"
         case timeout = "threshold_seconds"
@@ -114,7 +115,8 @@ struct NodeDocument: Encodable {
             try arrival.encode(Timestamp(unixNanoseconds: gap.end), forKey: .at)
             try arrival.encode(gap.seconds, forKey: .gap)
             try arrival.encode(gap.lost, forKey: .lost)
-            try arrival.encode(gap.isMistake, forKey: .mistake)
+            try arrival.encode(gap.ending == .mistake || gap.ending == .closingMistake, forKey: .mistake)
+            try arrival.encode(gap.ending == .outage, forKey: .outage)
             try arrival.encodeIfPresent(gap.phi, forKey: .phi)
             try arrival.encodeIfPresent(gap.timeout, forKey: .timeout)
         }

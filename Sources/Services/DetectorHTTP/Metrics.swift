@@ -1,4 +1,5 @@
 import DetectorService
+import Evaluation
 import HeartbeatProtocol
 import PhiAccrual
 import Platform
@@ -21,6 +22,7 @@ struct Metrics: Sendable {
                 text.addReception(detector)
             }
             text.addEvents(service)
+            text.addIncidents(service.incidents)
             text.addCondition(service)
             text.addSecurity(service.security)
             if let cluster = service.cluster { text.addCluster(cluster) }
@@ -112,17 +114,44 @@ extension Exposition {
         }
         counter(
             "phi_false_suspicions_total",
-            "Suspicions that ended without a restart of the node. Those after a closed connection count apart.")
+            "Suspicions of nodes that were only late. Those after a closed connection count apart.")
         for (level, counts) in levels {
-            add(counts.mistakes - counts.closingMistakes, ["level": level, "cause": Evidence.Cause.timeout.rawValue])
-            add(counts.closingMistakes, ["level": level, "cause": Evidence.Cause.connectionClosed.rawValue])
+            add(counts.suspicions.mistakes, ["level": level, "cause": Evidence.Cause.timeout.rawValue])
+            add(counts.suspicions.closingMistakes, ["level": level, "cause": Evidence.Cause.connectionClosed.rawValue])
         }
+        counter(
+            "phi_outages_total",
+            "Suspicions of nodes that were away: they restarted, failed, were paused, or reached the last level.")
+        for (level, counts) in levels { add(counts.suspicions.outages, ["level": level]) }
         counter("phi_node_restarts_total", "Restarts of nodes.")
         add(service.feed.restarts)
         histogram("phi_event_lag_seconds", "Time from the instant of a transition until its event was published.")
         add(service.feed.lag)
         gauge("phi_subscribers", "Number of TCP connections to the event feed, up to five seconds ago.")
         add(service.subscribers)
+    }
+
+    fileprivate mutating func addIncidents(_ incidents: IncidentStatistics) {
+        gauge("phi_incidents_open", "Number of open incidents. A pause silences an incident.")
+        for kind in Incident.Kind.allCases {
+            for isSilenced in [false, true] {
+                add(
+                    incidents.open.map { $0[.init(kind: kind, isSilenced: isSilenced)] ?? 0 },
+                    ["kind": kind.rawValue, "silenced": "\(isSilenced)"])
+            }
+        }
+        let receivers = incidents.receivers
+        guard !receivers.isEmpty else { return }
+        counter("phi_notifications_sent_total", "Requests that a receiver of notifications accepted.")
+        for receiver in receivers { add(receiver.sent, ["receiver": receiver.name]) }
+        counter("phi_notifications_failed_total", "Attempts to notify a receiver that failed.")
+        for receiver in receivers { add(receiver.failed, ["receiver": receiver.name]) }
+        counter("phi_notifications_dropped_total", "Ended incidents that were not sent because too many waited.")
+        for receiver in receivers { add(receiver.dropped, ["receiver": receiver.name]) }
+        gauge("phi_notifications_pending", "Messages that wait for a receiver.")
+        for receiver in receivers { add(receiver.pending, ["receiver": receiver.name]) }
+        gauge("phi_receiver_up", "0 while the last attempt to notify a receiver has failed, else 1.")
+        for receiver in receivers { add(receiver.failure == nil, ["receiver": receiver.name]) }
     }
 
     fileprivate mutating func addCluster(_ cluster: ClusterStatus) {

@@ -12,7 +12,8 @@ import ZeroMQ
 ///
 /// Two threads do the work. `DetectorLoop` owns the heartbeat sockets and the detector. `EventPublisher` owns the
 /// sockets for events and requests. Each has a mailbox, and `ServiceLinks` has what they share. This type binds the sockets,
-/// and starts and stops the threads. A state store has a thread of its own, which ends with the publisher.
+/// and starts and stops the threads. A state store has a thread of its own, which ends with the publisher, and so
+/// has `IncidentService`.
 package final class DetectorService: Service {
     package let endpoints: ServiceEndpoints
     package let monitor: ServiceMonitor
@@ -22,6 +23,7 @@ package final class DetectorService: Service {
     private let publisher: SocketThread
     private let stopDetectorLoop: WakeUp
     private let stopPublisher: WakeUp
+    private let incidents: IncidentService
     private let failure: ThreadFailure
     let requests: Mailbox<DetectorLoopInput>
     private let connectionWatch: ConnectionWatch
@@ -70,11 +72,9 @@ package final class DetectorService: Service {
                 ClusterStatus(name: $0, detector: configuration.cluster.detectorName), links)
         }
         cluster?.reports.put(.restored(recovered.verdicts))
-        monitor = ServiceMonitor(
-            levels: configuration.levels.map(\.name), bounds: configuration.limits, feed: feed, cluster: cluster,
-            links: links)
+        let labels = NodeLabels(in: log.state)
         var start = DetectorLoopStart(
-            configuration: configuration, recovered: recovered, labels: NodeLabels(in: log.state), context: context,
+            configuration: configuration, recovered: recovered, labels: labels, context: context,
             source: source,
             queueReader: queueReader, links: links, stop: stopDetectorLoop, failure: failure)
         let (detectorLoop, bound) = try configuration.model.open(&start)
@@ -84,14 +84,23 @@ package final class DetectorService: Service {
             heartbeats: bound, connect: configuration.connect, events: eventSockets.boundEvents,
             control: eventSockets.boundControl, http: http)
         self.endpoints = endpoints
+        var started: IncidentService?
         do {
+            let incidents = try IncidentService(
+                configuration, verdicts: PublishedVerdicts(in: log, labels: labels), pauses: recovered.nodePauses,
+                links,
+                failure: failure)
+            (self.incidents, started) = (incidents, incidents)
+            monitor = ServiceMonitor(
+                levels: configuration.levels.map(\.name), bounds: configuration.limits, feed: feed, cluster: cluster,
+                incidents: incidents.link, links: links)
             connectionWatch = try ConnectionWatch(of: endpoints, agent: source?.agent, links)
             publisher = try SocketThread(
                 name: "phi-feed",
                 owning: EventPublisher(
                     sockets: eventSockets, log: log, store: recovered.store,
-                    levels: configuration.levels, endpoints: endpoints, feed: feed, cluster: cluster, links,
-                    stop: stopPublisher)
+                    levels: configuration.levels, endpoints: endpoints, feed: feed, cluster: cluster,
+                    incidents: incidents.link, links, stop: stopPublisher)
             ) { publisher in
                 var publisher = publisher
                 failure.catching { try publisher.run() }
@@ -99,12 +108,16 @@ package final class DetectorService: Service {
         } catch {
             stopDetectorLoop.signal()
             detectorLoop.join()
+            started?.stop()
             throw error
         }
     }
 
     /// Applies another configuration, as far as that is possible without a restart.
-    package func reload(_ reload: Reload) { requests.put(.request(.reload(reload))) }
+    package func reload(_ reload: Reload) {
+        requests.put(.request(.reload(reload)))
+        incidents.reload(reload.configuration)
+    }
 
     /// Runs until the task is cancelled or the service group shuts down, and then stops.
     /// - Throws: The error that ended a thread before that.
@@ -114,11 +127,12 @@ package final class DetectorService: Service {
         if let error = failure.error { throw error }
     }
 
-    /// Publishes the decisions so far, and returns when both threads have ended.
+    /// Publishes the decisions so far, and returns when all threads have ended.
     package func stop() {
         connectionWatch.stop()
         stopDetectorLoop.signal()
         detectorLoop.join()
+        incidents.stop()
         stopPublisher.signal()
         publisher.join()
     }

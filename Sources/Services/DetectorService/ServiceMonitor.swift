@@ -11,6 +11,7 @@ package struct ServiceMonitor: Sendable {
     let bounds: ServiceConfiguration.Limits
     let feed: FeedReport
     let cluster: ClusterLink?
+    let incidents: IncidentLink
     let links: ServiceLinks
 
     /// Less than the ten seconds for which Prometheus waits.
@@ -34,7 +35,7 @@ package struct ServiceMonitor: Sendable {
         return ServiceMeasurements(
             levels: levels, listening: turn.listening, sinceLastTurn: now - turn.at, holds: turn.heldGroups.count,
             limits: links.limits.status(at: now), subscribers: links.limits.subscribers, feed: feed, detector: detector,
-            security: links.access.status, cluster: cluster?.status)
+            security: links.access.status, cluster: cluster?.status, incidents: incidents.statistics)
     }
 
     /// Why verdicts are delayed at present, one sentence each.
@@ -54,7 +55,7 @@ package struct ServiceMonitor: Sendable {
     package func answer(_ request: ControlRequest, of sender: AccessRules.Holder?, at address: String?) async -> Result<
         [UInt8], ControlError
     >? {
-        await reply(within: Self.requestTimeout) {
+        await reply(within: Self.requestTimeout, needsLoop: request != .incidents) {
             links.publisher.put(
                 .answered(
                     .request(
@@ -129,6 +130,7 @@ package struct ServiceMeasurements: Sendable {
     package var detector: OfDetector?
     package var security = SecurityStatus()
     package var cluster: ClusterStatus?
+    package var incidents = IncidentStatistics()
 }
 
 /// A census that the detector loop works on, one step in each turn.

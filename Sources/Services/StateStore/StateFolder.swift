@@ -29,6 +29,7 @@ struct FileIdentity: Hashable {
 /// | `phi.sqlite`, `-wal`, `-shm` | the database |
 /// | `phi.sqlite-events` | the journal: the newest records, not yet in the tables |
 /// | `complete` | present as long as every published event is in the state store; the number of the last journal record |
+/// | `incidents`, `notifications` | open incidents, and what receivers have acknowledged; no part of the state store |
 /// | `phi.sqlite.damaged-…` | files that could not be read; the last two sets are kept |
 ///
 /// Deleting `complete` signals that events are missing, because deleting needs no space on a full disk.

@@ -17,7 +17,9 @@ import Testing
     /// Has a sample of each family.
     private func metrics(node: String = "a") -> Metrics {
         let watch = Watch.trusting(node)
-        var feed = FeedStatistics(levels: [.init(transitions: [.suspected: 5], mistakes: 3, closingMistakes: 1)])
+        var feed = FeedStatistics(levels: [
+            .init(transitions: [.suspected: 5], suspicions: .init(mistakes: 2, closingMistakes: 1, outages: 4))
+        ])
         for lag in [.milliseconds(1), .milliseconds(2), .seconds(40)] as [Int64] { feed.lag.add(lag) }
         feed.store = .init(isLost: false, bytes: 4096, pendingRows: 1, pendingPages: 2)
         let status = DetectorStatus(
@@ -31,7 +33,9 @@ import Testing
             feed: feed,
             detector: .init(
                 status: status, census: watch.census(at: watch.lastArrival + .milliseconds(100)), pendingRequests: 0,
-                wallOffset: .seconds(1000)), cluster: ClusterStatus(name: "c", detector: "d"))
+                wallOffset: .seconds(1000)), cluster: ClusterStatus(name: "c", detector: "d"),
+            incidents: IncidentStatistics(
+                open: [.init(kind: .domain, isSilenced: false): 1], receivers: [.init(name: "ops", kind: "slack")]))
         return Metrics(process: Self.process, http: .init(), service: service)
     }
 

@@ -11,7 +11,7 @@ from .stage import PATIENCE
 
 ROUTES, METRICS = "routes", "metrics"
 # Their values name what a fleet has, not what the program knows.
-OPEN_LABELS = {"group", "node", "level", "version"}
+OPEN_LABELS = {"group", "node", "level", "version", "receiver"}
 
 
 def see_route(detector: Detector, path: str, body: object = None, variant: str = "", **headers: str) -> Any:

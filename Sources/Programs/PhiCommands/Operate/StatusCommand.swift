@@ -9,15 +9,15 @@ import ZeroMQ
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Show which nodes need attention, and the totals of each group.",
+        abstract: "Show open incidents, which nodes need attention, and the totals of each group.",
         discussion: """
             The table begins with suspected nodes. Then it lists nodes whose suspicion is held, late nodes, paused nodes, and \
             expected nodes that were not heard yet. For each level, it shows the state, and since when, or how much time is left \
             until the node is suspected. A node is 'late' if it has been silent for longer than two intervals, and for longer \
-            than half of its timeout.
+            than half of its timeout. It is 'degraded' if its timeout has grown to three times that of its group.
 
-            The exit status is 1 if a node that is not paused is suspected at any level, if suspicions are held, or if a \
-            limit has refused new nodes within the last minute. If you select nodes, only these count. \
+            The exit status is 1 if a node that is not paused is suspected at any level, if suspicions are held, if a group \
+            is below its 'min_trusted', or if a limit has refused new nodes within the last minute. If you select nodes, only these count. \
             It is 2 if no detector answers.
 
             With several --from, it shows the opinions of those detectors side by side. The exit status is then 1 if a quorum \
@@ -52,11 +52,16 @@ struct StatusCommand: AsyncParsableCommand {
     struct Report {
         var service: StatusAnswer
         var nodes: [NodesAnswer.Node]
+        /// The open ones.
+        var incidents: [Incident] = []
+        var degraded: [DegradedNode] = []
 
         /// Only the service has former keys. The names of labels and levels are the user's.
         var json: [UInt8] {
             get throws {
-                var json = Array(#"{"nodes":"#.utf8) + (try WireJSON.encode(nodes))
+                var json = Array(#"{"degraded":"#.utf8) + (try WireJSON.encode(degraded))
+                json += Array(#","incidents":"#.utf8) + (try WireJSON.encode(incidents))
+                json += Array(#","nodes":"#.utf8) + (try WireJSON.encode(nodes))
                 json += #","service":"#.utf8
                 return json + (try FormerName.Document.status.json(service)) + [UInt8(ascii: "}")]
             }
@@ -117,11 +122,27 @@ struct StatusCommand: AsyncParsableCommand {
     private func report(from client: inout ControlClient, in state: [NodeStatus.State]) throws -> Report {
         let (selection, states) = (try nodes.selection, Set(state.map(\.rawValue)))
         var report = Report(service: try client.status(within: timeout), nodes: try client.nodes(within: timeout))
+        if report.service.openIncidents ?? 0 > 0 {
+            report.incidents = try client.incidents(of: selection, within: timeout).open
+        }
+        let degraded = try degradedNodes(in: report, &client)
         report.nodes.removeAll { node in
             !selection.contains(group: node.group, node: node.node, labels: node.labels)
                 || !states.isEmpty && !node.levels.values.contains { states.contains($0.state) }
         }
+        let selected = degraded.isEmpty ? [] : Set(report.nodes.map { [$0.group, $0.node] })
+        report.degraded = degraded.filter { selected.contains([$0.group, $0.node]) }
         return report
+    }
+
+    /// A selection must not change what is usual in a group, so this needs all nodes.
+    private func degradedNodes(in report: Report, _ client: inout ControlClient) throws -> [DegradedNode] {
+        guard let level = report.service.levels.first?.name else { return [] }
+        let degraded = DegradedNode.all(among: report.nodes, at: level)
+        guard !degraded.isEmpty, report.service.overrides?.nodes ?? 0 > 0 else { return degraded }
+        let policies: PoliciesAnswer = try client.request(.policies(of: nil), within: max(timeout, .seconds(60)))
+        let exempt = policies.overrides.filter { $0.level == level }.compactMap(\.node)
+        return DegradedNode.all(among: report.nodes, at: level, except: Set(exempt))
     }
 
     private func needsAttention(_ report: Report) -> Bool {
@@ -129,6 +150,7 @@ struct StatusCommand: AsyncParsableCommand {
             $0.isRefusing && ServiceLimit(rawValue: $0.name)?.refusesNodes ?? false
         }
         return isRefusing || !(report.service.holds ?? []).isEmpty
+            || report.incidents.contains { $0.kind == .group && !$0.isSilenced }
             || report.nodes.contains { node in
                 node.levels.values.contains { $0.state == NodeStatus.State.suspected.rawValue }
                     || strict && node.late == true
@@ -139,7 +161,23 @@ struct StatusCommand: AsyncParsableCommand {
         var table = StatusTable(levels: report.service.levels.map(\.name), times: times.text(), limit: limit)
         // Who asks for a node by its name or state wants to see it.
         table.listsAll = all || !nodes.node.isEmpty || !state.isEmpty
-        return Self.lines(report.service) + table.lines(report.nodes)
+        var lines = Self.lines(report.service)
+        lines.insert(contentsOf: IncidentTable(times: table.times, now: .now).headlines(report.incidents), at: 1)
+        lines += (report.service.receivers ?? []).compactMap { Self.line($0, table.times) }
+        let degraded = report.degraded.prefix(limit ?? (all ? .max : 10))
+        lines += degraded.map(\.sentence)
+        if degraded.count < report.degraded.count {
+            lines.append("… and \(counted(report.degraded.count - degraded.count, "more degraded node"))")
+        }
+        return lines + table.lines(report.nodes)
+    }
+
+    /// Nil for a receiver that works.
+    private static func line(_ receiver: ReceiverStatus, _ times: TimeText) -> String? {
+        guard let failure = receiver.failure else { return nil }
+        let since = receiver.failingSince.map { " since \(times.format($0))" } ?? ""
+        let waiting = receiver.pending > 0 ? "; \(counted(receiver.pending, "message")) waiting" : ""
+        return Colour.red("receiver \(receiver.name) fails\(since): \(failure)\(waiting)".escapingControls)
     }
 
     private static func lines(_ gossip: GossipStatus) -> [String] {

@@ -63,6 +63,22 @@ paths:
       responses:
         "200": {description: The node, content: {application/json: {schema: {$ref: "#/components/schemas/NodeDetail"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /incidents:
+    get:
+      operationId: incidents
+      summary: The open incidents, and the last 200 that ended
+      responses:
+        "200":
+          description: Both lists begin with the oldest
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [open, closed]
+                properties:
+                  open: {type: array, items: {$ref: "#/components/schemas/Incident"}}
+                  closed: {type: array, items: {$ref: "#/components/schemas/Incident"}}
+        default: {$ref: "#/components/responses/Error"}
   /groups:
     get:
       operationId: groups
@@ -95,7 +111,7 @@ paths:
         - {name: group, in: query, schema: {$ref: "#/components/schemas/Texts"}}
         - {name: node, in: query, description: Patterns, schema: {$ref: "#/components/schemas/Texts"}}
         - $ref: "#/components/parameters/label"
-        - {name: kind, in: query, schema: {type: array, items: {$ref: "#/components/schemas/Kind"}}}
+        - {name: kind, in: query, schema: {type: array, items: {enum: [transition, notice, hold, tune, incident]}}}
         - {name: from_state, in: query, schema: {type: array, items: {$ref: "#/components/schemas/Verdict"}}}
         - {name: to, in: query, schema: {type: array, items: {$ref: "#/components/schemas/Verdict"}}}
         - {name: tail, in: query, description: Begin this many events back instead of with a snapshot, schema: {type: integer, minimum: 0}}
@@ -353,6 +369,29 @@ components:
         holds: {$ref: "#/components/schemas/Texts"}
         endpoints: {type: object, additionalProperties: {$ref: "#/components/schemas/Texts"}}
         limits: {type: array, items: {type: object, required: [name, refused, refusing]}}
+        open_incidents: {type: integer}
+        receivers: {type: array, items: {type: object, required: [name, kind, pending, sent, failed, dropped]}}
+    Incident:
+      type: object
+      description: docs/reference/events.md describes all fields
+      required: [id, kind, subject, summary, began, ended, end_reason, count, nodes, silenced, revision]
+      properties:
+        id: {type: string}
+        kind: {enum: [node, domain, group, unstable, blind]}
+        subject: {type: string, examples: [db/db-1, rack=2]}
+        summary: {type: string}
+        began: {$ref: "#/components/schemas/Time"}
+        ended: {type: [string, "null"], format: date-time}
+        end_reason: {enum: [recovered, left, forgotten, merged, reconfigured, null]}
+        count: {type: integer}
+        nodes: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/NodeName"}}
+        silenced: {type: boolean}
+        revision: {type: integer}
+        group: {type: [string, "null"]}
+        node: {type: [string, "null"]}
+        labels: {$ref: "#/components/schemas/Labels"}
+        groups: {$ref: "#/components/schemas/Texts"}
+        label_values: {type: object, additionalProperties: {$ref: "#/components/schemas/Texts"}}
     Overview:
       type: object
       required: [at, epoch, sequence, summary, warnings, states, mistakes, budget_per_day, selected, problems, nodes]
@@ -365,8 +404,8 @@ components:
         states: {$ref: "#/components/schemas/Counts"}
         mistakes:
           type: object
-          description: False suspicions of the first level in the last `seconds`. `count` leaves out those after a closed connection
-          properties: {count: {type: integer}, after_closing: {type: integer}, seconds: {type: number}}
+          description: False suspicions and outages of the first level in the last `seconds`. `count` has neither outages nor false suspicions after a closed connection
+          properties: {count: {type: integer}, after_closing: {type: integer}, outages: {type: integer}, seconds: {type: number}}
         budget_per_day: {type: number, description: The sum of the stated budgets of the first level}
         selected: {type: integer, description: Number of nodes that match the filters}
         problems: {type: integer, description: Those among them that need attention}
@@ -469,7 +508,8 @@ components:
               lost: {type: integer}
               phi: {type: number}
               threshold_seconds: {type: number}
-              mistake: {type: boolean, description: Whether the first level suspected the node when it arrived}
+              mistake: {type: boolean, description: Whether it ended a false suspicion of the first level}
+              outage: {type: boolean, description: Whether it ended an outage}
         histogram:
           type: array
           description: Of up to 1,200 gaps, with the numbers that the model expects. The last bin includes all longer gaps
@@ -486,6 +526,12 @@ components:
       properties:
         policy: {$ref: "#/components/schemas/Policy"}
         mistakes: {type: integer}
+        outages: {type: integer}
+        most_mistakes:
+          type: array
+          maxItems: 5
+          description: The nodes with the most false suspicions, in descending order
+          items: {type: object, properties: {node: {type: string}, mistakes: {type: integer}}}
         heartbeats: {type: integer}
         mean_detection_seconds: {type: number}
         median_detection_seconds: {type: number}
@@ -510,3 +556,4 @@ components:
         to: {$ref: "#/components/schemas/Verdict"}
         cause: {type: [string, "null"]}
         code: {type: string}
+        incident: {$ref: "#/components/schemas/Incident"}

@@ -34,6 +34,7 @@ struct EventPublisher: ~Copyable {
     private let started = MonotonicClock.now
     private var log: EventLog
     private var cluster: ClusterOutbox?
+    private var incidents: IncidentOutbox
     private var operatorLog: OperatorLog
     /// Logged once they are published, because a line takes longer than an event.
     private var unlogged: [EventMessage] = []
@@ -48,14 +49,13 @@ struct EventPublisher: ~Copyable {
     private var pendingEvents: [StoredEvent] = []
     private var changes: [StoreChange] = []
     private var hasPublishedStoreLoss = false
-    private var restarts = NoticeFolding(period: .seconds(1), limit: 20)
-    private var pauses = NoticeFolding(period: .seconds(60), limit: 1)
-    private var unnamed = NoticeFolding(period: .seconds(60), limit: 1)
+    private var folded = FoldedNotices()
     private var eventChanges = EventChanges()
 
     init(
         sockets: consuming EventSockets, log: EventLog, store: StoreWriter?, levels: [Level],
-        endpoints: ServiceEndpoints, feed: FeedReport, cluster: ClusterLink?, _ links: ServiceLinks, stop: WakeUp
+        endpoints: ServiceEndpoints, feed: FeedReport, cluster: ClusterLink?, incidents: IncidentLink,
+        _ links: ServiceLinks, stop: WakeUp
     ) {
         loop = EventLoop(until: stop)
         inputSlot = loop.add(links.publisher)
@@ -66,6 +66,7 @@ struct EventPublisher: ~Copyable {
         operatorLog = OperatorLog(logger: links.logger)
         self.store = store
         self.cluster = cluster.map(ClusterOutbox.init)
+        self.incidents = IncidentOutbox(incidents)
         self.links = links
     }
 
@@ -79,7 +80,7 @@ struct EventPublisher: ~Copyable {
             try answerRequests()
             if MonotonicClock.now >= nextBeacon {
                 let now = MonotonicClock.now
-                try publishSums(restarts.takeSum(at: now), pauses.takeSum(at: now), unnamed.takeSum(at: now))
+                try publishSums(at: now)
                 try publishLimits(at: now)
                 operatorLog.logSum(at: now)
                 counter.note(
@@ -94,7 +95,7 @@ struct EventPublisher: ~Copyable {
         }
         // The detector loop has ended by now: its last messages are published before the sockets close.
         try applyInputs(limit: .max)
-        try publishSums(restarts.takeSum(), pauses.takeSum(), unnamed.takeSum())
+        try publishSums(at: nil)
         try number(.stopped, at: MonotonicClock.now)
         try publishPending()
         try sendBeacon()
@@ -162,6 +163,10 @@ struct EventPublisher: ~Copyable {
         case .tuned(let level, let scope, let policy, let effectivePolicy, let now):
             changes.append(.tuning(level: level, scope, policy))
             try number(.tuned(level: level, scope: scope, policy, effectivePolicy: effectivePolicy), at: now)
+        case .incident(let change, let now):
+            let message = EventMessage(change) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
+            unlogged.append(message)
+            try number(message)
         case .reset(let port): try reset(port)
         case .changed(let changes): self.changes += changes
         }
@@ -178,31 +183,27 @@ struct EventPublisher: ~Copyable {
         }
         changes += eventChanges.changes(after: event, in: links.clocks)
         counter.count(event)
-        let isFolded = if case .notice(let notice) = event { !admits(notice) } else { false }
-        if isFolded, cluster == nil { return }  // a cluster needs each restart
+        let isFolded = if case .notice(let notice) = event { !folded.admits(notice) } else { false }
+        // Incidents and a cluster need each restart.
+        if isFolded, case .notice(let notice) = event, notice.code != .restarted { return }
         var message = EventMessage(event, levels: levels, publishedLate: publishedLate) { topic, instant in
             let civil = instant.nanoseconds.addingSaturated(pending.wallOffset)
             return log.nextPlace(on: topic, at: Timestamp(unixNanoseconds: civil))
         }
         if event.subject != nil { message.labels = pending.labels }
         cluster?.add(&message)
+        incidents.add(message)
         if isFolded { return }
         unlogged.append(message)
         try number(message)
     }
 
-    private mutating func admits(_ notice: Notice) -> Bool {
-        switch notice.code {
-        case .restarted: restarts.admits(at: notice.at)
-        case .unnamed: unnamed.admits(at: notice.at)
-        default: true
-        }
-    }
-
     private mutating func number(_ notice: ServiceNotice, at now: Instant) throws(ZeroMQError) {
         counter.count(notice)
-        if case .observed(.paused(let time)) = notice, !pauses.admits(time, at: now) { return }
-        try number(EventMessage(notice) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) })
+        guard folded.admits(notice, at: now) else { return }
+        let message = EventMessage(notice) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
+        incidents.add(message)
+        try number(message)
     }
 
     private mutating func number(_ message: EventMessage) throws(ZeroMQError) {
@@ -213,6 +214,7 @@ struct EventPublisher: ~Copyable {
     }
 
     private mutating func publishPending() throws(ZeroMQError) {
+        defer { incidents.flush() }
         guard !pendingEvents.isEmpty || !changes.isEmpty else { return }
         links.limits.note(kept: log.storedBytes, by: .eventLog)
         store?.append(pendingEvents, changes)
@@ -242,13 +244,9 @@ struct EventPublisher: ~Copyable {
         try publishPending()
     }
 
-    private mutating func publishSums(
-        _ restarts: NoticeFolding.Sum?, _ pauses: NoticeFolding.Sum?, _ unnamed: NoticeFolding.Sum?
-    ) throws(ZeroMQError) {
-        let now = MonotonicClock.now
-        if let restarts { try number(.restarted(count: restarts.count), at: now) }
-        if let unnamed { try number(.unnamed(count: unnamed.count), at: now) }
-        if let pauses { try number(.pausedRepeatedly(count: pauses.count, pauses.time), at: now) }
+    /// - Parameter now: Nil when the service stops.
+    private mutating func publishSums(at now: Instant?) throws(ZeroMQError) {
+        for sum in folded.takeSums(at: now) { try number(sum, at: MonotonicClock.now) }
         try publishPending()
     }
 
@@ -282,6 +280,7 @@ struct EventPublisher: ~Copyable {
         beacon.loopSecondsAgo = max(0, (now - turn.at).nanoseconds.seconds)
         beacon.holds = turn.heldGroups.map { $0 ?? "all" }
         try sockets.publish(beacon)
+        incidents.link.inputs.put(.beacon(beacon))
     }
 
     // MARK: Requests
@@ -303,7 +302,7 @@ struct EventPublisher: ~Copyable {
             case .events(let query):
                 received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
             case .history(let request): answer(request, to: received.sink)
-            case .incidents: throw .tooManyRequests
+            case .incidents: try incidents.link.request(to: received.sink)
             case .detector(let request):
                 try forward(request, received.sink)
                 if received.sender == nil { operatorLog.log(request, from: received.address) }
@@ -346,7 +345,7 @@ struct EventPublisher: ~Copyable {
     }
 
     private func describe(_ status: DetectorStatus) -> StatusAnswer {
-        StatusAnswer(
+        var answer = StatusAnswer(
             epoch: log.epoch, sequence: log.lastSequence,
             uptimeSeconds: (MonotonicClock.now - started).nanoseconds.seconds,
             levels: status.policies.levels.indices.map { level in
@@ -362,5 +361,9 @@ struct EventPublisher: ~Copyable {
             holds: links.report.turn(at: MonotonicClock.now).heldGroups.map { $0 ?? "all" },
             overrides: status.policies.overrides, gossip: status.gossip, httpFailure: endpoints.http.failure,
             security: sockets.access.status, cluster: cluster?.link.status)
+        let statistics = incidents.link.statistics
+        answer.openIncidents = statistics.open?.values.reduce(0, +)
+        answer.receivers = statistics.receivers.isEmpty ? nil : statistics.receivers
+        return answer
     }
 }

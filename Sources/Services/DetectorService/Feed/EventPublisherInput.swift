@@ -21,6 +21,7 @@ enum EventPublisherInput: Sendable {
     enum Numbered: Sendable {
         case notice(ServiceNotice, at: Instant)
         case tuned(level: String, PolicyScope, Policy?, effectivePolicy: PolicyTable.EffectivePolicy, at: Instant)
+        case incident(IncidentChange, at: Instant)
         /// Changes by operators that no event implies.
         case changed([StoreChange])
         /// Peers filled the memory of the socket for events or requests.

@@ -26,9 +26,9 @@ struct OperatorLog {
             logger.debug("verdict changed to \(change.to.rawValue)", metadata: Self.metadata(of: change))
         case .notice(let notice):
             guard folding.admits(at: now) else { return }
-            logger.info(
-                "\(notice.explanation.escapingControls)",
-                metadata: ["event": "\(notice.place.sequence)", "code": "\(notice.code)"])
+            var metadata: Logger.Metadata = ["event": "\(notice.place.sequence)", "code": "\(notice.code)"]
+            metadata["incident"] = notice.incident.map { "\($0.id)" }
+            logger.info("\(notice.explanation.escapingControls)", metadata: metadata)
         }
     }
 

@@ -76,6 +76,13 @@ struct RecoveredState {
         }
     }
 
+    /// The time that is left of each planned absence of a node.
+    var nodePauses: [NodeIdentity: Duration] {
+        let now = WallClock.now
+        let pauses = (kept?.found.pauses ?? []).filter { $0.until > now }
+        return Dictionary(pauses.map { ($0.node, .nanoseconds($0.until - now)) }, uniquingKeysWith: max)
+    }
+
     /// The planned absences of selections. Removes those that are over.
     func selectionPauses(civilOffset: Int64) -> [SelectionPause] {
         guard let kept else { return [] }

@@ -1,0 +1,74 @@
+import CommandSupport
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Incidents for people.
+struct IncidentTable {
+    private static let maxListed = 10
+    private static let maxNamedNodes = 5
+
+    let times: TimeText
+    let now: Timestamp
+    var listsAll = false
+
+    /// For `phi incidents`: the open ones, and then the ended ones, the latest first.
+    func lines(_ answer: IncidentsAnswer) -> [String] {
+        let closed = answer.closed.reversed().prefix(listsAll ? .max : Self.maxListed)
+        let listed = Self.byUrgency(answer.open) + closed
+        let head = answer.open.isEmpty ? ["no open incident"] : []
+        guard !listed.isEmpty else { return head }
+        let rows = listed.flatMap { incident in
+            let row = [
+                Self.state(of: incident), times.format(incident.began), duration(of: incident), incident.id,
+                incident.summary,
+            ]
+            return [row] + (nodes(of: incident).map { [["", "", "", "", $0]] } ?? [])
+        }
+        let table = aligned(
+            [["STATE", "BEGAN", "DURATION", "ID", "SUMMARY"]] + rows.map { $0.map(\.escapingControls) })
+        let rest = answer.closed.count - closed.count
+        return head + table + (rest > 0 ? ["… and \(counted(rest, "more ended incident")): use --all"] : [])
+    }
+
+    /// For `phi status`.
+    func headlines(_ open: [Incident]) -> [String] {
+        let lines = Self.byUrgency(open).prefix(Self.maxListed).map { incident in
+            let title = incident.isSilenced ? Colour.amber("silenced incident") : Colour.red("incident")
+            return "\(title) since \(times.format(incident.began)): \(incident.summary.escapingControls)"
+        }
+        let rest = open.count - lines.count
+        return lines + (rest > 0 ? ["… and \(counted(rest, "more incident")): see 'phi incidents'"] : [])
+    }
+
+    /// What nobody has silenced comes first, and then a blind detector and what has the most nodes.
+    private static func byUrgency(_ open: [Incident]) -> [Incident] {
+        func rank(_ incident: Incident) -> (Int, Int, Int, Timestamp) {
+            let kind = incident.kind == .blind ? 0 : incident.kind == .group ? 1 : 2
+            return (incident.isSilenced ? 1 : 0, kind, -max(0, incident.count), incident.began)
+        }
+        return open.sorted { rank($0) < rank($1) }
+    }
+
+    private static func state(of incident: Incident) -> String {
+        incident.endReason?.rawValue ?? (incident.isSilenced ? "silenced" : "open")
+    }
+
+    private func duration(of incident: Incident) -> String {
+        let time = (incident.ended ?? now).unixNanoseconds.subtractingSaturated(incident.began.unixNanoseconds)
+        let seconds = max(0, time) / 1_000_000_000
+        return switch seconds {
+        case ..<120: "\(seconds) s"
+        case ..<7200: "\(seconds / 60) min"
+        case ..<172_800: "\(seconds / 3600) h"
+        default: "\(seconds / 86_400) d"
+        }
+    }
+
+    /// Nil if the summary names them all.
+    private func nodes(of incident: Incident) -> String? {
+        guard !incident.nodes.isEmpty, incident.count > 1 || incident.node == nil else { return nil }
+        let named = incident.nodes.prefix(listsAll ? .max : Self.maxNamedNodes)
+        return named.joined(separator: ", ")
+            + (incident.count > named.count ? ", and \(incident.count - named.count) more" : "")
+    }
+}

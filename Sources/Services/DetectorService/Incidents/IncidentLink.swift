@@ -1,0 +1,101 @@
+import EventLoop
+import HeartbeatProtocol
+import Incidents
+import Notifications
+import PhiAccrual
+import Synchronization
+
+/// What the other threads of a service exchange with `IncidentLoop`. None of them waits for it.
+final class IncidentLink: Sendable {
+    enum Input: Sendable {
+        /// In order, with the restarts that have no notice of their own.
+        case published([EventMessage])
+        case beacon(Beacon)
+        case verdicts(PublishedVerdicts)
+        case settings(IncidentSettings)
+        /// The request `incidents`.
+        case request(ReplySink)
+    }
+    let inputs: Mailbox<Input>
+    let notifier: Notifier
+    let report: IncidentReport
+
+    init(_ notifier: Notifier, _ report: IncidentReport) throws {
+        (self.notifier, self.report, inputs) = (notifier, report, try Mailbox())
+    }
+
+    var statistics: IncidentStatistics {
+        IncidentStatistics(open: report.open, receivers: notifier.receivers.map(ReceiverStatus.init))
+    }
+
+    func request(to sink: ReplySink) throws(ControlError) {
+        guard report.waitingRequests.load(ordering: .relaxed) < DetectorLoopInput.maxPending else {
+            throw .tooManyRequests
+        }
+        report.waitingRequests.add(1, ordering: .relaxed)
+        inputs.put(.request(sink))
+    }
+}
+
+/// What `IncidentLoop` last reported.
+final class IncidentReport: Sendable {
+    /// A beacon comes each second.
+    static let maxBeaconAge: Duration = .seconds(5)
+
+    let waitingRequests = Atomic(0)
+    private let counts = Mutex<[IncidentStatistics.Class: Int]?>(nil)
+    private let lastJudgement: Mutex<Instant>
+
+    init(at now: Instant) { lastJudgement = Mutex(now) }
+
+    var open: [IncidentStatistics.Class: Int]? { counts.withLock { $0 } }
+
+    func note(open: [Incident]) {
+        let classes = open.map { (IncidentStatistics.Class(kind: $0.kind, isSilenced: $0.isSilenced), 1) }
+        counts.withLock { $0 = Dictionary(classes, uniquingKeysWith: +) }
+    }
+
+    /// A beacon has passed every thread between a heartbeat and a notification, so it vouches for all of them.
+    func note(_ beacon: Beacon, at now: Instant) {
+        guard beacon.listening != .stalled, beacon.listening != .overloaded else { return }
+        lastJudgement.withLock { $0 = now }
+    }
+
+    /// Whether a node that failed now would get its incident.
+    func canJudge(at now: Instant) -> Bool { now - lastJudgement.withLock { $0 } < Self.maxBeaconAge }
+}
+
+/// What status and metrics say about incidents and notifications.
+package struct IncidentStatistics: Sendable {
+    package struct Class: Hashable, Sendable {
+        package var kind: Incident.Kind
+        package var isSilenced: Bool
+        package init(kind: Incident.Kind, isSilenced: Bool) { (self.kind, self.isSilenced) = (kind, isSilenced) }
+    }
+    /// Numbers of open incidents; nil until those of an earlier run are restored.
+    package var open: [Class: Int]?
+    package var receivers: [ReceiverStatus] = []
+}
+
+/// The event publisher's side of the link.
+struct IncidentOutbox {
+    let link: IncidentLink
+    private var events: [EventMessage] = []
+
+    init(_ link: IncidentLink) { self.link = link }
+
+    mutating func add(_ event: EventMessage) { events.append(event) }
+
+    /// Call it when the events are persisted.
+    mutating func flush() {
+        if !events.isEmpty { link.inputs.put(.published(exchange(&events, with: []))) }
+    }
+}
+
+extension ReceiverStatus {
+    fileprivate init(_ state: ReceiverState) {
+        self.init(name: state.name, kind: state.kind)
+        (pending, sent, failed, dropped) = (state.pending, state.delivered, state.failed, state.dropped)
+        (failure, failingSince, lastSent) = (state.failure, state.failingSince, state.lastDelivery)
+    }
+}
