@@ -67,7 +67,8 @@ let clients: [Target] = [
     .module(
         .clients, "Notifications",
         [
-            "Basics", "BinaryCoding", "ChildProcesses", "CSodium", "Curl", "EventLoop", "HeartbeatProtocol", "Incidents", "PhiAccrual",
+            "Basics", "BinaryCoding", "ChildProcesses", "CSodium", "Curl", "EventLoop", "HeartbeatProtocol",
+            "Incidents", "PhiAccrual",
             "Platform", "PlatformFoundation",
         ]),
     .module(

@@ -19,6 +19,8 @@ package struct ClusterFeed: ~Copyable {
     }
     /// If set, it gets the number of detectors that are registered, about once a second while the feed is live.
     package var onDetectors: (@Sendable (Int) -> Void)?
+    /// If set, it gets the levels of the cluster before their events.
+    package var onLevels: (@Sendable ([String]) -> Void)?
     private var reader: ClusterReader
     private let start: PhiEvents.Start
     /// Nil if that of the position is not known.
@@ -47,6 +49,7 @@ package struct ClusterFeed: ~Copyable {
                 (position, isCompacted, needsState) = (nil, false, true)
             }
             epoch = definition.epoch
+            onLevels?(definition.levels)
             if isCompacted, let position { deliver(.compacted(after: Int64(position / ClusterEvent.perRevision))) }
             if isCompacted || needsState { try readState(deliver) }
             (isCompacted, needsState) = (false, false)

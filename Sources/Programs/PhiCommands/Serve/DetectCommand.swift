@@ -30,12 +30,15 @@ struct DetectCommand: AsyncParsableCommand {
     @OptionGroup(title: "Cluster") var member: MemberOptions
     @Flag(help: "Check the configuration, print each effective value with its origin, and exit.")
     var checkConfig = false
+    @Flag(help: .testNotify)
+    var testNotify = false
 
     func run() async throws {
         let read: @Sendable () throws -> EffectiveConfiguration = {
             try options.read(adding: cluster.settings + member.settings)
         }
         let effective = try InvalidConfiguration.reported(read)
+        if testNotify { return try effective.configuration.notify.sendTests() }
         let plan = try InvalidConfiguration.reported { try effective.configuration.probe.map(ProbeFile.read) }
         if checkConfig {
             for warning in effective.warnings { Console.note("phi: \(warning)") }

@@ -7,6 +7,7 @@ import EventHooks
 import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import PhiConfiguration
 import Synchronization
 import ZeroMQ
 
@@ -40,6 +41,9 @@ struct WatchCommand: AsyncParsableCommand {
 
             With --cluster and --etcd, it prints the verdicts of a cluster of detectors. Each has the revision in which etcd \
             stored it. If etcd has compacted the events after a cursor, the last change of each node since then follows instead.
+
+            With --notify, it finds incidents in those verdicts and sends them to receivers, as 'phi detect' does. A detector \
+            that it cannot reach is an incident too, and does not end it. SIGHUP makes it read the file again.
 
             The exit status is 1 if a command failed after all its retries. It is 2 if no detector was reached.
 
@@ -128,6 +132,7 @@ struct WatchCommand: AsyncParsableCommand {
         name: .customLong("for"), help: ArgumentHelp("Stop after this time.", valueName: "duration"),
         transform: Parsing.duration)
     var time: Duration?
+    @OptionGroup(title: "Notifications") var notify: NotifyOptions
     @OptionGroup(title: "Cluster") var cluster: ClusterOptions
     @Option(help: ArgumentHelp("With --cluster: begin after this etcd revision.", valueName: "number"))
     var afterRevision: Int64?
@@ -188,8 +193,9 @@ struct WatchCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if notify.testNotify { return try (InvalidConfiguration.reported(notify.read)?.receivers ?? []).sendTests() }
         let signals = await trapStopSignals()  // before the first command starts
-        if command != nil { Console.neverBlock() }
+        if command != nil || notify.file != nil { Console.neverBlock() }
         var quorum = try detectors.detectors(cluster.cluster == nil ? keys.secured : { $0 })
         (quorum.undecidedAfter, quorum.requiresTimeout) = (undecidedAfter ?? quorum.undecidedAfter, requireCause != nil)
         if let warning = quorum.warning { Console.note(warning) }
@@ -211,6 +217,9 @@ struct WatchCommand: AsyncParsableCommand {
             first.note(error)
             report.finish()
         }
+        let source = try WatchNotifier.Source(
+            quorum, isVoting: detectors.isVoting, cluster: cluster.access(isInsecure: keys.isInsecure))
+        let notifier = try await WatchNotifier(notify, reading: source) { report.finish() }
         let subscriber = try subscribe(view, to: quorum, after: known, hooks: hooks)
         await untilStopped(by: signals) { [time, timeout, quorum, name = cluster.cluster] in
             await withTaskGroup { group in
@@ -219,7 +228,7 @@ struct WatchCommand: AsyncParsableCommand {
                 group.addTask { for await _ in problems {} }
                 group.addTask {
                     guard (try? await Task.sleep(for: timeout)) != nil else { return }
-                    if !view.isConnected {
+                    if !view.isConnected, notifier == nil {
                         // An earlier watcher had a detector, so this is no wrong address.
                         if known != nil { hooks?.alarm.expire() }
                         return first.note(NoDetector(quorum: quorum, cluster: name, timeout: timeout))
@@ -231,6 +240,7 @@ struct WatchCommand: AsyncParsableCommand {
             }
         }
         hooks?.commands.stop()  // first: the subscriber may be blocked in a hook
+        try notifier?.stop()
         try subscriber.stop()
         if let error = first.error ?? hooks?.commands.cursorError { throw error }
         Console.note(view.summary)

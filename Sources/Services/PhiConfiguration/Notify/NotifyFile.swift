@@ -5,6 +5,8 @@ import Notifications
 package struct NotifyFile: Hashable, Sendable {
     package let receivers: [Receiver]
     package let incidents: IncidentSettings
+    /// The state folder.
+    package let state: String?
 
     /// Checks each key by itself, since the levels are those of another process.
     /// - Parameter name: The file's name in messages.
@@ -19,5 +21,6 @@ package struct NotifyFile: Hashable, Sendable {
         }
         guard builder.problems.isEmpty else { throw InvalidConfiguration(builder.problems) }
         (receivers, incidents) = (builder.configuration.notify, builder.configuration.incidents)
+        state = builder.configuration.state
     }
 }

@@ -1,0 +1,60 @@
+import ArgumentParser
+import CommandSupport
+import Comparison
+import Notifications
+import PhiAccrual
+import PhiConfiguration
+
+/// The options of `phi watch` that make it send incidents to receivers.
+struct NotifyOptions: ParsableArguments {
+    @Option(
+        name: .customLong("notify"),
+        help: ArgumentHelp(
+            "Send incidents to the receivers in this configuration file. The filters of events do not apply to them.",
+            valueName: "file"))
+    var file: String?
+    @Option(
+        help: ArgumentHelp(
+            "Folder that keeps incidents and what was delivered over a restart (default: 'state' in the file).",
+            valueName: "folder"))
+    var state: String?
+    @Flag(help: .testNotify)
+    var testNotify = false
+
+    func validate() throws {
+        guard file == nil, state != nil || testNotify else { return }
+        throw ValidationError(
+            "\(testNotify ? "--test-notify" : "--state") needs --notify with the file of the receivers")
+    }
+
+    /// The file as it is now; nil without one.
+    func read() throws -> NotifyFile? {
+        try file.map {
+            try NotifyFile(InputFile.contents(ofFile: $0, upTo: ConfigurationSources.maxFileSize), named: $0)
+        }
+    }
+}
+
+extension ArgumentHelp {
+    static var testNotify: ArgumentHelp {
+        "Send a test message to each receiver, print the outcomes, and exit: with status 1 if one failed."
+    }
+}
+
+extension [Receiver] {
+    /// Carries out `--test-notify`.
+    func sendTests() throws {
+        guard !isEmpty else {
+            Console.error(
+                "the configuration has no receiver: add, for example, notify: [{alertmanager: 'http://localhost:9093'}]"
+            )
+            throw ExitCode(2)
+        }
+        let failures = try count { receiver in
+            let failure = try receiver.sendTest(output: Console.passOn)
+            Console.print("\(receiver.name.escapingControls): \(failure.map { "failed: \($0)" } ?? "delivered")")
+            return failure != nil
+        }
+        if failures > 0 { throw ExitCode(1) }
+    }
+}

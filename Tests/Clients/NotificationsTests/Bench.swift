@@ -1,0 +1,75 @@
+import HeartbeatProtocol
+
+@testable import Notifications
+
+/// A reconciler in virtual time, with receivers that answer at once.
+struct Bench {
+    var reconciler: Reconciler
+    var now = Instant(nanoseconds: 0)
+    var answer: (Delivery) -> Outcome = { _ in .accepted }
+    var canJudge = true
+    private(set) var attempts: [(delivery: Delivery, at: Duration, outcome: Outcome)] = []
+    private(set) var log: [String] = []
+
+    init(_ kinds: Receiver.Kind...) { self.init(kinds.map { Receiver($0, "http://receiver.invalid/topic") }) }
+    init(_ receivers: [Receiver]) {
+        reconciler = Reconciler(receivers, seed: 1, at: now)
+        reconciler.synchronize(open: [], at: now, time: time)
+    }
+
+    var time: Timestamp { Timestamp(unixNanoseconds: now.nanoseconds) }
+    var accepted: [Delivery] { attempts.filter { $0.outcome == .accepted }.map(\.delivery) }
+    /// Such as `opened a`.
+    var messages: [String] { accepted.flatMap(\.changes).map { "\($0.step) \($0.incident.id)" } }
+    var state: ReceiverState { reconciler.states[0] }
+
+    mutating func update(_ incidents: Incident...) { reconciler.update(incidents, at: now) }
+
+    mutating func restart(with receivers: [Receiver], open: [Incident]) throws {
+        reconciler = Reconciler(receivers, restoring: try SavedLedgers(reconciler.saved.bytes), seed: 2, at: now)
+        reconciler.synchronize(open: open, at: now, time: time)
+    }
+
+    mutating func run(for duration: Duration) {
+        let end = now + duration
+        while true {
+            var next: Instant?
+            for key in reconciler.keys {
+                switch reconciler.next(for: key, canJudge: canJudge, at: now) {
+                case .send(let delivery):
+                    let outcome = answer(delivery)
+                    attempts.append((delivery, .nanoseconds(now.nanoseconds), outcome))
+                    log += reconciler.finish(delivery, for: key, with: outcome, at: now, time: time).map(\.sentence)
+                    next = now
+                case .wait(let time?): next = min(time, next ?? time)
+                case .wait(nil), nil: break
+                }
+            }
+            guard let next, next <= end else { return now = end }
+            now = next
+        }
+    }
+}
+
+extension Incident {
+    /// - Parameter node: Nil: the id.
+    static func down(_ id: String, node: String? = nil, labels: [String: String] = [:]) -> Incident {
+        var incident = Incident()
+        let node = node ?? id
+        (incident.id, incident.group, incident.node, incident.subject) = (id, "db", node, "db/\(node)")
+        (incident.summary, incident.count, incident.nodes) = ("db/\(node) is down", 1, ["db/\(node)"])
+        (incident.labels, incident.labelValues, incident.groups) = (labels, labels.mapValues { [$0] }, ["db"])
+        return incident
+    }
+
+    func changed(_ change: (inout Incident) -> Void) -> Incident {
+        var incident = self
+        incident.revision += 1
+        change(&incident)
+        return incident
+    }
+
+    func closed(_ reason: EndReason = .recovered) -> Incident {
+        changed { ($0.ended, $0.endReason) = (Timestamp(unixNanoseconds: 1), reason) }
+    }
+}

@@ -1,0 +1,248 @@
+import HeartbeatProtocol
+import PhiAccrual
+import Testing
+
+@testable import Notifications
+
+@Suite struct `A receiver` {
+    private let a = Incident.down("a")
+    private let away: (Delivery) -> Outcome = { _ in .unavailable("it is away") }
+    private let back: (Delivery) -> Outcome = { _ in .accepted }
+
+    @Test(arguments: [Receiver.Kind.webhook, .slack, .ntfy, .pagerduty, .exec])
+    func `gets a beginning and an end at once, and each once`(kind: Receiver.Kind) {
+        var bench = Bench(kind)
+        bench.update(a)
+        bench.run(for: .seconds(3600))
+        bench.update(a.closed())
+        bench.run(for: .seconds(3600))
+        #expect(bench.messages == ["opened a", "closed a"])
+        #expect(bench.attempts.map(\.at) == [.zero, .seconds(3600)])
+        #expect(bench.reconciler.saved.receivers.values.allSatisfy { $0.isEmpty })
+    }
+
+    @Test(arguments: [(Receiver.Kind.webhook, ["opened a", "closed a"]), (.slack, ["closed a"])])
+    func `learns what began and ended while it was away`(kind: Receiver.Kind, expected: [String]) {
+        var bench = Bench(kind)
+        bench.answer = away
+        bench.update(a)
+        bench.run(for: .seconds(600))
+        bench.update(a.closed())
+        #expect(bench.state.failure == "it is away" && bench.state.pending == 1)
+        #expect(bench.attempts.count < 40)
+        bench.answer = back
+        bench.run(for: .seconds(30))
+        #expect(bench.messages == expected)
+        #expect(bench.log == ["receiver \(kind) fails: it is away", "receiver \(kind) works again"])
+    }
+
+    @Test func `is left alone for as long as it asks, up to an hour`() {
+        for (asked, expected) in [(90, 90), (Int.max, 3600)] {
+            var bench = Bench(.slack)
+            bench.answer = { _ in Outcome(status: 429, retryAfter: .seconds(asked), of: .slack) }
+            bench.update(a)
+            bench.run(for: .seconds(expected))
+            #expect(bench.attempts.map(\.at) == [.zero, .seconds(expected)])
+        }
+    }
+
+    @Test func `accepts only with a status of 2xx`() {
+        #expect(
+            (100..<600).filter { Outcome(status: $0, retryAfter: nil, of: .webhook) == .accepted } == Array(200..<300))
+    }
+
+    @Test func `that is gone gets nothing until a reload`() {
+        var bench = Bench(.webhook)
+        bench.answer = { _ in Outcome(status: 410, retryAfter: nil, of: .webhook) }
+        bench.update(a)
+        bench.run(for: .seconds(3600))
+        #expect(bench.attempts.count == 1)
+        bench.answer = back
+        bench.reconciler.reload([bench.attempts[0].delivery.receiver], at: bench.now)
+        bench.run(for: .zero)
+        #expect(bench.messages == ["opened a"])
+    }
+
+    @Test func `that rejects one message gets the others at once`() {
+        var bench = Bench(.webhook)
+        bench.answer = { $0.changes[0].incident.id == "a" ? .rejected("no") : .accepted }
+        bench.update(a)
+        bench.run(for: .seconds(100))
+        bench.update(.down("b"))
+        bench.run(for: .zero)
+        #expect(bench.messages == ["opened b"] && bench.state.failure == "no")
+    }
+
+    @Test func `gets only its labels, and the end of all that it got`() {
+        var receiver = Receiver(.webhook, "http://receiver.invalid")
+        receiver.labels = ["team": "storage"]
+        var bench = Bench([receiver])
+        let (storage, blind) = (
+            Incident.down("s", labels: ["team": "storage"]), Incident.down("x").changed { $0.kind = .blind }
+        )
+        bench.update(.down("w", labels: ["team": "web"]), storage, blind)
+        bench.run(for: .seconds(1))
+        receiver.labels = ["team": "web"]
+        bench.reconciler.reload([receiver], at: bench.now)
+        bench.update(storage.closed())
+        bench.run(for: .seconds(1))
+        #expect(bench.messages == ["opened x", "opened s", "closed s", "opened w"])
+    }
+
+    @Test func `that a reload adds gets what is open, and one that it keeps gets nothing again`() {
+        let (old, kept, new) = (
+            Receiver(.slack, "http://a.invalid"), Receiver(.slack, "http://b.invalid"),
+            Receiver(.ntfy, "http://c.invalid/t")
+        )
+        var bench = Bench([old, kept])
+        bench.update(a)
+        bench.run(for: .seconds(1))
+        bench.reconciler.reload([new, kept], at: bench.now)
+        bench.run(for: .seconds(1))
+        #expect(bench.accepted.map(\.receiver) == [old, kept, new])
+        #expect(bench.reconciler.next(for: [old].keys[0], at: bench.now) == nil)
+    }
+
+    @Test func `gets after a restart only the end of what is no longer open`() throws {
+        let receiver = Receiver(.pagerduty, "http://receiver.invalid/SECRET")
+        var bench = Bench([receiver])
+        bench.update(a, .down("b"))
+        bench.run(for: .seconds(1))
+        #expect(!String(decoding: bench.reconciler.saved.bytes, as: UTF8.self).contains("SECRET"))
+        try bench.restart(with: [receiver], open: [a])
+        bench.run(for: .seconds(100))
+        #expect(bench.messages == ["opened a", "opened b", "closed b"])
+    }
+
+    @Test func `keeps its state in bytes of a known version`() throws {
+        let saved = """
+            {"receivers":{"k":[{"acknowledged":{"count":1,"phase":"firing","revision":1},"incident":\
+            \(String(decoding: try WireJSON.encode(a), as: UTF8.self)),"wasSent":true}]},"version":1}
+            """
+        #expect(try SavedLedgers(Array(saved.utf8)).bytes == Array(saved.utf8))
+        #expect([Receiver(.slack, "http://a.invalid")].keys == ["e307392688737a30bde90990-1"])
+        for bad in ["", String(saved.dropLast()), saved.replacing("\"version\":1", with: "\"version\":2")] {
+            #expect(throws: SavedLedgers.Unreadable.self) { try SavedLedgers(Array(bad.utf8)) }
+        }
+    }
+
+    @Test func `learns of a pause only if it knows the incident`() {
+        var bench = Bench(.slack)
+        let (silenced, b) = (a.changed { $0.isSilenced = true }, Incident.down("b").changed { $0.isSilenced = true })
+        for incidents in [[a, b], [silenced], [silenced.closed(), b.closed()]] {
+            bench.reconciler.update(incidents, at: bench.now)
+            bench.run(for: .seconds(100))
+        }
+        #expect(
+            bench.accepted.map { Text($0.changes).title }
+                == ["opened", "silenced", "resolved"].map { "Phi: incident \($0)" })
+    }
+
+    @Test(arguments: [(Receiver.Kind.slack, [7, 14]), (.webhook, [7, 8, 14, 3])])
+    func `that is read by people hears of growth only when it doubles`(kind: Receiver.Kind, expected: [Int]) {
+        var (bench, rack) = (Bench(kind), a)
+        for count in [7, 8, 14, 3] {
+            rack = rack.changed { $0.count = count }
+            bench.update(rack)
+            bench.run(for: .seconds(60))
+        }
+        #expect(bench.accepted.map { $0.changes[0].incident.count } == expected)
+    }
+
+    @Test func `that is read by people gets a storm in few messages, and misses nothing`() {
+        var bench = Bench(.slack)
+        for second in 0..<100 {
+            bench.reconciler.update((0..<10).map { .down("\(second)-\($0)") }, at: bench.now)
+            bench.run(for: .seconds(1))
+        }
+        bench.run(for: .seconds(10))
+        #expect(bench.messages.count == 1000 && bench.accepted.count <= 21)
+    }
+
+    @Test func `that stays away costs bounded memory, and still gets the end of what it knows`() {
+        var bench = Bench(.webhook)
+        bench.update(a)
+        bench.run(for: .zero)
+        bench.update(a.closed())
+        for number in 0..<5000 { bench.update(.down("\(number)"), .down("\(number)").closed()) }
+        #expect(bench.state.pending < 1300 && bench.state.pending + bench.state.dropped == 5001)
+        bench.run(for: .zero)
+        #expect(bench.messages.prefix(2) == ["opened a", "closed a"] && bench.messages.count == 50)
+        #expect(bench.log.count == 1)
+    }
+
+    @Test func `that is Alertmanager gets all alerts again and again, and an end for five minutes`() {
+        var bench = Bench(.alertmanager)
+        for id in ["a", "b"] {
+            bench.update(.down(id))
+            bench.run(for: .seconds(3))
+        }
+        bench.run(for: .seconds(25))
+        #expect(bench.attempts.map(\.at) == [0, 3, 10, 20, 30].map { .seconds($0) })
+        #expect(bench.accepted.last?.changes.count == 2)
+        bench.update(a.closed(), .down("b").closed())
+        bench.run(for: .seconds(3600))
+        #expect(bench.attempts.last?.at == .seconds(340))
+    }
+
+    @Test(arguments: [Receiver.Kind.alertmanager, .pagerduty])
+    func `that knows alerts by subject never gets an old end for a present alert`(kind: Receiver.Kind) {
+        var bench = Bench(kind)
+        bench.update(a)
+        bench.run(for: .zero)
+        bench.update(a.closed(), .down("again", node: "a"))
+        bench.run(for: .seconds(60))
+        #expect(bench.messages.contains("opened again") && !bench.messages.contains("closed a"))
+    }
+
+    @Test func `that is a dead man's switch is called only while the detector can judge`() {
+        var bench = Bench(.alive)
+        let blind = a.changed { $0.kind = .blind }
+        bench.run(for: .seconds(61))
+        bench.canJudge = false
+        bench.run(for: .seconds(200))
+        bench.canJudge = true
+        bench.update(blind)
+        bench.run(for: .seconds(200))
+        bench.update(blind.closed(), .down("b"))
+        bench.run(for: .seconds(1))
+        #expect(bench.attempts.map(\.at) == [0, 60, 461].map { .seconds($0) })
+    }
+
+    /// Answers get lost, too, so a failed attempt may have arrived.
+    @Test(arguments: [Receiver.Kind.alertmanager, .pagerduty, .webhook, .slack], 0..<25 as Range<UInt64>)
+    func `ends up believing what is true, whatever fails`(kind: Receiver.Kind, seed: UInt64) throws {
+        let receiver = Receiver(kind, "http://receiver.invalid")
+        var (bench, random, open) = (Bench([receiver]), SplitMix64(seed: seed), [String: Incident]())
+        for step in 0..<60 {
+            let node = "\(Int.random(in: 0..<4, using: &random))"
+            let roll = Int.random(in: 0..<10, using: &random)
+            switch (open[node], roll) {
+            case (_, 0): try bench.restart(with: [receiver], open: open.values.sorted { $0.id < $1.id })
+            case (_, 1...3): bench.answer = [away, back, { _ in .rejected("no") }][roll - 1]
+            case (nil, _): open[node] = .down("\(step)", node: node)
+            case (let incident?, 4...5): open[node] = incident.changed { $0.isSilenced.toggle() }
+            case (let incident?, _):
+                bench.update(incident.closed(roll == 6 ? .merged : .recovered))
+                open[node] = nil
+            }
+            if let incident = open[node] { bench.update(incident) }
+            if Bool.random(using: &random) { bench.run(for: .seconds(Int.random(in: 0..<20, using: &random))) }
+        }
+        bench.answer = back
+        bench.run(for: .seconds(600))
+        let key: (Incident) -> String = kind == .alertmanager || kind == .pagerduty ? \.alertKey : \.id
+        for lostAnswersArrive in [false, true] {
+            var believed: [String: Ledger.Phase] = [:]
+            for attempt in bench.attempts where attempt.outcome == .accepted || lostAnswersArrive {
+                for change in attempt.delivery.changes {
+                    believed[key(change.incident)] = Ledger.Phase(of: change.incident)
+                }
+            }
+            #expect(
+                Set(believed.filter { $0.value == .firing }.keys) == Set(open.values.filter { !$0.isSilenced }.map(key))
+            )
+        }
+        #expect(bench.state.pending == 0 && bench.state.failure == nil)
+    }
+}

@@ -1,0 +1,336 @@
+"""Notifications from real detectors and readers, to real receivers and to a server that records requests. All on loopback.
+
+    notifications.py --phi PHI PART
+"""
+
+import argparse
+import base64
+import contextlib
+import http.server
+import json
+import os
+import re
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.request
+from datetime import datetime
+from pathlib import Path
+
+ALERTMANAGER = "/usr/bin/prometheus-alertmanager"
+NTFY = Path(sys.prefix) / "ntfy/bin/ntfy"
+# A node gets a short timeout only once it is dead, so a slow machine makes no suspicion.
+POLICY = "levels: {first: 'mistakes=1/7d,after=10m'}\non_close: off\nincidents: {after: 200ms}\n"
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+STARTED = []
+
+
+def until(what, find):
+    end = time.monotonic() + 60
+    while True:
+        with contextlib.suppress(OSError):
+            if found := find():
+                return found
+        assert time.monotonic() < end, f"waited in vain until {what}"
+        time.sleep(0.05)
+
+
+def get(url):
+    return OPENER.open(url, timeout=30).read().decode()
+
+
+def free_address():
+    with socket.create_server(("127.0.0.1", 0)) as trial:
+        return f"127.0.0.1:{trial.getsockname()[1]}"
+
+
+class Program:
+    def __init__(self, name, *line):
+        self.log, self.line = Path(name + ".log"), [str(word) for word in line]
+        self.start()
+
+    def start(self):
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("PHI_")}
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(self.line, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
+        STARTED.append(self.process)
+
+    def says(self, text):
+        until(f"{self.log} has {text}", lambda: text in self.log.read_text())
+
+    def end(self, number=signal.SIGKILL):
+        self.process.send_signal(number)
+        return self.process.wait()
+
+
+class Detector(Program):
+    def __init__(self, name, configuration="", *options):
+        Path(name + ".yaml").write_text(POLICY + configuration)
+        self.beats, events, control = (f"ipc://{os.getcwd()}/{name}.{end}" for end in ("beats", "events", "control"))
+        self.control, self.reader = ["--control", control], ["--from", events, "--control", control]
+        super().__init__(name, PHI, "detect", "--config", name + ".yaml", "--state", name, "--heartbeats", self.beats, "--events", events,
+                         *self.control, "--http", "off", *options)
+
+    def start(self):
+        super().start()
+        self.says("message=ready")
+
+    def ask(self, *words):
+        result = subprocess.run([PHI, *words, *self.control, "--timeout", "1m"], text=True, stdout=subprocess.PIPE, check=False)
+        assert result.returncode == 0 or (words[0], result.returncode) == ("status", 1), result
+        return result.stdout
+
+    def has(self, name, state):
+        return any(node["node"] == name and node["state"] == state for node in json.loads(self.ask("status", "--json"))["nodes"])
+
+
+class Node(Program):
+    def __init__(self, name, detectors, *options):
+        self.name, self.detectors = name, detectors
+        ends = [word for detector in detectors for word in ("--to", detector.beats)]
+        super().__init__(f"node{len(STARTED)}", PHI, "beat", "--group", "db", "--node", name, "--every", "100ms", *ends, *options)
+        self.becomes("trusted")
+
+    def becomes(self, state):
+        until(f"{self.name} is {state}", lambda: all(detector.has(self.name, state) for detector in self.detectors))
+
+    def dies(self):
+        self.end()
+        for detector in self.detectors:
+            detector.ask("tune", "--node", "db/" + self.name, "first=mistakes=1/7d,within=3x")
+        self.becomes("suspected")
+        return self
+
+    def returns(self, *options):
+        """With an interval so long that its short timeout never passes."""
+        self.line = [*self.line[:self.line.index("--every")], "--every", "10m", "--to", self.detectors[0].beats, *options]
+        self.start()
+        until(f"{self.name} is back", lambda: not self.detectors[0].has(self.name, "suspected"))
+
+
+class Recorder:
+    """Records what it accepts, by path. It answers with `status`, and never to /hang."""
+
+    def __init__(self):
+        self.requests, self.status, self.refused = [], 200, 0
+        recorder = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                if self.path == "/hang":
+                    threading.Event().wait()
+                status = 302 if self.path.startswith("/moved") else recorder.status
+                if status == 200:
+                    recorder.requests.append((self.path, dict(self.headers), body))
+                else:
+                    recorder.refused += 1
+                self.send_response(status)
+                self.send_header("Location", "/followed")
+                self.send_header("Content-Length", "0")
+                self.end_headers()
+
+            do_GET = do_POST
+
+            def log_message(self, *_):
+                pass
+
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.url = f"http://127.0.0.1:{server.server_port}"
+
+    def bodies(self, path):
+        return [json.loads(body or "0") for where, _, body in self.requests if where == path]
+
+    def incident(self, step, subject, path="/hook"):
+        def find():
+            return [body["data"] for body in self.bodies(path) if body["type"] == "incident." + step and subject in body["data"]["subject"]]
+
+        return until(f"{path} has the incident of {subject} {step}", find)[-1]
+
+
+def alertmanager():
+    """The alert of a dead node fires through restarts of both programs, and ends once."""
+    pager, address = Recorder(), free_address()
+    Path("am.yaml").write_text(f"""
+global: {{resolve_timeout: 1s}}
+route: {{receiver: pager, group_by: ['...'], group_wait: 0s, group_interval: 500ms}}
+receivers: [{{name: pager, webhook_configs: [{{url: '{pager.url}/pager'}}]}}]""")
+    manager = Program("am", ALERTMANAGER, "--config.file=am.yaml", "--storage.path=am", "--cluster.listen-address=", f"--web.listen-address={address}")
+    detector = Detector("detector", f"notify: [{{alertmanager: 'http://{address}/', every: 300ms}}]")
+
+    def alerts():
+        return json.loads(get(f"http://{address}/api/v2/alerts"))
+
+    def received(status):
+        return sum(map(float, re.findall(rf'^alertmanager_alerts_received_total{{status="{status}".*}} (.*)', get(f"http://{address}/metrics"), re.M)))
+
+    def statuses():
+        return [body["status"] for body in pager.bodies("/pager")]
+
+    node = Node("db-1", [detector], "--label", "app.kubernetes.io/name=postgres", "--label", "node=worker-3", "--label", "version=1").dies()
+    (alert,) = until("the alert fires", alerts)
+    assert (alert["labels"]["node"], alert["annotations"]["label_app_kubernetes_io_name"]) == ("db-1", "postgres"), alert
+    until("it pages", statuses)
+
+    detector.end()
+    time.sleep(1.5)  # at least resolve_timeout
+    assert [found["fingerprint"] for found in alerts()] == [alert["fingerprint"]]
+    detector.start()
+    assert manager.end(signal.SIGTERM) == 0
+    manager.start()
+    (again,) = until("the alert fires again", alerts)
+    assert again["fingerprint"] == alert["fingerprint"]
+    assert datetime.fromisoformat(again["startsAt"]) == datetime.fromisoformat(alert["startsAt"])
+    until("it is repeated", lambda: received("firing") >= 3)
+    assert "resolved" not in statuses()
+
+    node.returns("--label", "version=2")
+    until("the alert ends", lambda: "resolved" in statuses())
+    count = received("resolved")
+    until("the end is repeated", lambda: received("resolved") >= count + 5)
+    assert (alerts(), statuses().count("resolved"), statuses()[-1]) == ([], 1, "resolved"), statuses()
+
+
+def ntfy():
+    address = free_address()
+    Path("ntfy.yml").write_text("{}")
+    Program("ntfy", NTFY, "serve", "--config", "ntfy.yml", "--listen-http", address)
+    detector = Detector("detector", f"notify: [{{ntfy: 'http://{address}/alerts'}}]")
+
+    def messages():
+        return [json.loads(line) for line in get(f"http://{address}/alerts/json?poll=1").splitlines()]
+
+    node = Node("_zürich_", [detector]).dies()
+    (opened,) = until("the message arrives", messages)
+    assert opened["message"].startswith("db/_zürich_ is down") and opened["priority"] == 4 and "content_type" not in opened, opened
+    node.returns()
+    assert until("the end arrives", lambda: messages()[1:])[0]["title"] == "Phi: incident resolved"
+
+
+def receivers():
+    """Each kind gets its format, beside receivers that hang or fail. A reload adds one, and an outage loses nothing."""
+    from standardwebhooks import Webhook
+
+    server, secret = Recorder(), "whsec_" + base64.b64encode(os.urandom(32)).decode()
+    Path("hook.secret").write_text(secret + "\n")
+    working = f"""
+  - {{webhook: '{server.url}/hook', secret_file: hook.secret, labels: {{team: storage}}}}
+  - {{slack: '{server.url}/slack'}}
+  - {{pagerduty: ROUTING-SECRET, url: '{server.url}/pagerduty'}}
+  - {{exec: 'echo EXEC-SECRET; echo "$PHI_INCIDENT_TYPE $PHI_INCIDENT_SUMMARY" >> mail'}}
+  - {{alive: '{server.url}/alive', every: 200ms}}
+  - {{webhook: '{server.url}/moved/URL-SECRET', name: moved}}
+"""
+    detector = Detector("detector", f"notify:\n  - {{webhook: '{server.url}/hang', timeout: 10m}}" + working)
+    name = "<!channel> $(touch x)"
+    other, storage = Node("other", [detector]), Node(name, [detector], "--label", "team=storage")
+    other.dies()
+    until("the first is paged", lambda: server.bodies("/pagerduty"))
+    storage.dies()
+    assert server.incident("opened", name)["nodes"] == ["db/" + name]
+    ((headers, body),) = [(headers, body) for path, headers, body in server.requests if path == "/hook"]
+    Webhook(secret).verify(body, headers)
+    until("Slack has the name as text", lambda: any("&lt;!channel&gt;" in body["text"] for body in server.bodies("/slack")))
+    until("the command has it", lambda: f"incident.opened db/{name} is down" in Path("mail").read_text())
+    until("alive is called", lambda: len(server.bodies("/alive")) > 1)
+    status = until("status shows the failure", lambda: "302" in (text := detector.ask("status")) and text)
+    checked = subprocess.check_output([PHI, "detect", "--config", "detector.yaml", "--check-config"], text=True)
+    assert "SECRET" not in status + detector.ask("status", "--json") + checked + detector.log.read_text()
+    assert not server.bodies("/followed") and not Path("x").exists()
+
+    Path("detector.yaml").write_text(f"{POLICY}notify:\n  - {{webhook: '{server.url}/new'}}" + working)
+    detector.process.send_signal(signal.SIGHUP)
+    server.incident("opened", name, "/new")
+
+    server.status = 503
+    storage.returns()
+    detector.says("receiver slack fails")
+    assert detector.end(signal.SIGTERM) == 0
+    server.status = 200
+    detector.start()
+    assert server.incident("closed", name)["end_reason"] == "recovered"
+    until("PagerDuty has the end", lambda: any(body["event_action"] == "resolve" for body in server.bodies("/pagerduty")))
+    assert [body["type"] for body in server.bodies("/hook")] == ["incident.opened", "incident.closed"]
+
+    test = subprocess.run([PHI, "detect", "--config", "detector.yaml", "--test-notify"], text=True, capture_output=True, check=False)
+    assert (test.returncode, test.stdout.count(": delivered")) == (1, 6) and "moved: failed: it answered with status 302" in test.stdout, test
+    server.incident("closed", "test")
+
+
+def watcher(server, *source):
+    Path("watch.yaml").write_text(f"incidents: {{after: 200ms}}\nnotify: [{{webhook: '{server.url}/hook'}}]")
+    return Program("watch", PHI, "watch", "--notify", "watch.yaml", "--state", "watch", "--timeout", "1s", *source)
+
+
+def reader():
+    """A reader pages for a node that is down already, sends an end that it missed, and reports the loss of its detector."""
+    server, detector = Recorder(), Detector("detector")
+    node = Node("db-1", [detector]).dies()
+    watch = watcher(server, *detector.reader)
+    opened = server.incident("opened", "db/db-1")
+    assert watch.end(signal.SIGTERM) == 0
+    node.returns()
+    watch.start()
+    assert server.incident("closed", "db/db-1")["id"] == opened["id"]
+    assert [body["type"] for body in server.bodies("/hook") if body["data"]["kind"] == "node"] == ["incident.opened", "incident.closed"]
+    lose_and_regain(server, detector)
+
+
+def lose_and_regain(server, detector):
+    def blind():
+        return {body["data"]["id"]: body["type"] for body in server.bodies("/hook") if body["data"]["kind"] == "blind"}.values()
+
+    detector.end()
+    until("the reader is blind", lambda: "incident.opened" in blind())
+    detector.start()
+    until("it sees again", lambda: "incident.opened" not in blind())
+
+
+def quorum():
+    server, detectors = Recorder(), [Detector("a"), Detector("b")]
+    watcher(server, "--quorum", "2", *detectors[0].reader, *detectors[1].reader)
+    Node("db-1", detectors).dies()
+    server.incident("opened", "db/db-1")
+    for detector in detectors:
+        detector.ask("pause", "db/db-1", "--for", "1h")
+    assert server.incident("changed", "db/db-1")["silenced"]
+    lose_and_regain(server, detectors[1])
+
+
+def cluster():
+    server, client, peer = Recorder(), "http://" + free_address(), "http://" + free_address()
+    Program("etcd", "/usr/bin/etcd", "--data-dir", "etcd", "--listen-client-urls", client, "--advertise-client-urls", client,
+            "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}")
+    until("etcd answers", lambda: get(client + "/health"))
+    membership = ["--cluster", "shop", "--etcd", client]
+    detector = Detector("a", "", *membership, "--name", "a", "--replicas", "1")
+    watch = watcher(server, *membership)
+    beat = Node("db-1", [detector])
+    watch.says('"trusted"')
+    beat.dies()
+    server.incident("opened", "db/db-1")
+    lose_and_regain(server, detector)
+
+
+parser = argparse.ArgumentParser()
+parser.add_argument("--phi", required=True)
+parser.add_argument("part", choices=["alertmanager", "ntfy", "receivers", "reader", "quorum", "cluster"])
+arguments = parser.parse_args()
+PHI = os.path.abspath(arguments.phi)
+with tempfile.TemporaryDirectory() as folder:
+    os.chdir(folder)
+    try:
+        globals()[arguments.part]()
+    except BaseException:
+        for path in sorted(Path().glob("*.log")):
+            print(f"--- {path}\n{path.read_text()[-2000:]}", file=sys.stderr)
+        raise
+    finally:
+        for process in STARTED:
+            process.kill()
+            process.wait()

@@ -1,0 +1,45 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension SystemTests {
+    @Suite(.enabled(if: TestBed.hasPython, TestBed.withoutPython)) struct Notifications {
+        private static let missing: Comment = "needs the receiver: run tools/setup --all-tests"
+        private static func has(_ path: String) -> Bool { FileManager.default.fileExists(atPath: path) }
+
+        @Test(.enabled(if: has("/usr/bin/prometheus-alertmanager"), missing))
+        func `keep an alert firing through restarts of both programs, and end it once`() async throws {
+            try await run("alertmanager")
+        }
+
+        @Test(.enabled(if: has(TestBed.root + "/.venv/ntfy/bin/ntfy"), missing))
+        func `reach ntfy`() async throws { try await run("ntfy") }
+
+        @Test(.enabled(if: TestBed.hasPythonModule("standardwebhooks"), missing))
+        func `reach each receiver through an outage, a reload, and a restart`() async throws {
+            try await run("receivers")
+        }
+
+        @Test func `of a reader survive its restart, and report a lost detector or quorum`() async throws {
+            try await run("reader", "quorum")
+        }
+
+        @Test(.enabled(if: has("/usr/bin/etcd"), "needs etcd: run tools/setup --all-tests"))
+        func `of a reader report a cluster without detectors`() async throws { try await run("cluster") }
+
+        private func run(_ parts: String...) async throws {
+            try await TestBed.run { bed in
+                let scripts = try parts.map { try bed.python(.own("notifications"), "--phi", try TestBed.phi, $0) }
+                for script in scripts { try await script.expectSuccess() }
+            }
+        }
+    }
+}
+
+extension TestBed {
+    fileprivate static func hasPythonModule(_ name: String) -> Bool {
+        let library = root + "/.venv/lib"
+        let versions = (try? FileManager.default.contentsOfDirectory(atPath: library)) ?? []
+        return versions.contains { FileManager.default.fileExists(atPath: "\(library)/\($0)/site-packages/\(name)") }
+    }
+}

@@ -1,0 +1,69 @@
+import Foundation
+import Notifications
+import PhiConfiguration
+import Testing
+
+@Suite struct `Receivers in a configuration` {
+    @Test func `get names of their own, and are printed without secrets`() throws {
+        let effective = try read(
+            """
+            notify:
+              - {alertmanager: 'http://user:SECRET@localhost:9093', alert_labels: {site: a}}
+              - {slack: 'https://SECRET.invalid/SECRET', labels: {team: storage}}
+              - {slack: 'https://[::1]/SECRET?a=1&b=2', group: db}
+              - {pagerduty: SECRET}
+              - {exec: apprise SECRET, name: mail}
+              - {alive: 'https://a.invalid/SECRET', every: 5m}
+            """)
+        let receivers = effective.configuration.notify
+        #expect(receivers.map(\.name) == ["alertmanager", "slack", "slack-2", "pagerduty", "mail", "alive"])
+        #expect(receivers[1].labels == ["team": "storage"] && receivers[5].every == .seconds(300))
+        let reload = effective.configuration.changes(from: try read().configuration)
+        #expect(!"\(effective.yaml) \(reload.applied) \(effective.configuration)".contains("SECRET"))
+    }
+
+    @Test(arguments: [
+        ("https://a.invalid/SECRET", "each receiver must be a mapping"),
+        ("{slak: 'https://a.invalid/SECRET'}", "did you mean \"slack\"?"),
+        ("{slack: 'https://a.invalid/SECRET', ntfy: 'https://a.invalid/t'}", "are in one receiver"),
+        ("{slack: a.invalid/SECRET}", "must be a URL that begins with http"),
+        ("{slack: 'ftp://a.invalid/SECRET'}", "must be a URL that begins with http"),
+        ("{slack: 'http://a.invalid:99999/SECRET'}", "must be a URL that begins with http"),
+        ("{slack: }", "must be a URL"),
+        ("{slack: https://a.invalid/a,b/SECRET}", "unknown key of slack"),
+        ("{slack: 'https://a.invalid/SECRET', lables: {a: b}}", "did you mean \"labels\"?"),
+        ("{slack: 'https://a.invalid/SECRET', labels: team}", "labels must be a mapping"),
+        ("{slack: 'file:/nowhere/SECRET'}", "cannot read the file of slack"),
+        ("{ntfy: 'https://SECRET.invalid/'}", "the URL of a topic"),
+        ("{pagerduty: 'https://a.invalid/SECRET'}", "the routing key"),
+        ("{webhook: 'https://a.invalid', secret_file: whsec_SECRET}", "cannot read the file of secret_file"),
+        ("{webhook: 'https://a.invalid', secret_file: }", "the path of a file"),
+        ("{alive: 'https://a.invalid', every: 0s}", "every must be from 100ms"),
+        ("{alertmanager: 'http://a.invalid', alert_labels: {node: a}}", "cannot set node"),
+        ("{alertmanager: 'http://a.invalid', alert_labels: {a.b: a}}", "refuses the label"),
+        ("{exec: SECRET, name: first}", "two receivers are called first"),
+    ])
+    func `are refused with their line, and without their secret`(item: String, sentence: String) throws {
+        let error = #expect(throws: InvalidConfiguration.self) {
+            try NotifyFile(Array("notify:\n  - {exec: cat, name: first}\n  - \(item)".utf8), named: "phi.yaml")
+        }
+        let text = error?.description ?? ""
+        #expect(text.hasPrefix("phi.yaml:3: ") && text.contains(sentence) && !text.contains("SECRET"), "\(text)")
+    }
+
+    @Test func `take secrets from files as editors save them`() throws {
+        let file = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString)
+        defer { try? FileManager.default.removeItem(at: file) }
+        try Data("\u{FEFF}whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\r\n".utf8).write(to: file)
+        let text =
+            "notify: [{webhook: 'https://a.invalid', secret_file: '\(file.path)'}, {pagerduty: 'file:\(file.path)'}]"
+        let receivers = try read(text).configuration.notify
+        #expect(receivers[0].secret == Array(0...31) && receivers[1].secret?.count == 50)
+    }
+
+    @Test func `of a reader may count a level that the file does not have, but must not be missing`() throws {
+        let text = "incidents: {level: evict}\n"
+        #expect(try NotifyFile(Array((text + "notify: {exec: cat}").utf8), named: "a").incidents.level == "evict")
+        #expect(throws: InvalidConfiguration.self) { try NotifyFile(Array(text.utf8), named: "a") }
+    }
+}
