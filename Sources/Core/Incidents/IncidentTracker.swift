@@ -22,6 +22,8 @@ package struct IncidentTracker: Sendable {
     var pauses = Timers<NodeIdentity>()
     /// The log and the level of the last snapshot.
     var source: (epoch: UInt64, level: String)?
+    /// Until the first snapshot, restored incidents stay as they are, and only blindness opens one.
+    private var hasSnapshot = false
     private var vanished = Timers<NodeIdentity>()
     /// The instant of the last input.
     var now = Instant(nanoseconds: 0)
@@ -43,7 +45,9 @@ package struct IncidentTracker: Sendable {
     package var present: [Incident] {
         book.tickets.compactMap { ticket in
             guard let published = book[ticket] else { return nil }
-            guard published.count <= Self.maxNodesOfPresent, let draft = draft(ticket) else { return published }
+            guard hasSnapshot, published.count <= Self.maxNodesOfPresent, let draft = draft(ticket) else {
+                return published
+            }
             return published.updated(to: draft)
         }
     }
@@ -60,7 +64,8 @@ package struct IncidentTracker: Sendable {
 
     /// When to call `advance` at the latest. It may have passed.
     package var nextDeadline: Instant? {
-        earliest(
+        guard hasSnapshot else { return earliest(blindSpots.nextDeadline, book.nextDeadline) }
+        return earliest(
             outages.hasChanges || shortages.hasChanges || unstable.hasChanges ? now : nil, outages.nextDeadline,
             shortages.nextDeadline, unstable.nextDeadline, blindSpots.nextDeadline, book.nextDeadline, pauses.next,
             vanished.next)
@@ -71,11 +76,13 @@ package struct IncidentTracker: Sendable {
     package mutating func advance(to now: Instant, time: Timestamp) -> [IncidentChange] {
         self.now = now
         let moment = Moment(now: now, time: time)
-        while let node = pauses.popDue(at: now) { setPause(of: node, until: nil) }
-        while let node = vanished.popDue(at: now) { forget(node) }
-        outages.advance(to: moment, fleet: &fleet, book: &book)
-        shortages.advance(to: moment, fleet: fleet, book: &book)
-        unstable.advance(to: moment, fleet: fleet, book: &book)
+        if hasSnapshot {
+            while let node = pauses.popDue(at: now) { setPause(of: node, until: nil) }
+            while let node = vanished.popDue(at: now) { forget(node) }
+            outages.advance(to: moment, fleet: &fleet, book: &book)
+            shortages.advance(to: moment, fleet: fleet, book: &book)
+            unstable.advance(to: moment, fleet: fleet, book: &book)
+        }
         blindSpots.advance(to: moment, book: &book)
         while let ticket = book.popDueUpdate(at: now) {
             if let draft = draft(ticket) { book.update(ticket, to: draft) }
@@ -118,7 +125,8 @@ package struct IncidentTracker: Sendable {
                 forget(node.identity)
             }
         }
-        shortages.noteSnapshot(isNewLog: isNewLog, at: now)
+        shortages.noteSnapshot(isFirst: isNewLog || !hasSnapshot, at: now)
+        hasSnapshot = true
     }
 
     /// Replaces all pauses.

@@ -14,21 +14,20 @@ struct Shortages: Sendable {
     private var reconfigured: Set<String> = []
     private var minimums: [String: Int]
     private var after: Duration
-    /// Nil until the verdicts are known.
-    private var earliestOpening: Instant?
+    private var earliestOpening = Instant(nanoseconds: .min)
 
     init(_ settings: IncidentSettings) { (minimums, after) = (settings.minTrusted, settings.after) }
 
-    var hasChanges: Bool { !changed.isEmpty && earliestOpening != nil }
+    var hasChanges: Bool { !changed.isEmpty }
     var nextDeadline: Instant? { timers.next }
 
     func ticket(of group: String) -> IncidentBook.Ticket? { tickets[group] }
 
     mutating func noteChange(in group: String) { if minimums[group] != nil { changed.insert(group) } }
 
-    /// - Parameter isNewLog: Whether the verdicts are the first of their detector that the observer sees.
-    mutating func noteSnapshot(isNewLog: Bool, at now: Instant) {
-        if isNewLog || earliestOpening == nil { earliestOpening = now + Self.timeToConnect }
+    /// - Parameter isFirst: Whether the verdicts are the first of their detector that the observer sees.
+    mutating func noteSnapshot(isFirst: Bool, at now: Instant) {
+        if isFirst { earliestOpening = now + Self.timeToConnect }
         changed.formUnion(minimums.keys)
     }
 
@@ -45,9 +44,8 @@ struct Shortages: Sendable {
     }
 
     mutating func advance(to moment: Moment, fleet: Fleet, book: inout IncidentBook) {
-        guard let earliestOpening else { return }
         while let group = timers.popDue(at: moment.now) { changed.insert(group) }
-        for name in changed.sorted() { review(name, notBefore: earliestOpening, at: moment, fleet, &book) }
+        for name in changed.sorted() { review(name, at: moment, fleet, &book) }
         (changed, reconfigured) = ([], [])
     }
 
@@ -67,7 +65,7 @@ struct Shortages: Sendable {
     }
 
     private mutating func review(
-        _ name: String, notBefore: Instant, at moment: Moment, _ fleet: Fleet, _ book: inout IncidentBook
+        _ name: String, at moment: Moment, _ fleet: Fleet, _ book: inout IncidentBook
     ) {
         let (group, minimum) = (fleet.groups[name] ?? Fleet.Group(), minimums[name] ?? 0)
         timers[name] = nil
@@ -84,7 +82,8 @@ struct Shortages: Sendable {
             return book.note(ticket, count: group.missing.count, isSilenced: isSilenced(name, group), at: moment.now)
         }
         let since = shortSince[name] ?? moment.now
-        let due = max(since + after, notBefore) + (group.trusted + group.learning >= minimum ? Self.timeToLearn : .zero)
+        let due =
+            max(since + after, earliestOpening) + (group.trusted + group.learning >= minimum ? Self.timeToLearn : .zero)
         guard moment.now >= due else {
             shortSince[name] = since
             timers[name] = due
