@@ -1,4 +1,5 @@
 import CMath
+import PhiAccrual
 
 /// How often something happens to a node, with what is known of its uncertainty.
 package struct EventRate: Hashable, Sendable {
@@ -9,6 +10,8 @@ package struct EventRate: Hashable, Sendable {
     /// Limits of the 95 % confidence interval of `perMonth`.
     package let low, high: Double
 
+    static let month = 30 * 86_400.0  // s
+
     /// - Parameters:
     ///   - time: Simulated seconds, summed over nodes; above 0.
     ///   - coverage: Seconds that the data behind the simulation covers. If these are fewer, the simulation repeated itself, and its
@@ -17,16 +20,22 @@ package struct EventRate: Hashable, Sendable {
     /// The limits are Byar's approximation of those of a Poisson mean, which also holds for fractions of an event. Source: Breslow and
     /// Day, “Statistical methods in cancer research”, volume II, IARC 1987, section 2.3.
     package init(_ count: Int, in time: Double, coverage: Double) {
-        let month = 30 * 86_400.0
         let known = min(time, coverage)
         let events = Double(count) * known / time
         func limit(_ events: Double, _ deviations: Double) -> Double {
             guard events > 0 else { return 0 }
             let root = 1 - 1 / (9 * events) + deviations / (3 * events.squareRoot())
-            return events * pow(max(0, root), 3) / known * month
+            return events * pow(max(0, root), 3) / known * Self.month
         }
         self.count = count
-        perMonth = Double(count) / time * month
+        perMonth = Double(count) / time * Self.month
         (low, high) = (limit(events, -1.959964), limit(events + 1, 1.959964))
+    }
+}
+
+extension EventRate: CustomStringConvertible {
+    /// The rate per month, with its interval.
+    package var description: String {
+        "\(perMonth.formattedToThreeDigits) (\(low.formattedToThreeDigits) … \(high.formattedToThreeDigits))"
     }
 }

@@ -2,43 +2,81 @@ import Charts
 import HeartbeatProtocol
 import PhiAccrual
 
-/// The chart of a plan, detection time against interval, as a self-contained HTML document.
+/// A plan as a self-contained HTML document: missed budgets, a chart of detection time against interval for each network, and the rows.
 package struct PlanPage: Sendable {
     private let plan: Plan
-    /// A curve for each level and policy.
-    private let curves: [(name: String, pen: Pen, rows: [Plan.Row])]
 
-    package init(_ plan: Plan) {
-        self.plan = plan
-        var names: [String] = []
-        var rows: [String: [Plan.Row]] = [:]
-        for row in plan.rows {
-            let name = "\(row.forecast.level): \(row.forecast.policy)"
-            if rows[name] == nil { names.append(name) }
-            rows[name, default: []].append(row)
-        }
-        curves = names.enumerated().map { number, name in
-            let sorted = (rows[name] ?? []).sorted { $0.forecast.interval < $1.forecast.interval }
-            return (name, number == 0 ? .accent : .other(number), sorted)
-        }
-    }
+    package init(_ plan: Plan) { self.plan = plan }
 
     /// The complete document.
     package var html: String {
+        let figures = plan.networks.map { network -> Markup in
+            let caption: Markup = plan.networks.count > 1 ? "<figcaption>\(network)</figcaption>" : ""
+            return "<figure>\(caption)\n\(chart(of: network).svg)</figure>\n"
+        }
         let body: Markup = """
             <p>How long a crash stays undetected, by the interval between heartbeats. The line is the time that half of all \
             crashes take, and the shaded area reaches to the time that 99 of 100 do not exceed. Point at a dot for its false \
             suspicions and its traffic.</p>
             <p class="facts">Network: \(plan.network.escapingControls). Detection times and false suspicions are simulated, bytes are \
             computed.</p>
-            <figure>
-            \(chart.svg)</figure>
-
+            \(missedBudgets)<div\(figures.count > 1 ? " class=\"charts\"" : "" as Markup)>
+            \(figures)</div>
+            \(table)
             """
         return Markup.document(title: "Heartbeat intervals planned", body).text
     }
 
-    private var chart: Chart {
+    private var missedBudgets: Markup {
+        let items = plan.missedBudgets.map { sentence -> Markup in "<li>\(sentence)</li>\n" }
+        guard !items.isEmpty else { return "" }
+        return """
+            <details\(items.count <= 8 ? " open=\"\"" : "" as Markup)>
+            <summary class="worse">\(counted(items.count, "missed budget"))</summary>
+            <ul>
+            \(items)</ul>
+            </details>
+
+            """
+    }
+
+    private var table: Markup {
+        let columns = plan.columns
+        let heads = columns.map { column -> Markup in
+            "<th scope=\"col\"\(column.source == nil ? " class=\"words\"" : "" as Markup)>\(column.title.lowercased())</th>"
+        }
+        let rows = plan.rows.enumerated().map { number, row -> Markup in
+            let cells = columns.map { column -> Markup in
+                "<td\(column.source == nil ? " class=\"name\"" : "" as Markup)>\(column.cells[number])</td>"
+            }
+            return "<tr\(row.forecast.budget?.verdict == .missed ? " class=\"worse\"" : "" as Markup)>\(cells)</tr>\n"
+        }
+        return """
+            <div class="wide"><table>
+            <thead><tr>\(heads)</tr></thead>
+            <tbody>
+            \(rows)</tbody>
+            </table></div>
+
+            """
+    }
+
+    /// A curve for each level and policy.
+    private func curves(of network: String) -> [(name: String, pen: Pen, rows: [Plan.Row])] {
+        var names: [String] = []
+        var rows: [String: [Plan.Row]] = [:]
+        for row in plan.rows where row.network == network {
+            let name = "\(row.forecast.level): \(row.forecast.policy)"
+            if rows[name] == nil { names.append(name) }
+            rows[name, default: []].append(row)
+        }
+        return names.enumerated().map { number, name in (name, number == 0 ? .accent : .other(number), rows[name] ?? [])
+        }
+    }
+
+    /// The charts of all networks have the same axes.
+    private func chart(of network: String) -> Chart {
+        let curves = curves(of: network)
         let intervals = plan.rows.map { seconds($0.forecast.interval) }
         let times = plan.rows.flatMap { [$0.forecast.detectionTimeMedian, $0.forecast.detectionTimeP99] }
             .compactMap { $0 }.filter { $0 > 0 }
@@ -69,7 +107,8 @@ package struct PlanPage: Sendable {
                 Point(seconds(row.forecast.interval), time),
                 "\(time.formattedDuration), p99 \(row.forecast.detectionTimeP99?.formattedDuration ?? "-"); "
                     + "\(row.forecast.falseSuspicions.perMonth.formattedToThreeDigits) false suspicions per month; "
-                    + "\(row.bytesPerDay.formattedBytes) per day")
+                    + "\(row.bytesPerDay.formattedBytes) per day"
+                    + (row.forecast.budget?.verdict == .missed ? "; budget missed" : ""))
         }
         return [.area(median + late.reversed(), pen), .line(median, pen), .notedDots(notes, pen)]
     }

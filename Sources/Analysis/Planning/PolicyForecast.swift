@@ -18,6 +18,8 @@ package struct PolicyForecast: Hashable, Sendable {
     /// Seconds from a crash to the suspicion that half, and 99 of 100, crashes do not exceed; nil if nothing is ever suspected.
     package var detectionTimeMedian, detectionTimeP99: Double?
     package var falseSuspicions: EventRate
+    /// Nil if the policy has no budget of mistakes.
+    package var budget: PlannedBudget?
     /// What is possible instead, if the network does not allow the policy's budget of mistakes.
     package var shortfall: BudgetShortfall?
 }
@@ -133,12 +135,17 @@ private final class JudgedLevels<Model: ArrivalModel>: ForecastRun {
             let shortfall = shortfalls[index].flatMap {
                 $0.mistakesPerHeartbeat * Double(report.samples) >= 1 ? $0 : nil
             }
+            let time = max(report.observedTime, .leastNormalMagnitude)
+            var budget: PlannedBudget?
+            if planned.spec.usesPolicy, case .mistakes(let stated) = level.policy.rule {
+                budget = PlannedBudget(
+                    stated.rate, every: interval, mistakes: report.mistakes, in: time, isInfeasible: shortfall != nil)
+            }
             return PolicyForecast(
                 interval: interval, level: level.name,
                 policy: planned.spec.usesPolicy ? level.policy.description : planned.spec.description,
                 detectionTimeMedian: report.detectionTimeMedian, detectionTimeP99: report.detectionTimeP99,
-                falseSuspicions: EventRate(
-                    report.mistakes, in: max(report.observedTime, .leastNormalMagnitude), coverage: coverage),
+                falseSuspicions: EventRate(report.mistakes, in: time, coverage: coverage), budget: budget,
                 shortfall: shortfall)
         }
     }

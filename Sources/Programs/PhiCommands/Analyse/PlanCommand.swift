@@ -20,8 +20,9 @@ struct PlanCommand: AsyncParsableCommand {
             and how much a node sends. For your number of nodes, it prints what several topologies cost. The detector \
             is the one of 'phi detect', and runs on simulated heartbeats.
 
-            Heartbeats are delayed as in a recording of your network, or as in a network profile. docs/how-to/evaluate.md \
-            explains the results.
+            Heartbeats are delayed as in a recording of your network, or as in a network profile. Without either, each kind of \
+            network has its own rows. A missed budget of mistakes is marked with '!', and makes the exit status 1. \
+            docs/how-to/evaluate.md explains the results.
 
             Example: phi plan --profile wan --nodes 500 --every 500ms --every 2s
             Example: phi plan recordings --policy mistakes=1/30d,within=5s --html plan.html
@@ -33,8 +34,8 @@ struct PlanCommand: AsyncParsableCommand {
     var unit: TimeUnit?
     @Option(
         help: """
-            Network profile to start with: \(ProfileOption.names), or a file from 'phi fit' (default any). Without a trace, it also \
-            gives the delays.
+            Network profile to start with: \(ProfileOption.names), or a file from 'phi fit'. Without a trace, it also \
+            gives the delays (default: any with a trace, and otherwise each of the others in turn).
             """,
         transform: Parsing.profile)
     var profile: ProfileOption?
@@ -110,25 +111,25 @@ struct PlanCommand: AsyncParsableCommand {
     func run() async throws {
         // Open the file before the computation, so that an unwritable path fails early.
         var file = try html.map { try OutputFile(path: $0, apartFrom: trace.map { [$0] } ?? []) }
-        let known = try (profile ?? .builtIn("any")).load()
-        let network = try network(known)
+        let networks = try networks()
         let life = warmUp + heartbeats
         let sample = ForecastSample(
             nodes: min(nodes, max(1, Self.usualSample / life)), warmUp: warmUp, heartbeats: life, seed: seed)
-        let detectors = detectors(known)
         // Two digits, since the mean of recorded intervals is never round.
-        let usual = network.recordedInterval.map(Self.rounded) ?? 1_000_000_000
+        let usual = networks[0].delays.recordedInterval.map(Self.rounded) ?? 1_000_000_000
         let intervals = every.isEmpty ? [usual / 2, usual, 2 * usual, 5 * usual] : every.map(\.nanoseconds)
-        let forecasts = try await forecasts(of: detectors, every: intervals, sample, on: network)
+        let forecasts = try await forecasts(every: Set(intervals).sorted(), sample, on: networks)
         let interval = every.first?.nanoseconds ?? usual
         let fleet = PlannedFleet(
             nodes: nodes, interval: interval, size: try size(interval),
             relays: relays ?? (nodes - 1) / Self.nodesPerRelay + 1,
             gather: HeartbeatRelay.Configuration().gather.nanoseconds)
-        let cost = timing ? DetectorCost(detectors[0], every: interval) : nil
+        let cost = timing ? DetectorCost(detectors(networks[0].profile)[0], every: interval) : nil
         if timing { Console.note("phi: measuring detectors for a minute; --no-timing skips this") }
+        let names = networks.map(\.name).joined(separator: ", ")
         let plan = try Plan(
-            network: trace ?? "profile \(known?.name ?? "none")", fleet: fleet, sample: sample, forecasts: forecasts,
+            network: trace ?? (networks.count > 1 ? "profiles \(names)" : "profile \(names)"), fleet: fleet,
+            sample: sample, forecasts: forecasts,
             size: size,
             cost: { try cost?.measure($0) })
         try file?.write(PlanPage(plan).html)
@@ -138,10 +139,7 @@ struct PlanCommand: AsyncParsableCommand {
         } else {
             for line in PlanReport(plan).table { Console.print(line) }
         }
-        // No interval meets a budget that was asked for.
-        let unmet = Set(policy.map(\.description)).subtracting(
-            forecasts.filter { $0.shortfall == nil }.map(\.policy))
-        if !unmet.isEmpty { throw ExitCode(1) }
+        if !plan.missedBudgets.isEmpty { throw ExitCode(1) }
     }
 
     /// One detector for each policy, since the levels of a detector depend on each other.
@@ -154,20 +152,21 @@ struct PlanCommand: AsyncParsableCommand {
         }
     }
 
-    /// Runs all intervals, on all cores.
-    private func forecasts(
-        of detectors: [PlannedDetector], every intervals: [Int64], _ sample: ForecastSample,
-        on network: PlannedNetwork
-    ) async throws -> [PolicyForecast] {
-        try await withThrowingTaskGroup(of: [PolicyForecast].self) { group in
-            for interval in Set(intervals) {
+    /// Runs all intervals on all networks, on all cores.
+    private func forecasts(every intervals: [Int64], _ sample: ForecastSample, on networks: [Network]) async throws
+        -> [(network: String, forecast: PolicyForecast)]
+    {
+        let runs = networks.flatMap { network in intervals.map { (network: network, interval: $0) } }
+        return try await withThrowingTaskGroup(of: (Int, [PolicyForecast]).self) { group in
+            for (number, run) in runs.enumerated() {
+                let detectors = detectors(run.network.profile)
                 group.addTask {
                     try Task.checkCancellation()
-                    return try sample.forecasts(of: detectors, every: interval, on: network)
+                    return (number, try sample.forecasts(of: detectors, every: run.interval, on: run.network.delays))
                 }
             }
-            let forecasts = try await group.reduce(into: []) { $0.append($1) }
-            return forecasts.sorted { ($0.first?.interval ?? 0) < ($1.first?.interval ?? 0) }.flatMap { $0 }
+            let forecasts = try await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }
+            return forecasts.flatMap { number, forecasts in forecasts.map { (runs[number].network.name, $0) } }
         }
     }
 
@@ -189,11 +188,31 @@ struct PlanCommand: AsyncParsableCommand {
 
     // MARK: The network
 
-    private func network(_ profile: NetworkProfile?) throws -> PlannedNetwork {
-        if let trace { return try PlannedNetwork(recorded: rows(of: trace), in: trace) }
-        guard let profile else { throw ValidationError("no network: name a trace or a profile") }
-        let heartbeats = profile.provenance?.reduce(Int128(0)) { $0 + Int128($1.heartbeats) }
-        return PlannedNetwork(profile.lateness, heartbeats: heartbeats.map { Int(clamping: $0) })
+    private struct Network: Sendable {
+        var name: String
+        var delays: PlannedNetwork
+        /// What the detector starts with.
+        var profile: NetworkProfile?
+    }
+
+    /// At least one. The profile `any` is the mean of all kinds of networks, and no network behaves like it.
+    private func networks() throws -> [Network] {
+        if let trace {
+            let known = try (profile ?? .builtIn("any")).load()
+            return [
+                Network(name: trace, delays: try PlannedNetwork(recorded: rows(of: trace), in: trace), profile: known)
+            ]
+        }
+        let options =
+            profile.map { [$0] } ?? NetworkProfile.builtInNames.filter { $0 != "any" }.map(ProfileOption.builtIn)
+        return try options.map { option in
+            guard let profile = try option.load() else {
+                throw ValidationError("no network: name a trace or a profile")
+            }
+            let heartbeats = profile.provenance?.reduce(Int128(0)) { $0 + Int128($1.heartbeats) }
+            let delays = PlannedNetwork(profile.lateness, heartbeats: heartbeats.map { Int(clamping: $0) })
+            return Network(name: profile.name, delays: delays, profile: profile)
+        }
     }
 
     private func rows(of path: String) throws -> [TraceRow] {

@@ -16,7 +16,9 @@ struct PlanReport: Encodable {
         case interval = "interval_seconds"
     }
     private enum RowKeys: String, CodingKey, CaseIterable {
-        case level, policy, possible
+        case network, level, policy, possible
+        case budget = "budget_per_month"
+        case verdict = "budget_verdict"
         case interval = "interval_seconds"
         case median = "detection_time_median_seconds"
         case late = "detection_time_p99_seconds"
@@ -27,8 +29,8 @@ struct PlanReport: Encodable {
 
         var source: Plan.Source? {
             switch self {
-            case .level, .policy, .interval: nil
-            case .median, .late, .mistakes, .fewest, .most, .possible: .simulated
+            case .network, .level, .policy, .interval, .budget: nil
+            case .median, .late, .mistakes, .fewest, .most, .possible, .verdict: .simulated
             case .bytes: .computed
             }
         }
@@ -56,6 +58,7 @@ struct PlanReport: Encodable {
             var fields = rows.nestedContainer(keyedBy: RowKeys.self)
             let forecast = row.forecast
             try fields.encode(Double(forecast.interval) / 1e9, forKey: .interval)
+            try fields.encode(row.network, forKey: .network)
             try fields.encode(forecast.level, forKey: .level)
             try fields.encode(forecast.policy, forKey: .policy)
             try fields.encode(forecast.detectionTimeMedian, forKey: .median)
@@ -64,6 +67,8 @@ struct PlanReport: Encodable {
             try fields.encode(forecast.falseSuspicions.low, forKey: .fewest)
             try fields.encode(forecast.falseSuspicions.high, forKey: .most)
             try fields.encode(row.bytesPerDay, forKey: .bytes)
+            try fields.encode(forecast.budget?.perMonth, forKey: .budget)
+            try fields.encode(forecast.budget?.verdict.rawValue, forKey: .verdict)
             guard let shortfall = forecast.shortfall else {
                 try fields.encodeNil(forKey: .possible)
                 continue
@@ -97,17 +102,10 @@ struct PlanReport: Encodable {
     // MARK: Tables
 
     var table: [String] {
-        let rows = plan.rows.map { row in
-            let mistakes = row.forecast.falseSuspicions
-            return [
-                interval(row.forecast.interval), row.forecast.level, row.forecast.policy,
-                row.forecast.detectionTimeMedian?.formattedDuration ?? "-",
-                row.forecast.detectionTimeP99?.formattedDuration ?? "-",
-                "\(mistakes.perMonth.formattedToThreeDigits) (\(mistakes.low.formattedToThreeDigits) … "
-                    + "\(mistakes.high.formattedToThreeDigits))",
-                row.bytesPerDay.formattedBytes,
-            ]
-        }
+        let columns = plan.columns
+        let rows =
+            [columns.map(\.title), columns.map { $0.source?.rawValue ?? "" }]
+            + plan.rows.indices.map { row in columns.map { $0.cells[row] } }
         let loads = plan.loads.map { load in
             [
                 load.topology, load.traffic.messages.grouped, load.traffic.bytes.formattedBytes,
@@ -115,18 +113,12 @@ struct PlanReport: Encodable {
             ]
                 + (isTimed ? [load.cost?.cores.cores ?? "-", load.cost?.source.rawValue ?? ""] : [])
         }
-        let (simulated, computed) = (Plan.Source.simulated.rawValue, Plan.Source.computed.rawValue)
         let sample = plan.sample
         return [
             "Network: \(plan.network.escapingControls). Simulated at each interval: \(counted(sample.nodes, "node")) with "
                 + "\(sample.heartbeats) heartbeats each, seed \(sample.seed).", "",
         ]
-            + aligned(
-                [
-                    ["INTERVAL", "LEVEL", "POLICY", "DETECTED, p50", "p99", "FALSE SUSPICIONS/MONTH", "BYTES/DAY"],
-                    ["", "", "", simulated, simulated, "\(simulated) (95 %)", computed],
-                ] + rows)
-            + plan.shortfalls.map { "! \($0)" }
+            + aligned(rows) + plan.missedBudgets.map { "! \($0)" }
             + ["", "\(counted(plan.fleet.nodes, "node")), one heartbeat every \(interval(plan.fleet.interval)):", ""]
             + aligned(
                 [["TOPOLOGY", "MESSAGES/S", "BYTES/S", "SOURCE"] + (isTimed ? ["DETECTOR CPU", "SOURCE"] : [])] + loads)

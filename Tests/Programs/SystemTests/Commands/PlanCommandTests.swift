@@ -11,13 +11,33 @@ extension SystemTests {
                 var outputs: [[String]] = []
                 for _ in 0..<2 {
                     let plan = try bed.phi(
-                        ["plan", "--nodes", "10", "--seed", "3", "--html", "plan.html"] + Self.quick)
+                        [
+                            "plan", "--profile", "wan", "--policy", "price=1000", "--nodes", "10", "--seed", "3",
+                            "--html", "plan.html",
+                        ] + Self.quick)
                     #expect(try await plan.exit() == 0, "\(plan.errors)")
                     outputs.append(plan.output)
                 }
                 #expect(outputs[0] == outputs[1])
                 #expect(outputs[0].contains { $0.hasPrefix("all-to-all") && $0.contains(" 90 ") })
                 #expect(try String(contentsOfFile: bed.path("plan.html"), encoding: .utf8).contains("</svg>"))
+            }
+        }
+
+        @Test func `has rows for each kind of network, and fails if any of them misses a budget`() async throws {
+            try await TestBed.run { bed in
+                let options = ["--nodes", "4", "--every", "1s", "--policy", "mistakes=1/30d,within=1.5x"] + Self.quick
+                let all = try bed.phi(["plan"] + options)
+                #expect(try await all.exit() == 1, "\(all.errors)")
+                let rows = all.output.filter { $0.contains(" suspect ") }.map { $0.split(separator: " ") }
+                #expect(rows.map { $0[0] } == ["cellular", "lan", "satellite", "wan", "wifi"])
+                #expect(rows.first?.suffix(2) == ["!", "missed"])
+                #expect(all.output.count { $0.hasPrefix("! ") } == rows.count { $0.contains("!") })
+
+                let one = try bed.phi(["plan", "--profile", "cellular"] + options)
+                #expect(try await one.exit() == 1)
+                let row = one.output.first { $0.contains(" suspect ") }?.split(separator: " ")
+                #expect(row == rows.first.map { Array($0.dropFirst()) })
             }
         }
 
