@@ -28,9 +28,8 @@ struct ColdStartRun: Sendable {
 
     private init(initially heartbeats: Int) {
         var policies = Self.standard
-        if case .mistakes(var budget) = policies[0].rule {
-            budget.initially = .rate(.perHeartbeat(1 / Double(heartbeats)))
-            policies[0].rule = .mistakes(budget)
+        if case .price(let price, _) = policies[0].rule {
+            policies[0].rule = .price(price, initially: .perHeartbeat(1 / Double(heartbeats)))
         }
         self.init("adaptive initially=1/\(heartbeats)hb", .adaptive(), policies)
     }

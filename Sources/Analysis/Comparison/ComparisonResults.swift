@@ -37,6 +37,10 @@ package struct ComparisonResults: Sendable, Encodable {
     package private(set) var cells: [ComparisonCell] = []
     /// The same cells with parameters chosen on the first half of each trace and judged on the second.
     package private(set) var holdOut: [HoldOutCell] = []
+    private var settings: [SettingCosts] = []
+
+    /// Nil if no trace is long enough.
+    package var oneSetting: OneSettingTable? { OneSettingTable(settings) }
 
     package static let baselineNames = DetectorRegistry.compared.map(\.name)
 
@@ -50,6 +54,7 @@ package struct ComparisonResults: Sendable, Encodable {
                 calibration: comparison.calibration))
         cells += comparison.cells
         holdOut += comparison.holdOut
+        if let costs = comparison.settings { settings.append(costs) }
     }
 
     /// The cells of every other trace. Constants are chosen on one half of the traces and verified on the other half.
@@ -64,6 +69,7 @@ package struct ComparisonResults: Sendable, Encodable {
         case geometricMean = "geometric_mean"
         case interval = "geometric_mean_interval"
         case worst
+        case oneSetting = "one_setting"
     }
     package func encode(to encoder: any Encoder) throws {
         var object = encoder.container(keyedBy: Keys.self)
@@ -73,5 +79,6 @@ package struct ComparisonResults: Sendable, Encodable {
         try object.encode(cells.geometricMean, forKey: .geometricMean)
         try object.encode(cells.resampledGeometricMean, forKey: .interval)
         try object.encode(cells.worst?.ratio, forKey: .worst)
+        try object.encode(oneSetting, forKey: .oneSetting)
     }
 }

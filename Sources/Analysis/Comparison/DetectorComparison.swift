@@ -18,10 +18,23 @@ package struct DetectorComparison: Sendable {
     package let holdOut: [HoldOutCell]
     /// Number of judged heartbeats.
     package let samples: Int
+    /// Nil if the trace has too few heartbeats, or no interval.
+    package let settings: SettingCosts?
 
-    /// - Parameter onProgress: Called after each pass over the recording with the completed share, 0 ... 1.
-    package init(_ trace: RecordedArrivals, onProgress: @escaping (Double) -> Void = { _ in }) {
-        var runner = Runner(trace: trace, onProgress: onProgress)
+    /// - Parameters:
+    ///   - policies: What `settings` has besides the default and fixed timeouts.
+    ///   - onProgress: Called after each pass over the recording with the completed share, 0 ... 1.
+    package init(
+        _ trace: RecordedArrivals, policies: [Policy] = [], onProgress: @escaping (Double) -> Void = { _ in }
+    ) {
+        // The parameters of baselines are multiples of the trace's median interval. Where that does not fit every node, one setting for
+        // all would be unfair to them, so they run a second time, on gaps in each node's own interval.
+        let median = trace.medianInterval
+        let intervals = trace.nodes.filter { $0.arrivals > Self.warmUp }.map(\.interval).filter { $0 > 0 }
+        let areAlike = intervals.allSatisfy { abs($0 / median - 1) <= 0.05 }
+        var runner = Runner(trace: trace, [DetectorRegistry.adaptive] + DetectorRegistry.compared) {
+            onProgress(areAlike ? $0 : $0 / 2)
+        }
         let (adaptive, passes) = runner.costs(DetectorRegistry.adaptive, recordingPhi: true)
         let baselines = DetectorRegistry.compared.map { runner.costs($0).costs }
         let plan = runner.plan
@@ -33,6 +46,22 @@ package struct DetectorComparison: Sendable {
         cells = ComparisonCell.cells(trace: name, samples: samples, adaptive: self.adaptive, baselines: self.baselines)
             .resampled(plan, adaptive: adaptive, baselines: baselines)
         holdOut = HoldOutCell.cells(trace: name, plan, adaptive: adaptive, baselines: baselines)
+
+        guard samples >= ComparisonCell.minSamples, !intervals.isEmpty else {
+            settings = nil
+            return
+        }
+        let units = trace.nodes.map { areAlike || $0.interval == 0 ? median : $0.interval }
+        var curves = self.baselines
+        if !areAlike {
+            runner = Runner(trace: trace.scaled(from: units), DetectorRegistry.compared) { onProgress((1 + $0) / 2) }
+            curves = DetectorRegistry.compared.map { runner.costs($0).costs.curve(plan, counting: plan.whole) }
+        }
+        let unit = runner.trace.medianInterval / 1e9
+        for curve in curves.indices {
+            for point in curves[curve].points.indices { curves[curve].points[point].timeout /= unit }
+        }
+        settings = SettingCosts(trace, plan, units: units, policies: policies, baselines: curves)
     }
 }
 
@@ -45,11 +74,11 @@ private struct Runner {
     private var passes = 0
     private let allPasses: Int
 
-    init(trace: RecordedArrivals, onProgress: @escaping (Double) -> Void) {
+    init(trace: RecordedArrivals, _ entries: [DetectorRegistry.Entry], onProgress: @escaping (Double) -> Void) {
         self.trace = trace
         self.onProgress = onProgress
         plan = BootstrapBlocks(trace)
-        sweeps = ([DetectorRegistry.adaptive] + DetectorRegistry.compared).reduce(into: [:]) { sweeps, entry in
+        sweeps = entries.reduce(into: [:]) { sweeps, entry in
             sweeps[entry.name] = entry.sweep(interval: trace.medianInterval)
         }
         allPasses = sweeps.values.reduce(0) { $0 + $1.passes.count }

@@ -70,6 +70,20 @@ package struct RecordedArrivals: Sendable {
         times.append(time)
     }
 
+    /// This recording with the gaps of each node counted in its unit, as if that were a second. `times` stay as they are.
+    /// - Parameter units: In nanoseconds, above 0.
+    func scaled(from units: [Double]) -> RecordedArrivals {
+        var scaled = self
+        for node in nodes.indices { scaled.nodes[node].time = 0 }
+        for (index, heartbeat) in heartbeats.enumerated() {
+            guard let arrival = heartbeat.arrival else { continue }
+            let gap = Int64(saturating: (Double(arrival.gap) * 1e9 / units[heartbeat.node]).rounded())
+            scaled.heartbeats[index].arrival?.gap = gap
+            scaled.nodes[heartbeat.node].time += Int128(gap)
+        }
+        return scaled
+    }
+
     /// The arrivals of each node, by node.
     package var arrivalsByNode: [[Arrival]] {
         var arrivals = nodes.map { node in

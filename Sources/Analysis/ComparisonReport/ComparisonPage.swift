@@ -27,7 +27,7 @@ package struct ComparisonPage: Sendable {
             "<a href=\"#\(section.anchor)\">\(section.diagnostics.name.shown)</a>\n"
         }
         let body: Markup = """
-            \(choice)<h2>How the detectors are compared</h2>
+            \(parts.map { OneSettingSection(part: $0).markup })\(choice)<h2>Each detector tuned for each trace</h2>
             \(Self.announcement)\(summaries)\(Self.legend)<nav>
             \(links)</nav>
             \(sections.map(\.markup))
@@ -35,7 +35,7 @@ package struct ComparisonPage: Sendable {
         return Markup.document(title: "Failure detectors compared", body).text
     }
 
-    /// What most readers came for.
+    /// What policies give on each trace.
     private var choice: Markup {
         let rows = sections.flatMap { section in
             section.diagnostics.policies.filter { $0.quality.samples > 0 }.enumerated().map {
@@ -56,7 +56,7 @@ package struct ComparisonPage: Sendable {
         guard !rows.isEmpty else { return "" }
         return """
             <h2>Which policy, how fast, how often wrong</h2>
-            <p>Choose the last policy of a trace that detects a crash soon enough for you. Rates are for one node, and are \
+            <p>If the default does not suit you, choose the last budget of a trace that detects a crash soon enough for you. Rates are for one node, and are \
             extrapolated from the trace. “Below” and “unknown” mean that it has no false suspicion, and is too short to say more.</p>
             <div class="wide"><table>
             <thead><tr><th scope="col">trace</th><th scope="col" class="words">policy</th><th scope="col">crash detected after, mean</th>\

@@ -64,6 +64,14 @@ import Testing
         #expect(Set(links) == Set(targets) && links.count == 6)
     }
 
+    @Test func `leads with one setting for all, and has the default in both tables of policies`() throws {
+        let first = try #require(Self.whole.firstRange(of: "<h2>"))
+        #expect(Self.whole[first.upperBound...].hasPrefix("One setting for all: Recordings"))
+        let standard = Level.standard[0].policy
+        #expect(
+            Self.whole.contains("<b>default: \(standard)</b>") && Self.whole.contains("<b>\(standard)</b> (default)"))
+    }
+
     @Test func `stays small`() { #expect(Self.whole.utf8.count < 2 * 120_000) }
 
     @Test func `is the same for the same traces`() {

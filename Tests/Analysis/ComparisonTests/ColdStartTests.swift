@@ -41,6 +41,13 @@ import Testing
         }
     }
 
+    @Test func `varies the initial budget of the default policy`() throws {
+        let rows = ColdStart(paused(130), profile: nil).rows.filter {
+            $0.isAnnounced && $0.detector.contains("initially")
+        }
+        #expect(try #require(rows.first?.horizons[1].timeout) < #require(rows.last?.horizons[1].timeout))
+    }
+
     @Test func `weights recordings equally, and says how much they differ`() throws {
         let (long, short) = (ColdStart(paused(1050), profile: nil), ColdStart(paused(150), profile: nil))
         #expect(long.rows[0].horizons[0].mistakesRange == nil)

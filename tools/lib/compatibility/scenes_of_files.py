@@ -33,6 +33,8 @@ def comparisons(stage: Stage) -> None:
     for name in ("one.csv", "two.csv"):
         write_trace(stage, name, 400)
     stage.see_command("compare", "long.csv")
+    if stage.build.since("0.3.0"):
+        stage.see_command("compare", "long.csv --policy price=3")
     # The first names show that they still work. Only one release refuses them.
     for first, name, traces in (
             ("--halves", "--hold-out", "long.csv"), ("--budgets", "--check-budgets", "long.csv"),

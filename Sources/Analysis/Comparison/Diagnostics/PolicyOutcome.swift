@@ -8,12 +8,12 @@ package struct PolicyOutcome: Sendable {
     package let isDefault: Bool
     package let quality: QualityReport
 
-    /// Two fast policies, the default, and a careful one.
+    /// The default, and then budgets from fast to careful.
     static func all(on trace: RecordedArrivals) -> [PolicyOutcome] {
-        ["mistakes=1/1000hb", "mistakes=1/1h", "mistakes=1/1d", "mistakes=1/30d,within=100x"].compactMap {
-            try? Policy(parsing: $0)
-        }
-        .map { PolicyOutcome(of: $0, on: trace) }
+        let standard = Level.standard[0].policy
+        let budgets = ["mistakes=1/1000hb", "mistakes=1/1h", "mistakes=1/1d", "mistakes=1/30d,within=100x"]
+            .compactMap { try? Policy(parsing: $0) }
+        return ([standard] + budgets.filter { $0 != standard }).map { PolicyOutcome(of: $0, on: trace) }
     }
 
     private init(of policy: Policy, on trace: RecordedArrivals) {

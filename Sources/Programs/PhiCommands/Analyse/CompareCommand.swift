@@ -14,7 +14,11 @@ struct CompareCommand: AsyncParsableCommand {
         commandName: "compare",
         abstract: "Compare detectors on traces or recordings: timeouts at equal mistake rates, and calibration.",
         discussion: """
-            For each trace and each mistake rate (false suspicions per heartbeat) that the trace is long enough for, \
+            The first table has one setting for all traces, as in a fleet: the default policy, each --policy, and fixed \
+            timeouts. It compares their mean timeout with that of the best baseline detector at the same rate of false \
+            suspicions. Every trace weighs the same, and each baseline has one parameter for all of them.
+
+            Then, for each trace and each mistake rate (false suspicions per heartbeat) that the trace is long enough for, \
             the command prints the mean timeout of the adaptive detector, that of the best of \
             \(DetectorRegistry.compared.count.spelledOut) baseline detectors, and their ratio. Each baseline has the \
             parameter that is best for this trace and rate in hindsight. A ratio below 1 means that the adaptive \
@@ -25,7 +29,7 @@ struct CompareCommand: AsyncParsableCommand {
             \(ReplayCommand.formats)
 
             Examples:
-            phi compare recording
+            phi compare recording --policy mistakes=1/1h
             phi compare traces/*.csv.gz --json > comparison.json
             """)
 
@@ -33,6 +37,10 @@ struct CompareCommand: AsyncParsableCommand {
     var traces: [String] = []
     @Option(help: ReplayCommand.unitHelp)
     var unit: TimeUnit?
+    @Option(
+        help: "Another policy for the table with one setting for all, such as 'price=1000,within=10x' (repeatable).",
+        transform: Parsing.policy)
+    var policy: [Policy] = []
     @Flag(help: "Also compare on synthetic recordings with known distributions, in separate tables.")
     var synthetic = false
     @Option(
@@ -59,7 +67,7 @@ struct CompareCommand: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp(
             """
-            Also write a self-contained HTML page to this file: the comparison table, and for each trace charts of \
+            Also write a self-contained HTML page to this file: the comparison tables, and for each trace charts of \
             mean timeout and mistake rate, calibration of φ, gap lengths, and φ around some mistakes.
             """, valueName: "file"))
     var html: String?
@@ -94,6 +102,12 @@ struct CompareCommand: AsyncParsableCommand {
         }
         guard campaign.isEmpty || coldStart else {
             throw ValidationError("--campaign needs --cold-start: only that comparison uses profiles")
+        }
+        guard policy.isEmpty || !(coldStart || checkBudgets) else {
+            throw ValidationError("--policy cannot be combined with --cold-start or --check-budgets: use one of them")
+        }
+        for policy in policy {
+            if let reason = AdaptiveModel.refusal(of: policy) { throw InvalidPolicy(policy, refusedBecause: reason) }
         }
         guard html == nil || !(coldStart || checkBudgets) else {
             throw ValidationError("--html cannot be combined with --cold-start or --check-budgets: use one of them")
@@ -155,9 +169,9 @@ struct CompareCommand: AsyncParsableCommand {
     private func compare(_ work: ParallelRuns, reading inputs: [String]) async throws {
         // Open the file before the long computation, so that an unwritable path fails early.
         var file = try html.map { try OutputFile(path: $0, apartFrom: inputs) }
-        let draws = html != nil
+        let (draws, policies) = (html != nil, policy)
         let outcomes = try await work.outcomes { recording, onProgress in
-            let comparison = DetectorComparison(recording, onProgress: onProgress)
+            let comparison = DetectorComparison(recording, policies: policies, onProgress: onProgress)
             return (comparison: comparison, diagnostics: draws ? TraceDiagnostics(of: recording, comparison) : nil)
         }
         var (report, made) = (ComparisonResults(), ComparisonResults())
@@ -187,7 +201,8 @@ struct CompareCommand: AsyncParsableCommand {
     }
 
     private func table(_ report: ComparisonResults, isSynthetic: Bool = false) -> [String] {
-        var lines = ["TRACE                      MISTAKES   ADAPTIVE     BEST BASELINE             RATIO  90 %"]
+        var lines = ComparisonTables.oneSetting(report) + ["", "EACH DETECTOR TUNED FOR EACH TRACE AND RATE"]
+        lines += ["TRACE                      MISTAKES   ADAPTIVE     BEST BASELINE             RATIO  90 %"]
         for cell in report.cells {
             let ratio = cell.ratio.map { $0.decimals(3) } ?? "not reached"
             let colour: Colour? = cell.ratio.map { $0 <= 1.0 ? .green : $0 > 1.05 ? .red : nil } ?? .red

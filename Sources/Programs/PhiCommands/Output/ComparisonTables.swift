@@ -1,10 +1,19 @@
 import CommandSupport
 import Comparison
+import ComparisonReport
 import HeartbeatProtocol
 import PhiAccrual
 
-/// The cross-checks of a comparison, as text tables.
+/// The parts of a comparison, as text tables.
 enum ComparisonTables {
+    static func oneSetting(_ results: ComparisonResults) -> [String] {
+        let title = "ONE SETTING FOR ALL"
+        guard let text = OneSettingText(results) else { return [title, OneSettingText.noTrace] }
+        let heads = [title, "TIMEOUT", "FALSE/10,000", "BEST BASELINE AT THAT RATE", "RATIO", "90 %"]
+        return aligned([heads] + text.rows) + [""] + text.conditions + [""]
+            + aligned([["TIMEOUT / FALSE ON"] + text.columns] + text.traces) + ["", text.againstFixed]
+    }
+
     /// Parameters chosen on the first half, and their results on the second half.
     static func holdOut(_ cells: [HoldOutCell]) -> [String] {
         var lines = [

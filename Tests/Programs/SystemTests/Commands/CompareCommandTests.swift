@@ -8,9 +8,10 @@ extension SystemTests {
         @Test func `writes its page to a file`() async throws {
             try await TestBed.run { bed in
                 try madeUpTrace().write(toFile: bed.path("a&b.csv"), atomically: false, encoding: .utf8)
-                let comparison = try bed.phi("compare", "a&b.csv", "--html", "page.html")
+                let comparison = try bed.phi("compare", "a&b.csv", "--html", "page.html", "--policy", "price=10")
                 #expect(try await comparison.exit() == 0, "\(comparison.errors)")
-                #expect(!comparison.output.isEmpty)
+                let table = comparison.output.drop { !$0.hasPrefix("ONE SETTING FOR ALL") }.dropFirst().prefix(3)
+                #expect(table.map { $0.prefix(8) } == ["default:", "price=10", "fixed 3x"], "\(comparison.output)")
                 let page = try bed.contents("page.html")
                 #expect(page.hasPrefix("<!DOCTYPE html>") && page.hasSuffix("</html>\n"))
                 #expect(page.contains("<h3>a&amp;b</h3>"))
@@ -92,6 +93,7 @@ extension SystemTests {
                 let json = try bed.phi("compare", "short.csv", "--json")
                 #expect(try await json.exit() == 0)
                 #expect(json.output.count == 1 && json.output[0].contains(#""cells":[]"#))
+                #expect(json.output.first?.contains(#""one_setting":null"#) == true)
             }
         }
     }
