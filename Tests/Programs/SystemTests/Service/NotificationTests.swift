@@ -29,7 +29,9 @@ extension SystemTests {
 
         private func run(_ parts: String...) async throws {
             try await TestBed.run { bed in
-                let scripts = try parts.map { try bed.python(.own("notifications"), "--phi", try TestBed.phi, $0) }
+                let scripts = try parts.map {
+                    try bed.python(.own("receivers/notifications"), "--phi", try TestBed.phi, $0)
+                }
                 for script in scripts { try await script.expectSuccess() }
             }
         }
