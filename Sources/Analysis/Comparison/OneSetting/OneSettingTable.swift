@@ -83,7 +83,7 @@ extension OneSettingTable: Encodable {
     private enum Keys: String, CodingKey {
         case settings, traces, name, setting, mistakes, ratio, significant
         case isDefault = "default"
-        case timeout = "timeout_intervals"
+        case timeout = "mean_timeout_intervals"
         case rate = "mistakes_per_heartbeat"
         case best = "best_baseline"
         case baselines = "baseline_timeouts_intervals"

@@ -7,7 +7,7 @@ extension SystemTests {
     @Suite struct `A comparison` {
         @Test func `writes its page to a file`() async throws {
             try await TestBed.run { bed in
-                try madeUpTrace().write(toFile: bed.path("a&b.csv"), atomically: false, encoding: .utf8)
+                try bed.write(csv(SyntheticFamily.stationary.recording(seed: 8, nodes: 1, sent: 450)), to: "a&b.csv")
                 let comparison = try bed.phi("compare", "a&b.csv", "--html", "page.html", "--policy", "price=10")
                 #expect(try await comparison.exit() == 0, "\(comparison.errors)")
                 let table = comparison.output.drop { !$0.hasPrefix("ONE SETTING FOR ALL") }.dropFirst().prefix(3)
