@@ -14,7 +14,8 @@ struct Ledger: Sendable {
     /// The part of an entry that outlasts a restart.
     struct Record: Codable, Hashable, Sendable {
         struct Acknowledgement: Codable, Hashable, Sendable {
-            var phase: Phase
+            /// Nil after an attempt to send another one, which may have arrived.
+            var phase: Phase?
             var revision: Int
             var count: Int
         }
@@ -28,6 +29,11 @@ struct Ledger: Sendable {
         var phase: Phase { end == nil ? Phase(of: incident) : .ended }
         /// A silenced incident is news only to a receiver that may know it.
         var isPending: Bool { acknowledged?.phase != phase && (wasSent || phase != .silenced) }
+
+        mutating func noteAttempt() {
+            wasSent = true
+            if isPending { acknowledged?.phase = nil }
+        }
     }
 
     private struct Entry {
@@ -71,7 +77,7 @@ struct Ledger: Sendable {
 
     mutating func restore(_ records: [Record], at now: Instant) {
         for var record in records {
-            record.wasSent = record.wasSent || record.isPending  // perhaps after the last save
+            if record.isPending { record.noteAttempt() }  // perhaps after the last save
             add(record, at: now)
         }
     }
@@ -124,16 +130,16 @@ struct Ledger: Sendable {
 
     /// Drops the oldest ended incidents: first those whose end has arrived, and last those of which something may have.
     private mutating func prune() {
-        func worth(_ entry: Entry) -> (Int, Int) {
-            (!entry.record.isPending ? 0 : entry.record.wasSent ? 2 : 1, entry.number)
-        }
-        let ended = entries.values.filter { $0.record.end != nil }.sorted { worth($0) < worth($1) }
-        let isAnnounced = { (entry: Entry) in entry.record.isPending && entry.record.acknowledged != nil }
+        let ended = entries.filter { $0.value.record.end != nil }.map { id, entry in
+            let record = entry.record
+            let worth = !record.isPending ? 0 : !record.wasSent ? 1 : record.acknowledged == nil ? 2 : 3
+            return (worth: worth, number: entry.number, id: id)
+        }.sorted { ($0.worth, $0.number) < ($1.worth, $1.number) }
         let surplus =
-            ended.filter { !isAnnounced($0) }.dropLast(Self.maxUnannounced)
-            + ended.filter(isAnnounced).dropLast(Self.maxAnnounced)
-        for entry in surplus { entries[entry.record.incident.id] = nil }
-        dropped += surplus.count(where: \.record.isPending)
+            ended.filter { $0.worth < 3 }.dropLast(Self.maxUnannounced)
+            + ended.filter { $0.worth == 3 }.dropLast(Self.maxAnnounced)
+        for entry in surplus { entries[entry.id] = nil }
+        dropped += surplus.count { $0.worth > 0 }
         pruneAt = entries.count + max(entries.count, Self.maxUnannounced) / 4
     }
 
@@ -142,17 +148,19 @@ struct Ledger: Sendable {
     /// The ids of the incidents that need a message now, the most urgent first; and when the next one will.
     mutating func due(at now: Instant) -> (ids: [String], next: Instant?) {
         if kind == .alertmanager || kind == .pagerduty { dropSuperseded() }
-        var (due, next): ([Entry], Instant?) = ([], nil)
-        for entry in entries.values {
+        var due: [(rank: (Int, Int, Int, Int), id: String)] = []
+        var next: Instant?
+        for (id, entry) in entries {
             guard let time = dueTime(of: entry).map({ max($0, entry.notBefore ?? $0) }) else { continue }
-            if time <= now { due.append(entry) } else { next = min(time, next ?? time) }
+            if time <= now { due.append((Self.rank(of: entry), id)) } else { next = min(time, next ?? time) }
         }
-        // In a storm, a rack or a blind detector does not wait behind single nodes.
-        func rank(_ entry: Entry) -> (Int, Int, Int, Int) {
-            let isSingle = entry.record.incident.kind == .node || entry.record.incident.kind == .unstable
-            return (entry.rejections, entry.record.isPending ? 0 : 1, isSingle ? 1 : 0, entry.number)
-        }
-        return (due.sorted { rank($0) < rank($1) }.map(\.record.incident.id), next)
+        return (due.sorted { $0.rank < $1.rank }.map(\.id), next)
+    }
+
+    /// In a storm, a rack or a blind detector does not wait behind single nodes.
+    private static func rank(of entry: Entry) -> (Int, Int, Int, Int) {
+        let isSingle = entry.record.incident.kind == .node || entry.record.incident.kind == .unstable
+        return (entry.rejections, entry.record.isPending ? 0 : 1, isSingle ? 1 : 0, entry.number)
     }
 
     private func dueTime(of entry: Entry) -> Instant? {
@@ -199,7 +207,7 @@ struct Ledger: Sendable {
     /// The messages for these incidents, which count as sent from now on.
     mutating func begin(_ ids: some Sequence<String>) -> [IncidentChange] {
         ids.compactMap { id in
-            entries[id]?.record.wasSent = true
+            entries[id]?.record.noteAttempt()
             guard let record = entries[id]?.record else { return nil }
             // These formats can say in one message that something began and ended.
             let isWhole = kind == .alertmanager || kind == .slack || kind == .ntfy

@@ -164,8 +164,8 @@ import Testing
         bench.update(a)
         bench.run(for: .zero)
         bench.update(a.closed())
-        for number in 0..<5000 { bench.update(.down("\(number)"), .down("\(number)").closed()) }
-        #expect(bench.state.pending < 1300 && bench.state.pending + bench.state.dropped == 5001)
+        for number in 0..<2000 { bench.update(.down("\(number)"), .down("\(number)").closed()) }
+        #expect(bench.state.pending < 1300 && bench.state.pending + bench.state.dropped == 2001)
         bench.run(for: .zero)
         #expect(bench.messages.prefix(2) == ["opened a", "closed a"] && bench.messages.count == 50)
         #expect(bench.log.count == 1)

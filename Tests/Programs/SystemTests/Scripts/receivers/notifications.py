@@ -54,9 +54,8 @@ class Program:
         self.start()
 
     def start(self):
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("PHI_")}
         with self.log.open("w") as log:
-            self.process = subprocess.Popen(self.line, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
+            self.process = subprocess.Popen(self.line, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         STARTED.append(self.process)
 
     def says(self, text):
@@ -322,6 +321,8 @@ parser.add_argument("--phi", required=True)
 parser.add_argument("part", choices=["alertmanager", "ntfy", "receivers", "reader", "quorum", "cluster"])
 arguments = parser.parse_args()
 PHI = os.path.abspath(arguments.phi)
+for variable in [name for name in os.environ if name.startswith("PHI_")]:
+    del os.environ[variable]
 with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
     try:
