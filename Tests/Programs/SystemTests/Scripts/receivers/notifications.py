@@ -166,7 +166,7 @@ receivers: [{{name: pager, webhook_configs: [{{url: '{pager.url}/pager'}}]}}]"""
         return json.loads(get(f"http://{address}/api/v2/alerts"))
 
     def received(status):
-        return sum(map(float, re.findall(rf'^alertmanager_alerts_received_total{{status="{status}".*}} (.*)', get(f"http://{address}/metrics"), re.M)))
+        return sum(map(float, re.findall(rf'^alertmanager_alerts_received_total{{status="{status}".*}} (.*)', get(f"http://{address}/metrics"), re.MULTILINE)))
 
     def statuses():
         return [body["status"] for body in pager.bodies("/pager")]
