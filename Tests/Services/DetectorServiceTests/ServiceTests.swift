@@ -117,7 +117,7 @@ import ZeroMQ
     }
 
     @Test func `forgets a node after a long silence, and announces it again when it comes back`() throws {
-        let stage = try Stage { $0.retention = .milliseconds(300) }
+        let stage = try Stage { $0.statedRetention = .milliseconds(300) }
         var audience = try stage.audience()
         for _ in 0..<2 {
             let publisher = try stage.publisher("edge-1")
@@ -255,6 +255,7 @@ struct Stage {
         configuration.policies = PolicyTable(levels: [.suspect(.phi(8))])
         configuration.suspicion.onClose = .never  // the default of a baseline detector
         configuration.limits.memory = 1 << 40  // the tests themselves take memory of this process
+        configuration.incidents.after = .seconds(86_400)  // so that a slow machine adds no events
         change(&configuration)
         var logger = Logger(label: "test")
         logger.logLevel = .critical

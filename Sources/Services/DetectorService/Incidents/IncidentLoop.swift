@@ -30,7 +30,7 @@ struct IncidentLoop: ~Copyable {
     private var hasSaveFailed = false
     private var nextSave = MonotonicClock.now
     private var nextTick = MonotonicClock.now
-    private var lastBeacon = MonotonicClock.now
+    private var lastFromPublisher = MonotonicClock.now
     private var requests: [ReplySink] = []
     private var nextAnswer = MonotonicClock.now
 
@@ -73,7 +73,7 @@ struct IncidentLoop: ~Copyable {
         // The process was paused. Heartbeats that waited meanwhile may end suspicions, so the other threads get time first.
         guard MonotonicClock.now - end > Self.tick else { return }
         let resumption = MonotonicClock.now + Self.tick
-        lastBeacon = resumption
+        lastFromPublisher = resumption
         while !loop.isStopped, MonotonicClock.now < resumption {
             for input in link.inputs.drain() { apply(input, at: MonotonicClock.now) }
             try loop.wait(until: resumption)
@@ -82,11 +82,13 @@ struct IncidentLoop: ~Copyable {
 
     private mutating func apply(_ input: IncidentLink.Input, at now: Instant) {
         switch input {
-        case .published(let events): for event in events { tracker.apply(event, at: now) }
+        case .published(let events):
+            for event in events { tracker.apply(event, at: now) }
+            lastFromPublisher = now
         case .beacon(let beacon):
             tracker.apply(beacon, at: now)
             link.report.note(beacon, at: now)
-            lastBeacon = now
+            lastFromPublisher = now
         case .verdicts(let verdicts):
             tracker.apply(snapshot: verdicts.at(level: tracker.level), epoch: verdicts.epoch, at: now)
             if let pauses = restoredPauses.take() { tracker.apply(pauses: pauses, at: now) }
@@ -102,8 +104,8 @@ struct IncidentLoop: ~Copyable {
     private mutating func tick(at now: Instant) {
         nextTick = now + Self.tick
         // A beacon reports a stalled detector loop. Nothing reports a stalled event publisher, which a disk that hangs can cause.
-        let isStalled = now - lastBeacon > IncidentReport.maxBeaconAge
-        tracker.setBlind(.source("events"), isStalled ? "the detector publishes no events" : nil, at: now)
+        let isStalled = now - lastFromPublisher > IncidentReport.maxBeaconAge
+        tracker.setBlind(.source("the detector"), isStalled ? "The detector publishes no events" : nil, at: now)
     }
 
     private mutating func advance() {

@@ -122,10 +122,11 @@ def life(run):
     until("the acknowledgement", lambda: site.metric("phi_notifications_sent_total") == 1)
     site.program.terminate()
     assert site.program.wait() == 0
+    receiver.messages.clear()
     site.start()
     site.up("db/a")
     receiver.wait("closed", "db/a")
-    assert [each["type"] for each in receiver.messages] == ["incident.opened", "incident.closed"]
+    assert [each["type"] for each in receiver.messages] == ["incident.closed"]
     assert [each["end_reason"] for each in json.loads(site.phi("incidents", "--json"))["closed"]] == ["recovered"]
     assert site.notices() == [("incident-opened", incident["id"]), ("incident-closed", incident["id"])]
     assert site.phi("history").count("incident-") == 2

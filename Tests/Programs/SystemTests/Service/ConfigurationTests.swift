@@ -85,6 +85,11 @@ extension SystemTests {
                         on_close: 2x  # default
                         damping: off  # default
                         trust_again_after: 1  # default
+                        incidents:
+                          after: 10s  # default
+                          level: auto  # default
+                          domains: auto  # default
+                        notify: []  # default
                         state: none  # default
                         record: off  # default
                         limits:
@@ -157,7 +162,7 @@ extension SystemTests {
                     line.hasPrefix("  --") ? line.dropFirst(2).prefix(while: { $0 != " " }).description : nil
                 }
                 let declared = ConfigurationOption.all.map(\.name)
-                #expect(Set(offered) == Set(declared + ["--config", "--check-config", "--version"]))
+                #expect(Set(offered) == Set(declared + ["--config", "--check-config", "--test-notify", "--version"]))
 
                 try await bed.phi("keygen", "--init", ".").expectSuccess()
                 let program = try bed.phi(

@@ -14,7 +14,7 @@ extension SystemTests {
                 // Codes of notices about the service itself.
                 let own = [
                     "detector-started", "detector-stopped", "detector-paused", "suspended", "overloaded", "caught-up",
-                    "clock-step", "reloaded", "set", "unset",
+                    "clock-step", "reloaded", "set", "unset", "incident-opened", "incident-changed", "incident-closed",
                 ]
                 if let code = object["code"] as? String, own.contains(code) { return nil }
                 for key in ["epoch", "sequence", "prev", "published_late_seconds"] { object[key] = nil }

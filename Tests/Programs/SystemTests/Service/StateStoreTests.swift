@@ -117,6 +117,7 @@ extension SystemTests {
                         })
                     let notice = try await watch.storeLoss()
                     #expect(notice.explanation.contains("full"))
+                    #expect(try await watch.notice("incident-opened").incident?.kind == .blind)
                     node.terminate()
                     let last = try await watch.transition(of: "node", to: .left)
                     #expect(watch.events.map(\.place.sequence) == Array(1...last.place.sequence))
