@@ -189,7 +189,8 @@ struct Outages: Sendable {
         add(nodes, to: ticket, in: fleet)
         if case .domain(let id) = cause {
             _ = fleet.domains.retain(fleet.domains[id].key)
-            if !isFull { add(wholeDomains(among: fleet.domains[id].down.sorted()), to: ticket, in: fleet) }
+            let down = isFull ? [] : Array(fleet.domains[id].down)
+            add(wholeDomains(among: down, but: ticket, in: fleet), to: ticket, in: fleet)
         }
         if let draft = outages[ticket]?.draft(in: fleet) { book.open(draft, as: ticket, origin: origin) }
     }
@@ -215,7 +216,9 @@ struct Outages: Sendable {
             if explains(slot, in: fleet) { recent.remove(slot) }
             let limit = fleet[slot].since.unixNanoseconds.subtractingSaturated(Self.maxLeadOfChild.nanoseconds)
             let children = fleet.downChildren(of: slot).filter { fleet[$0].since.unixNanoseconds >= limit }
-            queue += children.filter { domainOutage(of: $0) == nil } + wholeDomains(among: children)
+            guard !children.isEmpty else { continue }
+            queue += children.filter { domainOutage(of: $0) == nil }
+            queue += wholeDomains(among: children, but: ticket, in: fleet)
         }
         changed.insert(ticket)
     }
@@ -224,11 +227,17 @@ struct Outages: Sendable {
         ticket(of: slot).flatMap { outages[$0]?.domain == nil ? nil : $0 }
     }
 
-    /// Those nodes that make up whole incidents of domains. A wider cause replaces these incidents, and leaves others alone.
-    private func wholeDomains(among nodes: [Slot]) -> [Slot] {
-        var counts: [Ticket: Int] = [:]
-        for ticket in nodes.compactMap(domainOutage) { counts[ticket, default: 0] += 1 }
-        return nodes.filter { domainOutage(of: $0).map { counts[$0] == outages[$0]?.members.count } ?? false }
+    /// The members of those other incidents of domains that consist of these nodes and their dependents. A wider cause replaces
+    /// such incidents, and leaves others alone.
+    private func wholeDomains(among nodes: [Slot], but own: Ticket, in fleet: Fleet) -> [Slot] {
+        let others = Set(nodes.compactMap(domainOutage)).subtracting([own])
+        let covered = others.isEmpty ? [] : Set(nodes)
+        return others.sorted().compactMap { outages[$0]?.members }.flatMap { members in
+            let isWhole = members.allSatisfy {
+                covered.contains($0) || fleet.downParent(of: $0).map(members.contains) == true
+            }
+            return isWhole ? members.sorted() : []
+        }
     }
 
     private mutating func detach(_ slot: Slot, _ reason: Incident.EndReason, in fleet: Fleet) {

@@ -160,7 +160,9 @@ struct UnstableNodes: Sendable {
                 entries[ticket] = nil
                 tickets[entry.scope] = nil
                 book.close(ticket, entry.fate, Self.ending(of: entry), at: moment)
-            } else {
+            } else if (book[ticket]?.count, book[ticket]?.isSilenced) != (entry.members.count, isSilenced(entry, fleet))
+            {
+                // That the loop goes on is no news.
                 book.note(ticket, count: entry.members.count, isSilenced: isSilenced(entry, fleet), at: moment.now)
             }
         }

@@ -1,0 +1,165 @@
+import Incidents
+import PhiAccrual
+import TestSupport
+import Testing
+
+@Suite struct `The incident of a domain` {
+    var watch = Watch(datacenter)
+    var rack: [String] { watch.nodes(with: "rack", "2") }
+
+    @Test mutating func `is one message and one end, although the nodes go and come seconds apart`() throws {
+        watch.set(rack, .suspected, at: 0, apart: 0.125)
+        watch.set(rack, .trusted, at: 100, apart: 1)
+        watch.run(to: 999)
+        #expect(
+            watch.lines == [
+                "10 opened: 40 of 40 nodes with rack=2 are down",
+                "139 closed: The nodes with rack=2 are back after 139 s",
+            ])
+        let incident = try #require(watch.opened.first)
+        #expect(incident.labels == ["rack": "2", "zone": "a", "env": "prod", "version": "1"])
+        #expect(incident.concerns(labels: ["team": "db", "host": "db1"]) && !incident.concerns(labels: ["rack": "3"]))
+    }
+
+    @Test mutating func `waits while its nodes are still failing`() {
+        _ = watch.change { $0.after = .seconds(1) }
+        watch.set(rack, .suspected, at: 0, apart: 0.125)
+        watch.run(to: 999)
+        #expect(watch.lines == ["5.875 opened: 40 of 40 nodes with rack=2 are down"])
+    }
+
+    @Test(arguments: [-9.5, -5, 0, 2, 9, 60])
+    mutating func `does not delay a lone crash in the same zone`(offset: Double) {
+        let lone = (100 + offset, "db/db-5")
+        for (time, name) in (rack.enumerated().map { (100 + Double($0) / 16, $1) } + [lone]).sorted(by: <) {
+            watch.set([name], .suspected, at: time)
+        }
+        watch.run(to: 999)
+        #expect(
+            Set(watch.lines) == [
+                "110 opened: 40 of 40 nodes with rack=2 are down",
+                "\((110 + offset).notation) opened: db/db-5 is down: its heartbeats stopped",
+            ])
+    }
+
+    @Test(arguments: [
+        (["1", "2"], ["zone=a"]), (["2", "3"], ["rack=2", "rack=3"]), (["3", "4"], ["rack=3", "rack=4"]),
+        (["1", "2", "3"], ["zone=a", "rack=3"]), (["1", "2", "3", "4", "5"], ["env=prod"]),
+    ])
+    mutating func `explains the most with the fewest exceptions`(racks: [String], subjects: [String]) {
+        watch.set(racks.flatMap { watch.nodes(with: "rack", $0) }, .suspected, at: 0)
+        watch.run(to: 999)
+        #expect(watch.messages.map(\.incident.subject) == subjects)
+    }
+
+    @Test mutating func `widens to the zone, and narrows to the rack that stays down`() {
+        watch.set(rack, .suspected, at: 0)
+        watch.set(watch.nodes(with: "rack", "1"), .suspected, at: 100)
+        watch.set(watch.nodes(with: "rack", "1"), .trusted, at: 200)
+        watch.run(to: 999)
+        #expect(
+            watch.messages.map { "\($0.change.step) \($0.incident.subject)" } == [
+                "opened rack=2", "opened zone=a", "closed rack=2", "opened rack=2", "closed zone=a",
+            ])
+        #expect(Set(watch.opened.map(\.id)).count == 3)
+        #expect(watch.tracker.recentlyClosed.map(\.endReason) == [.merged, .merged])
+    }
+
+    @Test mutating func `takes in later nodes, and lets the last one have its own`() {
+        watch.set(Array(rack[3...]), .suspected, at: 0)
+        watch.set(Array(rack[..<3]), .suspected, at: 50, apart: 5)
+        watch.run(to: 70)
+        #expect(watch.tracker.open.map(\.count) == [37] && watch.tracker.present.map(\.count) == [40])
+        watch.set(Array(rack[1...]), .trusted, at: 200)
+        watch.run(to: 999)
+        #expect(
+            watch.lines == [
+                "10 opened: 37 of 40 nodes with rack=2 are down", "80 changed: 40 of 40 nodes with rack=2 are down",
+                "210 opened: api/api-1 is down: its heartbeats stopped",
+                "210 closed: The nodes with rack=2 are back after 210 s; 1 node is still down, in another incident",
+            ])
+    }
+
+    @Test mutating func `stays open for many nodes that remain, but hides no new crash`() {
+        watch.set(rack, .suspected, at: 0)
+        watch.set(Array(rack[15...]), .trusted, at: 100)
+        watch.set([rack[39]], .suspected, at: 200)
+        watch.run(to: 999)
+        #expect(watch.tracker.open.map(\.count) == [15, 1] && watch.messages.count <= 4)
+    }
+
+    @Test mutating func `changes rarely while a node flaps for an hour`() {
+        watch.set(rack, .suspected, at: 0)
+        for time in stride(from: 20.0, to: 3600, by: 14) {
+            watch.set([rack[0]], .trusted, at: time)
+            watch.set([rack[0]], .suspected, at: time + 7)
+        }
+        #expect(watch.opened.count == 1 && watch.messages.count <= 8)
+    }
+
+    @Test mutating func `is silenced only if all its nodes are paused`() {
+        watch.set(rack, .suspected, at: 0)
+        watch.pause(Array(rack[1...]), at: 20, for: 9999)
+        watch.pause([rack[0]], at: 100, for: 9999)
+        watch.notice("resumed", about: rack[7], at: 200)
+        watch.run(to: 999)
+        #expect(watch.messages.map(\.at) == [10, 100, 200])
+        #expect(watch.messages.map(\.incident.isSilenced) == [false, true, false])
+    }
+
+    @Test mutating func `uses only the allowed labels, and groups`() {
+        watch = Watch(datacenter) { $0.domains = ["rack"] }
+        watch.set(watch.nodes(with: "zone", "a"), .suspected, at: 0)
+        watch.set(watch.nodes(with: "zone", "a"), .trusted, at: 50)
+        watch.set(watch.nodes(with: "team", "db"), .suspected, at: 100)
+        watch.run(to: 999)
+        #expect(watch.opened.map(\.subject) == ["rack=1", "rack=2", "db"])
+        #expect(watch.lines.last == "110 opened: 50 of 50 nodes of group db are down")
+    }
+
+    @Test func `needs three nodes, and names a group before a label that all have`() {
+        var watch = Watch(unlabelled("db", 3).mapValues { _ in ["env": "prod"] })
+        watch.set(["db/db-1", "db/db-2"], .suspected, at: 0)
+        watch.set(["db/db-3"], .suspected, at: 15)
+        watch.run(to: 999)
+        #expect(watch.opened.map(\.subject) == ["db/db-1", "db/db-2", "db"] && watch.tracker.open.count == 1)
+    }
+
+    @Test func `is not made of nodes that failed minutes apart`() {
+        var watch = Watch(unlabelled("db", 4))
+        watch.set(watch.labels.keys.sorted(), .suspected, at: 0, apart: 120)
+        watch.run(to: 999)
+        #expect(watch.opened.map(\.kind) == [.node, .node, .node, .node])
+    }
+
+    @Test func `is not made by independent crashes, or by a rolling deploy`() {
+        let (start, names) = (Watch(datacenter), datacenter.keys.sorted())
+        for seed in seeds(1000, quickly: 100) {
+            var (watch, random) = (start, SplitMix64(seed: seed))
+            var steps: [(at: Double, name: String, verdict: Verdict, isDeploy: Bool)] = []
+            for name in names.shuffled(using: &random).prefix(.random(in: 3...30, using: &random)) {
+                let time = Double.random(in: 0..<(seed % 2 == 0 ? 5 : 300), using: &random)
+                steps += [
+                    (time, name, .suspected, false),
+                    (time + .random(in: 1..<600, using: &random), name, .trusted, false),
+                ]
+            }
+            // A group with a version of its own is replaced in batches, with or without goodbyes.
+            let group = groups[Int(seed % 4)]
+            let deployed = names.filter { $0.hasPrefix(group) }.shuffled(using: &random)
+            let (batch, away) = (Int.random(in: 1...12, using: &random), Double.random(in: 2..<40, using: &random))
+            for name in deployed { watch.labels[name]?["version"] = "old" }
+            watch.set(deployed, .trusted, at: 0)
+            for (index, name) in deployed.enumerated() {
+                let time = 1000 + Double(index / batch) * (away + 2)
+                steps += [(time, name, seed % 3 == 0 ? .left : .suspected, false), (time + away, name, .trusted, true)]
+            }
+            for step in steps.sorted(by: { $0.at < $1.at }) {
+                if step.isDeploy { watch.labels[step.name]?["version"] = "new" }
+                watch.set([step.name], step.verdict, at: step.at)
+            }
+            watch.run(to: 9999)
+            #expect(watch.opened.allSatisfy { $0.kind == .node } && watch.tracker.open.isEmpty, "seed \(seed)")
+        }
+    }
+}

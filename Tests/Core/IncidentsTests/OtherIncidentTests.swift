@@ -1,0 +1,122 @@
+import Incidents
+import PhiAccrual
+import Testing
+
+@Suite struct `The incident of a group` {
+    var watch = Watch(unlabelled("api", 3)) { $0.minTrusted = ["api": 3] }
+    let all = ["api/api-1", "api/api-2", "api/api-3"]
+
+    @Test mutating func `counts goodbyes, but not a quick restart`() {
+        watch.set([all[0]], .left, at: 20)
+        watch.set([all[0]], .trusted, at: 25)
+        watch.set(all, .left, at: 100, apart: 1)
+        watch.set(all, .trusted, at: 200, apart: 1)
+        watch.run(to: 999)
+        #expect(watch.lines == ["110 opened: api has 0 of 3 nodes", "202 closed: api has 3 nodes again"])
+        #expect(watch.opened.first?.nodes.sorted() == all)
+    }
+
+    @Test func `opens for a group that never came, and waits for nodes that are learning`() {
+        var watch = Watch([:]) { $0.minTrusted = ["api": 1, "slow": 1] }
+        watch.set(["slow/a"], .learning, at: 1)
+        watch.set(["slow/a"], .trusted, at: 40)
+        watch.run(to: 100)
+        _ = watch.change { $0.minTrusted = [:] }
+        watch.run(to: 999)
+        #expect(watch.messages.map(\.at) == [10, 100] && watch.lines.first == "10 opened: api has 0 of 1 node")
+        #expect(watch.tracker.recentlyClosed.map(\.endReason) == [.reconfigured])
+    }
+
+    @Test mutating func `is silenced while pauses cover what is missing`() {
+        watch.pause([all[0]], at: 20, for: 9999)
+        watch.set([all[0]], .left, at: 21)
+        watch.set([all[1]], .left, at: 100)
+        watch.run(to: 999)
+        #expect(watch.messages.map(\.at) == [31, 100] && watch.messages.map(\.incident.isSilenced) == [true, false])
+    }
+}
+
+@Suite struct `An unstable node` {
+    var watch = Watch(unlabelled("web", 20))
+
+    @Test mutating func `is one incident for a whole crash loop`() {
+        for time in stride(from: 0.0, to: 3600, by: 1.5) { watch.notice("restarted", about: "web/web-5", at: time) }
+        watch.run(to: 9999)
+        #expect(
+            watch.lines == [
+                "16 opened: web/web-5 restarted 11 times in 15 s", "3658.5 closed: web/web-5 is stable again",
+            ])
+    }
+
+    @Test mutating func `is not one that restarts now and then`() {
+        for time in stride(from: 0.0, to: 3600, by: 80) { watch.notice("restarted", about: "web/web-5", at: time) }
+        #expect(watch.messages.isEmpty)
+    }
+
+    @Test mutating func `stops paging for each flap, but pages when it stays down`() {
+        for time in stride(from: 0.0, to: 3600, by: 40) {
+            watch.set(["web/web-1"], .suspected, at: time)
+            watch.set(["web/web-1"], .trusted, at: time + 15)
+        }
+        #expect(watch.opened.count == 6 && watch.lines.last == "185 opened: web/web-1 was suspected 5 times in 160 s")
+        watch.set(["web/web-1"], .suspected, at: 3600)
+        watch.run(to: 9999)
+        #expect(watch.tracker.open.map(\.kind) == [.node] && watch.messages.last?.incident.endReason == .merged)
+    }
+
+    @Test mutating func `shares an incident with many of its group`() {
+        for time in stride(from: 0.0, to: 100, by: 2) {
+            for name in watch.labels.keys.sorted() { watch.notice("restarted", about: name, at: time) }
+        }
+        watch.run(to: 999)
+        #expect(watch.messages.count == 2)
+        #expect(watch.lines.first == "18 opened: 20 nodes of group web restart or flap again and again")
+    }
+}
+
+@Suite struct `A blind observer` {
+    var watch = Watch(unlabelled("web", 20))
+
+    mutating func hold(_ code: String, at time: Double) {
+        watch.notice(code, at: time) { ($0.kind, $0.group) = (.hold, "web") }
+    }
+
+    @Test mutating func `reports only a long hold, until its nodes have an incident`() {
+        hold("begins", at: 0)
+        hold("released", at: 30)
+        hold("begins", at: 100)
+        hold("expired", at: 400)
+        watch.set(watch.labels.keys.sorted(), .suspected, at: 400)
+        watch.run(to: 999)
+        #expect(
+            watch.messages.map { "\($0.at.notation) \($0.incident.kind)" } == ["140 blind", "410 domain", "415 blind"])
+    }
+
+    @Test mutating func `reports a lost store at once, and an overload later, until the next start`() {
+        watch.notice("overloaded", at: 0)
+        watch.notice("state-store-lost", at: 1) { $0.explanation = "Persistence disabled: the disk is full." }
+        watch.notice("detector-started", at: 100)
+        watch.run(to: 999)
+        #expect(watch.messages.map(\.at) == [1, 40, 100, 100])
+        #expect(watch.lines.first == "1 opened: Persistence disabled: the disk is full")
+    }
+
+    @Test mutating func `learns from a beacon what it missed`() {
+        hold("begins", at: 0)
+        watch.run(to: 100)
+        var beacon = Beacon(epoch: 1, sequence: 1, levels: [:])
+        (beacon.holds, beacon.listening) = ([], .stalled)
+        watch.tracker.apply(beacon, at: watch.now)
+        watch.run(to: 999)
+        #expect(watch.tracker.open.map(\.subject) == ["stalled"] && watch.messages.count == 3)
+    }
+
+    @Test(arguments: [true, false]) mutating func `stays so over a restart only if it says it again`(says: Bool) throws
+    {
+        watch.tracker.setBlind(.source("a"), "No beacons from a", at: watch.now)
+        try watch.restart(at: 100)
+        if says { watch.tracker.setBlind(.source("a"), "No beacons from a", at: watch.now) }
+        watch.run(to: 999)
+        #expect(watch.messages.map(\.at) == (says ? [10] : [10, 110]))
+    }
+}
