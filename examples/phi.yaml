@@ -12,13 +12,13 @@ security: {key: keys/detector.key, roles: keys/roles}
 
 # How certain is certain enough, for whom: the least certain first.
 levels:
-  suspect: mistakes=1/7d,within=10s  # stop sending requests there
-  evict: mistakes=1/365d  # put another one in its place
+  suspect: price=10000,initially=1/1000hb,after=3.2x,within=10s  # stop sending requests there
+  evict: timeout=1m  # put another one in its place
 
 groups:
   edge:
     # Behind mobile links: rather late than wrong.
-    levels: {suspect: mistakes=1/30d}
+    levels: {suspect: 'price=100000,after=5x'}
     # Suspected if they are not heard at all.
     expect: [edge-1, edge-2]
 

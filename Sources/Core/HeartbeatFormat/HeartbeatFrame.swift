@@ -14,7 +14,7 @@ package enum HeartbeatFrame {
     package static let maximumSize = 1024
 
     /// A longer announced interval counts as unknown.
-    private static let longestInterval: Float = 86_400  // s
+    package static let longestInterval: Float = 366 * 86_400  // s
 
     private static let leaving: UInt8 = 1
     private static let longForm: UInt8 = 2
@@ -39,7 +39,7 @@ package enum HeartbeatFrame {
 
         let seconds = Float(bitPattern: load(bytes, 12, as: UInt32.self))
         guard seconds >= 0, seconds.isFinite else { throw .badInterval }  // NaN fails the comparison
-        // A sender that counts in other units would be trusted for days after its first heartbeat.
+        // A sender that counts in other units would be trusted for years after its first heartbeat.
         let interval = seconds > longestInterval ? 0 : Int64(saturating: Double(seconds) * 1e9)
         let sent = Int64(bitPattern: load(bytes, 24, as: UInt64.self))  // 0 from a sender that does not report it
         var heartbeat = Heartbeat(

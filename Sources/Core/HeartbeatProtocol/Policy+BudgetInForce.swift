@@ -1,18 +1,25 @@
 import PhiAccrual
 
 extension Policy {
-    /// The budget of mistakes in force, such as `1/1000hb`; nil for policies without a budget.
+    /// The budget of mistakes in force, such as `1/1000hb`; nil if there is none.
     /// - Parameter provisional: The budget of a young node, while it is in force.
     package func budgetInForce(_ provisional: ProvisionalBudget?) -> String? {
-        guard case .mistakes(let budget) = rule else { return nil }
-        return provisional.map { "\($0.rate)" } ?? "\(budget.rate)"
+        if let provisional { return "\(provisional.rate)" }
+        return if case .mistakes(let budget) = rule { "\(budget.rate)" } else { nil }
     }
 
     /// A sentence about the budget of a young node; nil for policies without a budget.
     package func schedule(of provisional: ProvisionalBudget) -> String? {
-        guard case .mistakes(let budget) = rule else { return nil }
+        let later: String
+        switch rule {
+        case .mistakes(let budget): later = "\(budget.rate)"
+        case .price(let price, _): later = "\(Policy.price(price))"
+        case .phi, .timeout: return nil
+        }
+        // No node sends that many.
+        guard provisional.heartbeats < 1_000_000_000_000 else { return "Budget in force: \(provisional.rate)." }
         let heartbeats = counted(provisional.heartbeats.roughly, "heartbeat")
-        return "Budget in force: \(provisional.rate) for now; \(budget.rate) after about \(heartbeats)."
+        return "Budget in force: \(provisional.rate) for now; \(later) after about \(heartbeats)."
     }
 }
 

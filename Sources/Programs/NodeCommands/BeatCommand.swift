@@ -123,6 +123,10 @@ package struct BeatCommand: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
+        if let every, Float(every.nanoseconds.seconds) > HeartbeatFrame.longestInterval {
+            Console.note(
+                "--every is longer than a year: a detector ignores it, and learns the interval from the heartbeats")
+        }
         if lines { return try await runLines() }
         if let program { return try await run(program) }
         let signals = await trapStopSignals()

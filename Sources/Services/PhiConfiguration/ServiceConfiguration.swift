@@ -29,12 +29,9 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var expected: [NodeIdentity] = []
     /// Planned absences that repeat.
     package var maintenance: [MaintenanceWindow] = []
-    /// How long an expected node may take until its first heartbeat.
-    package var joinWithin: Duration = .seconds(60)
     /// The interval of nodes that announce none; nil if unknown.
     package var interval: Duration?
-    /// Time from the suspicion at the last level until a silent node is forgotten.
-    package var retention: Duration = .seconds(86_400)
+    package var stated = StatedTimes()
     package var suspicion = Suspicion()
     /// What groups have instead of the settings above, by name.
     package var groups: [String: GroupSettings] = [:]
@@ -54,6 +51,16 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var logLevel = LogLevel.info
 
     package var levels: [Level] { policies.levels }
+
+    /// Times whose defaults stretch with a node's interval; nil for the default.
+    package struct StatedTimes: Hashable, Sendable {
+        package var joinWithin: Duration?
+        package var retention: Duration?
+    }
+    /// How long an expected node may take until its first heartbeat, without regard to its interval.
+    package var joinWithin: Duration { stated.joinWithin ?? .seconds(60) }
+    /// Time from the suspicion at the last level until a silent node is forgotten, without regard to its interval.
+    package var retention: Duration { stated.retention ?? .seconds(86_400) }
 
     /// What delays, hastens, and ends a suspicion, beside its policy.
     package struct Suspicion: Hashable, Sendable {

@@ -114,7 +114,7 @@ import Testing
             HeartbeatFrame.encode(Heartbeat(key: .named("a"), sequence: 0, announcedInterval: interval)))
         #expect(abs(Double(read.heartbeat.announcedInterval - interval)) <= Double(interval) * 6e-8 + 0.5)
     }
-    @Test func `announce any interval of up to a day; a longer one is unknown`() throws {
+    @Test func `announce any interval of up to a year; a longer one is unknown`() throws {
         func interval(_ seconds: Float) throws -> Int64 {
             let bits = withUnsafeBytes(of: seconds.bitPattern.littleEndian) { Array($0) }
             return try ReadHeartbeat(GoldenFrames.compact.replacing(12, with: bits)).heartbeat.announcedInterval
@@ -123,8 +123,8 @@ import Testing
         #expect(try interval(-0.0) == 0)
         #expect(try interval(.leastNonzeroMagnitude) == 0)
         #expect(try interval(1e-9) == 1)
-        #expect(try interval(86_400) == .days(1))
-        #expect(try interval(Float(86_400).nextUp) == 0)
+        #expect(try interval(366 * 86_400) == .days(366))
+        #expect(try interval(Float(366 * 86_400).nextUp) == 0)
         #expect(try interval(.greatestFiniteMagnitude) == 0)
         #expect(Heartbeat(key: .named("a"), sequence: 0, announcedInterval: -5).announcedInterval == 0)
     }

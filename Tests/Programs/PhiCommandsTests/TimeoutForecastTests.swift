@@ -19,8 +19,8 @@ import Testing
             on: .quiet,
             after: [1, 100, 10_000]
         ).timeouts.map { $0[0] }
-        #expect(timeouts[0] < 6.6 && timeouts[1] < 3.4 && timeouts[2] < 1.7)
-        #expect(timeouts == timeouts.sorted(by: >))
+        #expect(timeouts[0] < 6.6 && timeouts[1] < 3.4 && timeouts[2] < 3.3)
+        #expect(timeouts[0] > timeouts[1] && abs(timeouts[1] - timeouts[2]) < 0.01)
 
         let sentences = configuration.timeoutForecast
         #expect(sentences.count == 1)

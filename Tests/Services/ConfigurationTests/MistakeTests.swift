@@ -60,8 +60,9 @@ import Testing
             "prose",
             #"phi.yaml:1: the configuration must be a mapping from keys to values, such as 'retention: 24h', found "prose""#
         ),
-        Mistake("retention: [1h]", "phi.yaml:1: retention must be a duration such as 24h, found a list"),
-        Mistake("join_within: {a: b}", "phi.yaml:1: join_within must be a duration such as 24h, found a mapping"),
+        Mistake("retention: [1h]", "phi.yaml:1: retention must be a duration such as 24h, or auto, found a list"),
+        Mistake(
+            "join_within: {a: b}", "phi.yaml:1: join_within must be a duration such as 24h, or auto, found a mapping"),
         Mistake("detector: [adaptive]", "phi.yaml:1: detector must be a detector such as adaptive, found a list"),
         Mistake(
             "profile: [wifi]",

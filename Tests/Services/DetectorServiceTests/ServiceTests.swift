@@ -117,7 +117,7 @@ import ZeroMQ
     }
 
     @Test func `forgets a node after a long silence, and announces it again when it comes back`() throws {
-        let stage = try Stage { $0.statedRetention = .milliseconds(300) }
+        let stage = try Stage { $0.stated.retention = .milliseconds(300) }
         var audience = try stage.audience()
         for _ in 0..<2 {
             let publisher = try stage.publisher("edge-1")

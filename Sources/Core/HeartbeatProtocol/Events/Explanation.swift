@@ -23,6 +23,8 @@ enum Explanation {
         case .forgotten where evidence.cause == .displaced:
             return "Node removed to make room for a new one, because the detector has reached its limit of nodes. "
                 + "No heartbeat arrived in the last \(silence)."
+        case .forgotten where evidence.cause == .retention:
+            return "Node removed at the end of its retention. No heartbeat arrived in the last \(silence)."
         // The reason may be a request, also for a live node. After a restart the silence starts at the restart.
         case .forgotten: return "Node removed. No heartbeat arrived in the last \(silence)."
         case .suspected where evidence.cause == .failureReported:
@@ -140,6 +142,7 @@ enum Explanation {
             return
                 "Not heard by its first deadline, which applies until policy \(policy) (\(origin)) has a timeout for it."
         }
+        if case .timeout = policy.rule { return "Timeout \(timeout) exceeded: \(policy) (\(origin))." }
         let samples = transition.evidence.samples
         let basis = samples > 0 ? counted(samples, "gap") : "the announced interval"
         guard transition.evidence.timeoutBasis != .maximum else {

@@ -54,7 +54,8 @@ extension AdaptiveModel {
         timestampUncertainty: Int64, hasBacklog: Bool, in group: inout GroupState
     ) {
         if arrival == nil { join(group.tables) }
-        guard isExpecting, !thresholds.isEmpty else { return }
+        guard isExpecting else { return Self.setTimeoutsWithoutInterval(thresholds, &levelStates) }
+        guard !thresholds.isEmpty else { return }
         // Mistakes during an interval change are no evidence about the predictions.
         if let arrival, !isWithheld { account(arrival, thresholds, &levelStates, in: &group) }
         // Without an observation there is nothing new to base a choice on. After an overload this applies to every
@@ -74,11 +75,29 @@ extension AdaptiveModel {
         }
     }
 
-    /// Whether a level that needs a choice has none. Thresholds of φ need none.
+    /// Only a plain timeout needs no interval. The levels beside it keep their order.
+    @inline(never) private static func setTimeoutsWithoutInterval(
+        _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<LevelState>
+    ) {
+        guard thresholds.contains(where: { $0.timeoutWithoutInterval != nil }) else { return }
+        var (before, later) = (Int64(0), Int64.max)
+        for level in thresholds.indices.reversed() {
+            later =
+                thresholds[level].timeoutWithoutInterval
+                ?? min(later, Detector<Self>.timeoutWithoutInterval << Int64(level))
+            levelStates[level].timeout = later
+        }
+        for level in thresholds.indices {
+            before = max(levelStates[level].timeout ?? 0, thresholds[level].isOrdered ? before : 0)
+            levelStates[level].timeout = before
+        }
+    }
+
+    /// Whether a level that needs a choice has none.
     private static func lacksChoice(
         _ thresholds: Span<Threshold>, _ levelStates: borrowing MutableSpan<LevelState>
     ) -> Bool {
-        for level in thresholds.indices where !thresholds[level].isPhi {
+        for level in thresholds.indices where thresholds[level].needsChoice {
             if levelStates[level].timeout == nil || levelStates[level].choice.isInitial { return true }
         }
         return false
@@ -102,13 +121,17 @@ extension AdaptiveModel {
         let isYoung = rule.isOrdered ? before.isFirstYoung : state.controller.isYoung
         let maximum = maximumTimeout(under: rule, previous: before.maximum)
         var minimum = rule.minimum(unit: interval, isYoung: isYoung, hasGap: hasGap)
-        if !rule.isPrice { minimum = max(minimum, batchTimeout) }
+        if rule.coversBatches { minimum = max(minimum, batchTimeout) }
         if rule.isOrdered {
-            minimum = max(minimum, isYoung ? before.timeout.addingSaturated(before.timeout) : before.timeout)
+            let isDoubled = isYoung || batchPeriod > 0
+            minimum = max(minimum, isDoubled ? before.timeout.addingSaturated(before.timeout) : before.timeout)
         }
         var (chosen, family) = (Int64.max, Family.bursts)
         if case .phi(let phi) = rule.rule {
             chosen = timeout(until: phi, &state.lateness, upTo: maximum)
+        } else if case .timeout = rule.rule {
+            (state.timeout, state.basis, before.timeout, before.maximum) = (maximum, .rule, maximum, maximum)
+            return
         } else {
             family = state.choice.family
             chosen = timeout(state.choice)
@@ -144,7 +167,7 @@ extension AdaptiveModel {
         in group: inout GroupState
     ) {
         for level in thresholds.indices {
-            guard case .mistakes = thresholds[level].rule else { continue }
+            guard thresholds[level].isBudget || levelStates[level].controller.isYoung else { continue }
             // Predictions apply to the choice's own timeout and exclude outages that no choice avoids.
             // These are two conditions because one condition with `&&` would be a closure, which copies the model.
             switch levelStates[level].basis {
@@ -160,30 +183,48 @@ extension AdaptiveModel {
     @inline(never) private mutating func choose(
         _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<LevelState>, _ group: borrowing GroupState
     ) {
-        guard thresholds.contains(where: { !$0.isPhi }), hasCandidates(group) else { return }
+        guard thresholds.contains(where: { $0.needsChoice }), hasCandidates(group) else { return }
         let candidates = candidates(group)
         var maximum: Int64 = 0
         for level in thresholds.indices {
             maximum = maximumTimeout(under: thresholds[level], previous: maximum)
             switch thresholds[level].rule {
-            case .phi: break
-            case .price(let price): levelStates[level].choice = candidates.minimumCost(at: Float(price))
+            case .phi, .timeout: break
+            case .price(let price, _):
+                levelStates[level].choice = choice(
+                    at: price, from: candidates, thresholds[level], &levelStates[level].controller, level, group)
             case .mistakes(let budget):
                 levelStates[level].choice = levelStates[level].controller.choose(
-                    from: candidates, controlled(budget, thresholds[level], maximum, group),
+                    from: candidates, controlled(budget.rate, thresholds[level], maximum, group),
                     heartbeats: heartbeatsSinceChoice, samples: UInt32(clamping: samples),
                     group: group.mistakes[min(7, level)])
             }
         }
     }
 
+    /// A young node follows its budget until that allows one mistake in as many heartbeats as the price has intervals.
+    private func choice(
+        at price: Double, from candidates: borrowing TimeoutCandidates, _ rule: TimeoutRule,
+        _ controller: inout BudgetController, _ level: Int, _ group: borrowing GroupState
+    ) -> TimeoutChoice {
+        let budget = controller.isYoung ? controlled(.perHeartbeat(1 / price), rule, .max, group) : nil
+        guard let budget, controller.staysYoung(under: budget) else { return candidates.minimumCost(at: Float(price)) }
+        let choice = controller.choose(
+            from: candidates, budget, heartbeats: heartbeatsSinceChoice, samples: UInt32(clamping: samples),
+            group: group.mistakes[min(7, level)])
+        return candidates.shortened(choice, to: Self.longestOfYoung)
+    }
+    /// The longest timeout that the budget of a young node gives beside a price, in intervals. A budget would wait at any cost.
+    private static let longestOfYoung: Float = 15
+
     private func controlled(
-        _ budget: MistakeBudget, _ rule: TimeoutRule, _ maximum: Int64, _ group: borrowing GroupState
+        _ rate: MistakeBudget.Rate, _ rule: TimeoutRule, _ maximum: Int64, _ group: borrowing GroupState
     ) -> BudgetController.Budget {
         BudgetController.Budget(
-            stated: Float(budget.rate.perHeartbeat(interval: expectedInterval)),
+            stated: Float(rate.perHeartbeat(interval: expectedInterval)),
             initially: rule.initially.map { Float($0.perHeartbeat(interval: expectedInterval)) },
-            evidence: evidence(group), limit: maximum == .max ? .infinity : inIntervals(maximum))
+            evidence: evidence(group), limit: maximum == .max ? .infinity : inIntervals(maximum),
+            isPromised: rule.isBudget)
     }
 
     package func timeout(until threshold: Threshold, in levelState: LevelState) -> Int64? { levelState.timeout }
@@ -198,27 +239,25 @@ extension AdaptiveModel {
     ) -> BudgetShortfall? {
         guard case .mistakes(let budget) = threshold.rule, isExpecting, hasCandidates(group) else { return nil }
         return levelState.controller.shortfall(
-            from: candidates(group), controlled(budget, threshold, maximum ?? .max, group),
+            from: candidates(group), controlled(budget.rate, threshold, maximum ?? .max, group),
             group: group.mistakes[min(7, level)],
             unit: Double(interval))
     }
 
     package func provisionalBudget(of threshold: Threshold, in levelState: LevelState) -> ProvisionalBudget? {
-        guard case .mistakes(let budget) = threshold.rule, let inForce = levelState.controller.budgetOfYoung else {
-            return nil
+        guard isExpecting, let inForce = levelState.controller.budgetOfYoung else { return nil }
+        let stated: Double
+        switch threshold.rule {
+        case .mistakes(let budget): stated = budget.rate.perHeartbeat(interval: expectedInterval)
+        case .price(let price, _): stated = 1 / price
+        case .phi, .timeout: return nil
         }
-        let stated = budget.rate.perHeartbeat(interval: expectedInterval)
         return ProvisionalBudget(
             // Before the first choice, the controller has not computed the budget yet.
             mistakesPerHeartbeat: min(
                 Double(inForce), threshold.initially?.perHeartbeat(interval: expectedInterval) ?? 1),
             heartbeats: Int64(saturating: 1 / (Double(BudgetController.heartbeatsPerEvidence) * stated)))
     }
-}
-
-extension TimeoutRule {
-    fileprivate var isPhi: Bool { if case .phi = rule { true } else { false } }
-    fileprivate var isPrice: Bool { if case .price = rule { true } else { false } }
 }
 
 extension Span {

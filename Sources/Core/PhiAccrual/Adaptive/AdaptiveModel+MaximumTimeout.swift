@@ -10,6 +10,9 @@ extension AdaptiveModel {
 
     /// - Parameter previous: The maximum of the level before; 0 without one.
     @inline(__always) func maximumTimeout(under rule: TimeoutRule, previous: Int64) -> Int64 {
-        rule.maximum(unit: interval, previous: previous, hasGap: hasGap, batch: batchTimeout)
+        let batch = batchTimeout
+        return rule.maximum(
+            unit: interval, previous: previous, hasGap: hasGap,
+            batch: rule.isOrdered ? batch.addingSaturated(batch) : batch)
     }
 }

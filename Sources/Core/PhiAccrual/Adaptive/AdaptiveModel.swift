@@ -20,9 +20,13 @@ package struct AdaptiveModel: ArrivalModel {
     }
     package static let usesPolicy = true
 
-    // Times are in nanoseconds.
+    // Times are in nanoseconds. The order leaves no padding.
     private var tables = LatenessHistograms()
+    private var drift = SequenceDrift()
+    /// The interval that was assumed before the first gap, while it counts in the average; 0 if none does.
+    private var assumedInterval = ShortFloat.zero
     private var intervalChange = IntervalChangeDetector()
+    private(set) var heartbeatsSinceChoice: UInt8 = 0
     /// The interval in which lateness is counted. It is frozen after `unitGaps` gaps: a unit that moves blurs every
     /// bucket.
     private var unit: Float = 0
@@ -31,21 +35,28 @@ package struct AdaptiveModel: ArrivalModel {
     private var deviation: Float = 0
     /// Moving mean of the time by which gaps exceed the unit. It is large during a burst of lateness.
     private var excess: Float = 0
+    private var observed: UInt32 = 0
     // `deviation` and `excess` as they were before a possible interval change began.
     private var deviationBefore = ShortFloat.zero
     private var excessBefore = ShortFloat.zero
-    /// The interval that was assumed before the first gap, while it counts in the average; 0 if none does.
-    private var assumedInterval = ShortFloat.zero
-    private var observed: UInt32 = 0
-    private var drift = SequenceDrift()
     private var runs = DeliveryRuns()
-    private(set) var heartbeatsSinceChoice: UInt8 = 0
+    private var flags = Bits()
+
     /// Whether the unit changed since the last choice, or a level has none yet.
-    private(set) var needsChoice = false
+    private(set) var needsChoice: Bool {
+        get { flags[0] }
+        set { flags[0] = newValue }
+    }
     /// Whether the last gap may belong to an interval change, so that the model did not learn from it.
-    private(set) var isWithheld = false
+    private(set) var isWithheld: Bool {
+        get { flags[1] }
+        set { flags[1] = newValue }
+    }
     /// Whether any gap so far was two intervals or longer.
-    private(set) var hasLongGap = false
+    private(set) var hasLongGap: Bool {
+        get { flags[2] }
+        set { flags[2] = newValue }
+    }
 
     /// Number of gaps after which the unit is frozen. A unit that follows the node all the time makes timeouts much longer.
     private static let unitGaps: UInt32 = 64
@@ -73,13 +84,13 @@ package struct AdaptiveModel: ArrivalModel {
         drift.begin()
         intervalChange.end()
         if observed == 0, announcedInterval > 0 { assume(Float(announcedInterval)) }
-        runs.begin(interval: unit)
+        runs.begin()
     }
 
-    package mutating func skip(_ gap: Int64) {
+    package mutating func skip(_ arrival: Arrival) {
         drift.begin()
         intervalChange.end()
-        runs.skip(Float(gap), interval: unit)
+        if unit > 0, let batch = runs.skip(arrival, interval: unit), contradictsUnit(batch) { follow(batch) }
     }
 
     /// What was learned goes on in the new unit.
@@ -109,15 +120,16 @@ package struct AdaptiveModel: ArrivalModel {
         let gap = Double(arrival.gap)
         var isTogether = false
         if unit == 0 {
-            let isFirst = meanGap == 0
             meanGap += max(1, Float(gap))
             guard meanGap >= Self.shortestHistory else { return }
             setInterval(gap / Double(arrival.step), weight: 0)
-            if !isFirst { runs.beginBatches(interval: unit) }
+            runs.beginRun(afterFirstGap: arrival)
             join(group.tables)
         } else {
             if Float(gap) >= 2 * unit { hasLongGap = true }
-            isTogether = runs.observe(Float(gap), step: Float(arrival.step), interval: unit)
+            let delivery = runs.observe(arrival, interval: unit)
+            if runs.period > 0 { return observeInBatches(gap, delivery, in: &group.tables) }
+            isTogether = delivery == .together
             if isTogether {
                 isWithheld = runs.isIgnored
                 intervalChange.end()  // the silence before was no interval either
@@ -126,24 +138,63 @@ package struct AdaptiveModel: ArrivalModel {
             }
             guard !isWithheld else { return }
             tally(gap, in: &group.tables)
+            let least = isTogether ? min(meanGap, unit) : 0
             learnVolatility(Float(gap))
+            meanGap = max(meanGap, least)
         }
-        observed = observed == .max ? .max : observed + 1
+        count()
         drift.observe(
             gap: gap, step: arrival.step, count: observed, unit: unit, isAssumed: assumedInterval != .zero,
             isTogether: isTogether)
         if observed <= Self.unitGaps { learnUnit(&group.tables) }
+    }
+
+    @inline(__always) private mutating func count() {
+        observed = observed == .max ? .max : observed + 1
         if heartbeatsSinceChoice < .max { heartbeatsSinceChoice += 1 }
+    }
+
+    /// Between and within batches, no single gap says anything about the interval.
+    @inline(never) private mutating func observeInBatches(
+        _ gap: Double, _ delivery: DeliveryRuns.Delivery, in group: inout GroupHistograms
+    ) {
+        if case .afterBatch(let batch) = delivery, contradictsUnit(batch) {
+            if !(0.5...2).contains(batch.interval / unit) { forgetCounts(in: &group) }
+            follow(batch)
+        }
+        intervalChange.end()
+        isWithheld = runs.isIgnored
+        guard !isWithheld else { return }
+        tally(gap, in: &group)
+        learnVolatility(Float(gap))
+        meanGap = unit
+        count()
+    }
+
+    /// Whether the unit was learned from the gaps within batches. A few heartbeats that catch up say little against a long history.
+    private func contradictsUnit(_ batch: DeliveryRuns.Batch) -> Bool {
+        let (ratio, tolerance) = (batch.interval / unit, 1.1 + 1 / batch.heartbeats)
+        if Float(observed) <= Float(Self.unitGaps) + 3 * batch.heartbeats { return max(ratio, 1 / ratio) > tolerance }
+        return ratio > 1.25 * tolerance && batch.heartbeats >= Float(Self.gapsAgainstLonger)
+    }
+
+    private mutating func follow(_ batch: DeliveryRuns.Batch) {
+        setInterval(Double(min(Self.longestInterval, max(1, batch.interval))), weight: 16)
+        (assumedInterval, needsChoice) = (.zero, true)
+    }
+
+    /// What was counted so far was counted in a wrong unit.
+    private mutating func forgetCounts(in group: inout GroupHistograms) {
+        group.remove(tables)
+        tables = LatenessHistograms()
+        drift = SequenceDrift()
     }
 
     /// The unit follows the average interval until it is frozen. An assumed interval counts in it until then, or until
     /// enough similar gaps contradict it.
     private mutating func learnUnit(_ group: inout GroupHistograms) {
         if isUnitWrong {
-            // What was counted so far was counted in a wrong unit.
-            group.remove(tables)
-            tables = LatenessHistograms()
-            drift = SequenceDrift()
+            forgetCounts(in: &group)
             setInterval(Double(intervalChange.mean), weight: UInt16(intervalChange.fits))
             (deviation, excess, assumedInterval) = (group.deviation * unit, 0, .zero)
             (needsChoice, hasLongGap) = (true, false)
@@ -340,7 +391,7 @@ extension AdaptiveModel {
         writer.write(isWithheld)
         writer.write(assumedInterval.value)
         writer.write(hasLongGap)
-        writer.write(runs)
+        runs.write(to: &writer)
     }
     package init(_ parameters: Parameters, from reader: inout BinaryReader) throws(CorruptData) {
         tables = try reader.state()
@@ -364,6 +415,6 @@ extension AdaptiveModel {
         assumedInterval = ShortFloat(try reader.magnitude())
         hasLongGap = try reader.bool()
         guard reader.layout >= StateLayout.lives else { return }
-        runs = try reader.state()
+        runs = try DeliveryRuns(from: &reader, interval: unit)
     }
 }

@@ -16,6 +16,11 @@ struct MistakeRecord: Sendable {
         if expected + made > Self.memory { (expected, made) = (expected / 2, made / 2) }
     }
 
+    /// Whether enough mistakes were made to show that a predicted share of them exceeds a tolerated one.
+    func shows(moreThan tolerated: Float, ofPredicted predicted: Float) -> Bool {
+        made >= TimeoutCandidates.fewMistakes && predicted * made > tolerated * expected
+    }
+
     /// Ratio of actual to predicted mistakes, limited to 0.125 ... 8.
     /// - Parameter prior: The ratio assumed before there is data.
     func correction(prior: Float) -> Float {
@@ -83,6 +88,8 @@ struct BudgetController: Sendable {
         var evidence: Float
         /// Maximum timeout, in intervals.
         var limit: Float
+        /// Whether the user stated it, and must hear if it cannot be met.
+        var isPromised: Bool
     }
 
     /// The budget in force, in mistakes per heartbeat: the looser of the stated one and that of a young node.
@@ -98,6 +105,9 @@ struct BudgetController: Sendable {
         isYoung = initialBudget > budget.stated
         return max(initialBudget, budget.stated)
     }
+
+    /// Whether the budget of a young node is still looser than the stated one.
+    mutating func staysYoung(under budget: Budget) -> Bool { update(budget) > budget.stated }
 
     /// - Parameters:
     ///   - heartbeats: Number of heartbeats since the last choice.
@@ -116,7 +126,7 @@ struct BudgetController: Sendable {
         updatePrice(candidates, wanted: target * (1 + balance) / correction, samples: samples)
         let choice = affordable(from: candidates, target / correction)
         let isShort = isInfeasible(choice, candidates, target, correction, limit: budget.limit)
-        hysteresis.record(isShort, &agreeingHeartbeats, heartbeatsHeard)
+        if budget.isPromised { hysteresis.record(isShort, &agreeingHeartbeats, heartbeatsHeard) }
         return isYoung ? candidates.bounded(choice) : choice
     }
 
@@ -152,21 +162,23 @@ struct BudgetController: Sendable {
         }
     }
 
-    /// Checks, with hysteresis, whether the budget cannot be met. Only observed lateness can make a budget infeasible:
-    /// for a new node the prior alone predicts many mistakes.
+    /// Checks, with hysteresis, whether the budget cannot be met. Only mistakes that the node made can show that:
+    /// a prior, a profile, or a fitted tail predicts some on a perfect link.
     private mutating func isInfeasible(
         _ choice: TimeoutChoice, _ candidates: borrowing TimeoutCandidates, _ target: Float, _ correction: Float,
         limit: Float
     ) -> Bool {
         let tolerated = target * (hysteresis.wasShort ? 1.2 : 1.5)
+        var isProven = false
         isLimited = false
         if candidates.maxTimeout(of: choice) > limit {
             let limited = candidates.share(of: choice, limit: limit)
             predicted = limited.all
             balance = 0  // mistakes caused by the limit are not made good
             isLimited = limited.seen * correction > tolerated
+            isProven = isLimited && record.shows(moreThan: tolerated, ofPredicted: limited.all)
         }
-        return isLimited || candidates.outages > tolerated
+        return isProven || candidates.outages > tolerated
     }
 
     // MARK: What is published
@@ -186,12 +198,10 @@ struct BudgetController: Sendable {
         let price = candidates.lowestLogPrice(in: Self.logPrices, within: budget.stated / correction, near: logPrice)
         let choice = candidates.minimumCost(at: expf(price))
         let limited = candidates.share(of: choice, limit: budget.limit).seen * correction + candidates.outages
-        let isPossible =
-            candidates.outages <= budget.stated
-            && candidates.share(of: choice).seen * correction <= 1.5 * budget.stated
-        let needed = Double(candidates.maxTimeout(of: choice)) * unit
+        let isPossible = candidates.outages <= budget.stated
+        let needed = Double(max(budget.limit, candidates.maxTimeout(of: choice))) * unit
         return BudgetShortfall(
-            mistakesPerHeartbeat: Double(min(1, max(limited, .leastNormalMagnitude))),
+            mistakesPerHeartbeat: Double(min(1, max(limited, budget.stated))),
             possibleWithin: isPossible ? Int64(saturating: needed.rounded(.up)) : nil)
     }
 }

@@ -2,109 +2,200 @@ import BinaryCoding
 
 /// Recognises heartbeats that were stored on their way and delivered together.
 ///
-/// After a blocked path works again, everything that waited arrives in one run. The gaps within a run say nothing about the
-/// sender's interval. If the silences before two successive runs are alike, a gateway delivers in batches.
+/// After a blocked path works again, everything that waited arrives in one *run*, which lasts until the heartbeats are back on
+/// their schedule. The gaps within a run say nothing about the sender's interval. If a run lasts until a silence like the one
+/// before it, a gateway delivers in batches. That rule does not need the interval, which the first batch may have spoilt.
 struct DeliveryRuns: Sendable {
-    /// How much longer the present run may last, in nanoseconds; 0 without a run.
-    private var left = ShortFloat.zero
-    /// The silence before the present run, in nanoseconds; 0 if it is not known, or without a run. Between batches, the longest
-    /// of them.
+    enum Delivery: Equatable {
+        case alone
+        /// It waited with the heartbeat before it.
+        case together
+        /// It ends the silence after a batch.
+        case afterBatch(Batch)
+    }
+    struct Batch: Equatable {
+        /// The sender's interval as the batch shows it, in nanoseconds.
+        var interval: Float
+        var heartbeats: Float
+    }
+
+    // Times are in nanoseconds.
+    /// Time since the last silence, or since the schedule began.
+    private var duration: Float = 0
+    /// The silence before the present run; 0 without a run, or if it is not known.
     private var silence = ShortFloat.zero
+    /// The longest recent time from one batch to the next; 0 if heartbeats do not arrive in batches.
+    private var longest = ShortFloat.zero
+    /// Increase of the sequence number in the present run and the silence before it; `.max` if it is not known.
+    private var steps: UInt16 = 0
     private var flags = Flags()
 
     private struct Flags: OptionSet, Sendable {
         let rawValue: UInt8
         /// The present run has more than one heartbeat.
         static var hasMembers: Flags { Flags(rawValue: 1) }
-        /// The last two silences before runs were alike.
-        static var isBatched: Flags { Flags(rawValue: 2) }
-        /// The sender's interval is not known, and the time between batches counts as one.
-        static var isIntervalOfBatches: Flags { Flags(rawValue: 4) }
+        /// The schedule has just begun, and what was stored before may follow.
+        static var isFirst: Flags { Flags(rawValue: 2) }
+        /// What came before the silence may have been a batch, too.
+        static var followsShortRun: Flags { Flags(rawValue: 4) }
         /// The silence before the present run was learned.
         static var isLearned: Flags { Flags(rawValue: 8) }
-        static var all: Flags { [.hasMembers, .isBatched, .isIntervalOfBatches, .isLearned] }
+        static var all: Flags { [.hasMembers, .isFirst, .followsShortRun, .isLearned] }
     }
 
-    /// The longest run, in intervals and in nanoseconds, and the longest gap in one, in intervals.
-    private static let (longest, longestTime, gap): (Float, Float, Float) = (0.25, 500_000_000, 0.125)
+    /// The longest first run, in intervals and in nanoseconds, and the longest gap in one, in intervals. They are short, because
+    /// the announced interval may be wrong.
+    private static let (firstRun, firstRunTime, firstGap): (Float, Float, Float) = (0.25, 500_000_000, 0.125)
     /// The shortest silence before a run, in intervals.
     private static let shortestSilence: Float = 2.5
-    /// Relative difference below which two silences are alike.
-    private static let tolerance: Float = 0.25
+    /// The longest run: as a multiple of the silence before it, and in nanoseconds.
+    private static let (longestRun, longestTime): (Float, Float) = (4, 300_000_000_000)
+    /// The longest time that a gateway is assumed to need for each heartbeat, in nanoseconds.
+    private static let handover: Float = 200_000_000
+    /// Factor within which two silences are alike.
+    private static let alike: Float = 2
+    /// The shortest gap on the schedule, and the longest gap of heartbeats that waited together, in intervals.
+    private static let (regularGap, storedGap): (Float, Float) = (0.9, 0.75)
 
     /// The time between two batches, in nanoseconds; 0 if heartbeats do not arrive in batches.
-    @inline(__always) var period: Float { flags.contains(.isBatched) ? silence.value : 0 }
+    @inline(__always) var period: Float { longest.value }
 
     /// Whether nothing at all is to be learned from the heartbeats of the present run. After a silence that was learned, they count
     /// as the rest of a late arrival.
     var isIgnored: Bool { !flags.contains(.isLearned) }
 
-    /// The schedule begins anew, and what was stored before may follow.
-    mutating func begin(interval: Float) {
-        if !flags.contains(.isBatched) { silence = .zero }
-        beginRun(interval: interval)
+    /// The schedule begins anew, and what was stored before may follow. A run goes on, but some of its heartbeats were not seen.
+    mutating func begin() {
+        if silence == .zero {
+            (duration, flags) = (0, .isFirst)
+        } else {
+            (steps, flags) = (.max, flags.union(.hasMembers).subtracting(.isLearned))
+        }
     }
 
-    /// The first interval is known. It is the time between two batches, since several heartbeats arrived together before it.
-    mutating func beginBatches(interval: Float) {
-        flags.insert(.isIntervalOfBatches)
-        begin(interval: interval)
-    }
+    /// The gap that gave the first interval may have been the silence between two batches.
+    mutating func beginRun(afterFirstGap arrival: Arrival) { beginRun(after: Float(arrival.gap), step: arrival.step) }
 
     /// A silence was not learned. It may still be the time between two batches.
-    mutating func skip(_ gap: Float, interval: Float) {
-        guard !observe(gap, step: 1, interval: interval) else { return }
-        if silence == .zero { begin(interval: interval) }
+    /// - Returns: The batch that the silence follows, if any.
+    mutating func skip(_ arrival: Arrival, interval: Float) -> Batch? {
+        let delivery = observe(arrival, interval: interval)
+        guard delivery != .together else { return nil }
         flags.remove(.isLearned)
+        if silence == .zero { (duration, flags) = (0, .isFirst) }
+        return if case .afterBatch(let batch) = delivery { batch } else { nil }
     }
 
-    /// Returns whether a heartbeat was delivered together with the one before it.
-    ///
-    /// - Parameters:
-    ///   - gap: In nanoseconds.
-    ///   - step: Increase of the sequence number.
-    @inline(__always) mutating func observe(_ gap: Float, step: Float, interval: Float) -> Bool {
-        if left != .zero, gap <= left.value, gap < Self.gap * step * interval {
-            left = ShortFloat(left.value - gap)
-            flags.insert(.hasMembers)
-            return true
+    /// - Parameter interval: What the model takes for the sender's interval, in nanoseconds.
+    @inline(__always) mutating func observe(_ arrival: Arrival, interval: Float) -> Delivery {
+        let (gap, due) = (Float(arrival.gap), Float(arrival.step) * interval)
+        guard silence == .zero, !flags.contains(.isFirst), gap < Self.shortestSilence * due else {
+            return observeNearSilence(arrival, interval: interval)
         }
-        if gap >= Self.shortestSilence * step * interval || flags.contains(.isIntervalOfBatches) {
-            end(after: gap, interval: interval)
-        } else if left != .zero || silence != .zero {
-            self = DeliveryRuns()
-        }
-        return false
+        duration += gap
+        return .alone
     }
 
-    /// The run ended with a silence, and another may begin.
-    private mutating func end(after gap: Float, interval: Float) {
-        if flags.contains(.isIntervalOfBatches) {
-            guard flags.contains(.hasMembers), gap >= interval / 2 else { return self = DeliveryRuns() }
-            return beginRun(interval: interval)
+    @inline(never) private mutating func observeNearSilence(_ arrival: Arrival, interval: Float) -> Delivery {
+        let (gap, due) = (Float(arrival.gap), Float(arrival.step) * interval)
+        let isLong = gap >= Self.shortestSilence * due
+        guard silence != .zero else {
+            if isLong { beginRun(after: gap, step: arrival.step) } else { duration += gap }
+            if flags.contains(.isFirst), continuesFirstRun(arrival, interval: interval) { return .together }
+            flags.remove(.isFirst)
+            return .alone
         }
-        let isBatch =
-            flags.contains(.hasMembers) && abs(gap - silence.value) < Self.tolerance * silence.value
-        silence = ShortFloat(isBatch ? max(gap, silence.value) : gap)
-        flags = isBatch ? .isBatched : []
-        beginRun(interval: interval)
-        flags.insert(.isLearned)
+        let isOnSchedule = steps == .max || silence.value + duration < (Float(steps) + 1) * interval
+        let shortest = longest == .zero ? silence.value : min(silence.value, period)
+        if gap >= shortest / Self.alike || isLong && (isOnSchedule || gap >= Self.firstGap * shortest) {
+            return endRun(with: arrival, isLong: isLong, interval: interval)
+        }
+        duration += gap
+        if isOnSchedule && gap >= Self.regularGap * due || !isShort(beside: max(silence.value, period)) {
+            (silence, longest) = (.zero, .zero)
+            return .alone
+        }
+        steps = UInt16(clamping: Int64(steps).addingSaturated(arrival.step))
+        flags.insert(.hasMembers)
+        return gap < Self.storedGap * due ? .together : .alone
     }
 
-    private mutating func beginRun(interval: Float) {
-        left = ShortFloat(min(Self.longest * interval, Self.longestTime))
-        flags.subtract([.hasMembers, .isLearned])
+    private func isShort(beside silence: Float) -> Bool { duration <= min(Self.longestRun * silence, Self.longestTime) }
+
+    private func continuesFirstRun(_ arrival: Arrival, interval: Float) -> Bool {
+        let share = Float(arrival.gap) / (Float(arrival.step) * interval)
+        return share < Self.firstGap && duration <= min(Self.firstRun * interval, Self.firstRunTime)
+            || arrival.isCatchingUp && share < Self.storedGap && duration <= Self.longestTime
+    }
+
+    /// The run ended with a gap that may be the next silence.
+    private mutating func endRun(with arrival: Arrival, isLong: Bool, interval: Float) -> Delivery {
+        let gap = Float(arrival.gap)
+        let batch = batch(before: arrival, interval: interval)
+        if !flags.contains(.hasMembers) {
+            longest = .zero
+        } else if batch != nil {
+            // A single long silence fades within a few hundred batches.
+            let recent = max(silence.value, duration + gap)
+            longest = ShortFloat(max(recent, min(0.999 * period, 2 * Self.alike * recent)))
+        }
+        guard isLong || longest != .zero else {
+            (silence, duration) = (.zero, duration + gap)
+            return .alone
+        }
+        beginRun(after: gap, step: arrival.step)
+        return batch.map { .afterBatch($0) } ?? .alone
+    }
+
+    /// Nil if the run was no batch.
+    private func batch(before arrival: Arrival, interval: Float) -> Batch? {
+        let (gap, silence) = (Float(arrival.gap), silence.value)
+        // The silence before the first batch also has the time that a handover takes.
+        guard flags.contains(.hasMembers), gap <= Self.alike * silence, silence <= Self.alike * (duration + gap)
+        else { return nil }
+        let stated = arrival.announcedInterval > 0 ? arrival.announcedInterval : interval
+        guard steps < .max else {
+            return duration < silence / Self.longestRun ? Batch(interval: stated, heartbeats: gap / stated) : nil
+        }
+        let batch = Batch(interval: ((silence + gap) / 2 + duration) / Float(steps), heartbeats: Float(steps))
+        guard gap >= Self.shortestSilence * Float(arrival.step) * batch.interval else { return nil }
+        // A batch makes up for the silence. A sender that hangs again and again sends fewer heartbeats than it should.
+        if min(silence, gap) / 2 + duration <= Float(steps) * stated { return batch }
+        // How many that is, is not known of one that announces nothing and never was regular.
+        guard arrival.announcedInterval == 0, flags.contains(.followsShortRun) else { return nil }
+        return duration <= Float(steps) * Self.handover ? batch : nil
+    }
+
+    private mutating func beginRun(after gap: Float, step: Int64) {
+        flags = isShort(beside: gap) ? [.isLearned, .followsShortRun] : .isLearned
+        (silence, duration, steps) = (ShortFloat(gap), 0, UInt16(clamping: step))
     }
 }
 
-extension DeliveryRuns: BinaryCodable {
+// MARK: Stored state
+
+extension DeliveryRuns {
     func write(to writer: inout BinaryWriter) {
-        writer.write(left)
-        writer.write(silence)
+        writer.write(duration)
+        for time in [silence, longest] { writer.write(time) }
+        writer.write(steps)
         writer.write(flags.rawValue)
     }
-    init(from reader: inout BinaryReader) throws(CorruptData) {
-        (left, silence) = (try reader.state(), try reader.state())
+
+    /// - Parameter interval: The model's interval, in nanoseconds.
+    init(from reader: inout BinaryReader, interval: Float) throws(CorruptData) {
+        guard reader.layout >= StateLayout.countdowns else {
+            // The time left of a run, the silence before it, and flags: 2 for batches, 4 if the time between them is the interval.
+            let (_, last): (ShortFloat, ShortFloat) = (try reader.state(), try reader.state())
+            let kind = try reader.integer(UInt8.self, in: 0...15)
+            guard kind & 6 != 0 else { return }
+            longest = kind & 2 != 0 ? last : ShortFloat(interval)
+            (silence, steps, flags) = (longest, .max, [.hasMembers, .followsShortRun])
+            return
+        }
+        duration = try reader.magnitude()
+        (silence, longest) = (try reader.state(), try reader.state())
+        steps = try reader.integer()
         flags = Flags(rawValue: try reader.integer(in: 0...Flags.all.rawValue))
     }
 }

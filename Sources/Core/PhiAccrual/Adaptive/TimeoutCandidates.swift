@@ -18,13 +18,13 @@ struct TimeoutCandidates: ~Copyable {
     /// The greatest lateness that the node and its group saw, in intervals, rounded down to an edge; infinite while they have
     /// too few heartbeats for it to say something.
     private var greatestLateness = Float.infinity
-    /// The same share of the node's own heartbeats; 0 until there are `fewOutages` of them.
+    /// The same share of the node's own heartbeats; 0 until there are `fewMistakes` of them.
     private(set) var outages: Float = 0
 
     /// Number of vectors that hold the values at all edges of a family.
     private static let vectorCount = 12
-    /// Number of outages that are more than bad luck.
-    private static let fewOutages: Float = 3
+    /// Number of mistakes that are more than bad luck.
+    static let fewMistakes: Float = 3
     /// Number of heartbeats of which the greatest lateness is rarely exceeded by far.
     private static let telling: Float = 1000
     /// Number of heartbeats that each state borrows from all states of the family together.
@@ -63,7 +63,7 @@ struct TimeoutCandidates: ~Copyable {
             let beyond = pool.beyond / known
             unavoidable[family.rawValue] = family == .last ? beyond : min(beyond, unavoidable[0])
             if family == .last {
-                outages = pool.ownBeyond >= Self.fewOutages ? pool.ownBeyond / pool.totals[0].own : 0
+                outages = pool.ownBeyond >= Self.fewMistakes ? pool.ownBeyond / pool.totals[0].own : 0
                 if pool.seen >= Self.telling {
                     let edge = max(family.early, pool.longest - 1)
                     greatestLateness = Family.lastScale * LatenessBuckets.edge(edge, early: family.early)
@@ -309,7 +309,7 @@ struct TimeoutCandidates: ~Copyable {
     func bounded(_ choice: TimeoutChoice) -> TimeoutChoice { shortened(choice, to: 1 + max(1, 2 * greatestLateness)) }
 
     /// - Parameter longest: Maximum timeout, in intervals.
-    private func shortened(_ choice: TimeoutChoice, to longest: Float) -> TimeoutChoice {
+    func shortened(_ choice: TimeoutChoice, to longest: Float) -> TimeoutChoice {
         let timeouts = timeouts.span
         var shortened = choice
         for state in choice.family.states {

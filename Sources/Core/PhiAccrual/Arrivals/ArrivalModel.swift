@@ -6,10 +6,17 @@ package struct Arrival: Hashable, Sendable {
     package var gap: Int64
     /// Increase of the sequence number since then: 1 if nothing was lost, never below 1.
     package var step: Int64
+    /// The interval that the heartbeat announces, in nanoseconds; 0 if none.
+    package var announcedInterval: Float
+    /// Whether the sender's clock shows a much longer gap, so that the heartbeat before was delayed more than this one.
+    package var isCatchingUp: Bool
 
-    package init(gap: Int64, step: Int64) {
+    /// - Parameter sentGap: The gap by the sender's clock, in nanoseconds; nil if it states no times.
+    package init(gap: Int64, step: Int64, sentGap: Int64? = nil, announcedInterval: Int64 = 0) {
         self.gap = max(0, gap)
         self.step = max(1, step)
+        self.announcedInterval = Float(announcedInterval)
+        isCatchingUp = self.gap < (sentGap ?? 0) / 4 * 3
     }
 }
 
@@ -51,8 +58,7 @@ package protocol ArrivalModel: Sendable {
     mutating func begin(announcedInterval: Int64)
     mutating func observe(_ arrival: Arrival, in group: inout GroupState)
     /// Starts the schedule anew after a silence that had another cause than the node, and is not learned.
-    /// - Parameter gap: In nanoseconds.
-    mutating func skip(_ gap: Int64)
+    mutating func skip(_ arrival: Arrival)
     /// The sender announced another interval, this many times as long, with the heartbeat that was observed last.
     mutating func scaleInterval(by factor: Float)
     /// Updates all levels of the node at once, so that work they share is done once. Call it after each `begin`, after
@@ -179,7 +185,7 @@ extension BaselineModel {
     package mutating func observe(_ arrival: Arrival, in group: inout NoGroupState) { observe(arrival) }
     package mutating func scaleInterval(by factor: Float) {}
     package func isPhiSurelyBelowOne(after silence: Int64) -> Bool { false }
-    package mutating func skip(_ gap: Int64) { begin(announcedInterval: 0) }
+    package mutating func skip(_ arrival: Arrival) { begin(announcedInterval: 0) }
     package mutating func updateLevels(
         _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<NoLevelState>, after arrival: Arrival?,
         timestampUncertainty: Int64, hasBacklog: Bool, in group: inout NoGroupState

@@ -1,4 +1,4 @@
-/// Decides whether an arrival reveals a mistake (false suspicion). This is the one definition that every report uses.
+/// Decides whether an arrival came too late for its deadline. Comparisons and plans count each such silence as a mistake.
 ///
 /// A node is suspected from its deadline on, but not before the arrival that set that deadline. If the node is heard
 /// later than that, it was up, and the suspicion was a mistake. An arrival restores trust unless its own deadline has

@@ -96,7 +96,8 @@ package struct ThresholdSweep<Model: ArrivalModel>: Sendable {
         for (heartbeat, block) in zip(heartbeats, blocks) {
             let node = heartbeat.node
             let levels = node * thresholds.count..<(node + 1) * thresholds.count
-            if let arrival = heartbeat.arrival {
+            if var arrival = heartbeat.arrival {
+                arrival.announcedInterval = Float(announcedInterval)
                 if block != nil {
                     samples += 1
                     if recordsPhi, let phi = models[node].phi(after: arrival.gap) { phis.append(phi) }

@@ -90,6 +90,8 @@ package struct Evidence: Hashable, Sendable {
         case restored
         /// The node lost its place to a new one, because the detector had reached its limit of nodes.
         case displaced
+        /// The node was forgotten at the end of its retention.
+        case retention
 
         /// Whether a suspicion with this cause stands although the node said goodbye. Any other may only mean that the detector missed
         /// the goodbye.

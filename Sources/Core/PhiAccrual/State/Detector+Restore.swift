@@ -135,7 +135,7 @@ extension Detector {
 
     /// A restored node whose retention time is over is forgotten now, and not in the past.
     func startOfSilence(_ lastHeard: Int64, _ slot: Int) -> Int64 {
-        max(lastHeard, nodes[slot].lastArrival.subtractingSaturated(rules(slot).retention ?? .max))
+        max(lastHeard, nodes[slot].lastArrival.subtractingSaturated(retention(slot) ?? .max))
     }
 
     /// Gives a restored node its full time.

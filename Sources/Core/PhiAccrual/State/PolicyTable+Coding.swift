@@ -23,12 +23,15 @@ extension Policy: BinaryCodable {
     // Kinds 0 to 2 are a φ, a price, and a budget with at most a maximum timeout as a duration. Version 0.1.0 wrote them,
     // too. Added to them, 3 means that all bounds and the budget of young nodes follow.
     private static let extended: UInt8 = 3
+    /// A price with a budget of young nodes, followed by its bounds; and a plain timeout.
+    private static let (priceWithYouth, plainTimeout): (UInt8, UInt8) = (6, 7)
 
     /// What a budget has beside its rate in kind 2; nil if that kind cannot say it.
     private var plainMaximum: Int64?? {
         guard after == nil else { return .none }
         switch (rule, within) {
         case (.mistakes(let budget), _) where budget.initially != nil: return .none
+        case (.price(_, .some), _): return .none
         case (_, nil): return .some(nil)
         case (.mistakes, .time(let time)): return .some(time)
         default: return .none
@@ -42,9 +45,13 @@ extension Policy: BinaryCodable {
         case .phi(let phi):
             writer.write(0 + offset)
             writer.write(phi)
-        case .price(let price):
-            writer.write(1 + offset)
+        case .price(let price, let initially):
+            writer.write(initially == nil ? 1 + offset : Self.priceWithYouth)
             writer.write(price)
+            if let initially { writer.write(initially) }
+        case .timeout(let timeout):
+            writer.write(Self.plainTimeout)
+            writer.write(timeout)
         case .mistakes(let budget):
             writer.write(2 + offset)
             writer.write(budget.rate)
@@ -56,11 +63,17 @@ extension Policy: BinaryCodable {
         writer.write(within) { $0.write($1) }
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
-        let kind = try reader.integer(UInt8.self, in: 0...2 + Self.extended)
+        let kind = try reader.integer(UInt8.self, in: 0...Self.plainTimeout)
         let isExtended = kind >= Self.extended
-        switch kind % Self.extended {
-        case 0: self = .phi(try reader.double(in: .leastNonzeroMagnitude...Policy.maxPhi))
-        case 1: self = .price(try reader.double(in: .leastNonzeroMagnitude...Policy.maxPrice))
+        switch kind {
+        case 0, Self.extended: self = .phi(try reader.double(in: .leastNonzeroMagnitude...Policy.maxPhi))
+        case 1, 1 + Self.extended, Self.priceWithYouth:
+            let price = try reader.double(in: .leastNonzeroMagnitude...Policy.maxPrice)
+            self.init(.price(price, initially: kind == Self.priceWithYouth ? try reader.state() : nil))
+        case Self.plainTimeout:
+            self.init(.timeout(try reader.state()))
+            guard rule != .timeout(.never) else { throw CorruptData("a plain timeout has no end") }
+            return
         default:
             var budget = MistakeBudget(try reader.state())
             if isExtended {

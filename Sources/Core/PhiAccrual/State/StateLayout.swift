@@ -13,7 +13,8 @@ package enum StateLayout {
     static let initialBudgets: UInt32 = 3
     /// Version 4, of program version 0.2.0: lives and restarts of nodes, and what is known of their discarded heartbeats and held silences.
     package static let lives: UInt32 = 4
-    /// Version 5: how much of its time a silent node has used, what has spared it, and the rules for goodbyes and closed connections.
+    /// Version 5: how much of its time a silent node has used, what has spared it, the rules for goodbyes and closed connections,
+    /// batches of any spacing, prices with a budget of young nodes, and plain timeouts.
     static let countdowns: UInt32 = 5
     package static let current = countdowns
 

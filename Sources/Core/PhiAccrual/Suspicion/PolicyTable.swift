@@ -60,7 +60,7 @@ package struct PolicyTable: Hashable, Sendable {
     package func contradiction(within scope: PolicyScope) -> String? {
         var previous: (level: String, bound: TimeoutBound)?
         for level in levels.indices {
-            guard let within = effectivePolicy(within: scope, level: level).policy.within else { continue }
+            guard let within = effectivePolicy(within: scope, level: level).policy.bounds.within else { continue }
             if let previous, previous.bound.isAbove(within) == true {
                 return "within=\(previous.bound) of level \(previous.level) is longer than within=\(within) of level "
                     + "\(levels[level].name): the more certain level must not suspect a node earlier"

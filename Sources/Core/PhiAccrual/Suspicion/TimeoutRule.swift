@@ -23,12 +23,12 @@ package struct TimeoutRule: Hashable, Sendable {
     private init(_ policy: Policy, initially standard: MistakeBudget.Rate?, isOrdered: Bool) {
         rule = policy.rule
         self.isOrdered = isOrdered
-        if let after = policy.after { minimum = Limit(after) }
-        if let within = policy.within { maximum = Limit(within) }
-        if case .mistakes(let budget) = policy.rule {
-            initially = if let stated = budget.initially { stated.rate } else { standard }
-        } else {
-            initially = nil
+        if let after = policy.bounds.after { minimum = Limit(after) }
+        if let within = policy.bounds.within { maximum = Limit(within) }
+        switch policy.rule {
+        case .mistakes(let budget): initially = if let stated = budget.initially { stated.rate } else { standard }
+        case .price(_, let stated): initially = stated
+        case .phi, .timeout: initially = nil
         }
     }
 
@@ -55,7 +55,7 @@ package struct TimeoutRule: Hashable, Sendable {
         var next = Limit(.intervals(2 * lastMaximum))
         var stated = Limit.never
         for level in policies.indices.reversed() {
-            if policies[level].within == nil {
+            if policies[level].bounds.within == nil {
                 rules[level].maximum = next.half
                 rules[level].shortestMaximum = shortestDefaultMaximum
                 rules[level].laterMaximum = stated
@@ -72,7 +72,7 @@ package struct TimeoutRule: Hashable, Sendable {
     package static func completePolicies(_ policies: [Policy]) -> [Policy] {
         zip(policies, rules(of: policies)).map { policy, rule in
             var policy = policy
-            if policy.within == nil {
+            if policy.bounds.within == nil {
                 let maximum = rule.maximum.notation
                 policy.within = policy.after.flatMap { $0.isAbove(maximum) == true ? $0 : nil } ?? maximum
             }
@@ -85,6 +85,22 @@ package struct TimeoutRule: Hashable, Sendable {
     }
 
     // MARK: Computing
+
+    /// Whether the timeout comes from a `TimeoutChoice`.
+    @inline(__always) var needsChoice: Bool {
+        switch rule {
+        case .price, .mistakes: true
+        case .phi, .timeout: false
+        }
+    }
+
+    @inline(__always) var isBudget: Bool { if case .mistakes = rule { true } else { false } }
+
+    /// Whether the timeout covers the time between two batches. A price without a minimum decides that by itself.
+    @inline(__always) var coversBatches: Bool { if case .price = rule { minimum != .none } else { true } }
+
+    /// The timeout of a node whose interval is not known, in nanoseconds; nil if it depends on the interval.
+    var timeoutWithoutInterval: Int64? { if case .timeout(.time(let time)) = rule { time } else { nil } }
 
     /// The maximum timeout in nanoseconds.
     /// - Parameters:

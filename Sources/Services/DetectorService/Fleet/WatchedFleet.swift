@@ -78,7 +78,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     /// - Parameter time: Nil for the `join_within` of its group.
     mutating func expect(_ identity: NodeIdentity, within time: Duration? = nil, at now: Instant) {
-        let time = time ?? .nanoseconds(detector.configuration.rules[identity.group].joinWithin ?? .max)
+        let rules = detector.configuration.rules[identity.group]
+        let time = time ?? .nanoseconds(rules.joinWithin(forInterval: nil) ?? .max)
         let key = NodeKey(of: identity)
         let wasNamed = detector.hasName(key)
         apply(.expectation(identity, key, until: now + time, at: now))

@@ -157,7 +157,7 @@ extension ConfigurationKey {
                 "--level", "NAME=POLICY",
                 help: """
                     NAME=POLICY: a level of suspicion and its policy (repeatable, the least certain level first; \
-                    default suspect=mistakes=1/1d and evict=mistakes=1/365d, or suspect=phi=8 for baseline \
+                    default suspect=\(Level.standard[0].policy) and evict=\(Level.standard[1].policy), or suspect=phi=8 for baseline \
                     detectors).
                     """, example: "suspect=mistakes=1/7d")
         ],
@@ -167,33 +167,38 @@ extension ConfigurationKey {
             policy.
             """,
         default: """
-            `suspect: mistakes=1/1d`, `evict: mistakes=1/365d`; for baseline detectors `suspect: phi=8`, or the \
+            `suspect: \(Level.standard[0].policy)`, `evict: \(Level.standard[1].policy)`; for baseline detectors `suspect: phi=8`, or the \
             `threshold=` of the detector
             """)
 
     private static let retention = ConfigurationKey(
-        "retention", .duration(\.retention),
+        "retention", .automaticDuration(\.stated.retention),
         options: [
             .text(
                 "--retention",
-                help: "Time from a node's suspicion at the last level until it is forgotten (default 1d).",
+                help:
+                    "Time from a node's suspicion at the last level until it is forgotten (default 1d, or three intervals if that is longer).",
                 example: "24h")
         ],
         meaning: """
             How long the detector keeps a node that is gone. The time begins when the last level suspects the node, \
-            or with its last heartbeat if it said goodbye.
+            or with its last heartbeat if it said goodbye. `auto` is a day, or three of the node's intervals if that is longer.
             """)
 
     private static let joinWithin = ConfigurationKey(
-        "join_within", .duration(\.joinWithin),
+        "join_within", .automaticDuration(\.stated.joinWithin),
         options: [
             .text(
                 "--join-within",
-                help: "Time within which an expected node must be heard, at first and after a goodbye (default 1m).",
+                help:
+                    "Time within which an expected node must be heard, at first and after a goodbye (default 1m, or three intervals if that is longer).",
                 example: "60s")
         ],
-        reload: .applied(\.joinWithin) { new, _ in "join_within is now \(new.notation)" },
-        meaning: "Time within which an expected node must send its first heartbeat, and be back after a goodbye.")
+        reload: .applied(\.stated.joinWithin) { new, _ in "join_within is now \(new?.notation ?? "auto")" },
+        meaning: """
+            Time within which an expected node must send its first heartbeat, and be back after a goodbye. `auto` is a \
+            minute, or three intervals if that is longer; before the first heartbeat, only `interval` counts.
+            """)
 
     private static let interval = ConfigurationKey(
         "interval",

@@ -2,8 +2,9 @@ import PhiAccrual
 
 /// Settings of one group beside its policies; nil: as for all nodes.
 package struct GroupSettings: Hashable, Sendable {
-    package var retention: Duration?
-    package var joinWithin: Duration?
+    /// `.some(nil)`: the default, as for `joinWithin`.
+    package var retention: Duration??
+    package var joinWithin: Duration??
     /// `.some(nil)` disables holds.
     package var hold: HoldRule??
     /// `.some(nil)`: unknown.
@@ -18,8 +19,8 @@ package struct GroupSettings: Hashable, Sendable {
     fileprivate init(_ names: some Sequence<String>, of configuration: ServiceConfiguration) {
         let names = Set(names)
         func value<Value>(_ name: String, _ value: Value) -> Value? { names.contains(name) ? value : nil }
-        retention = value("retention", configuration.retention)
-        joinWithin = value("join_within", configuration.joinWithin)
+        retention = value("retention", configuration.stated.retention)
+        joinWithin = value("join_within", configuration.stated.joinWithin)
         hold = value("hold", configuration.suspicion.hold)
         interval = value("interval", configuration.interval)
         trustAgainAfter = value("trust_again_after", configuration.suspicion.recovery.minConsecutive)
@@ -34,12 +35,22 @@ extension ServiceConfiguration {
         (all.retention, all.interval) = (retention.nanoseconds, interval?.nanoseconds)
         (all.recovery, all.hold, all.onClose) = (suspicion.recovery, suspicion.hold, suspicion.onClose)
         (all.confirmations, all.joinWithin) = (suspicion.confirmations, joinWithin.nanoseconds)
+        (all.stretchesRetention, all.stretchesJoinWithin) = (stated.retention == nil, stated.joinWithin == nil)
+        let standard = ServiceConfiguration()
         return RuleTable(
             all,
             groups: groups.mapValues { group in
                 var own = all
-                if let retention = group.retention { own.retention = retention.nanoseconds }
-                if let joinWithin = group.joinWithin { own.joinWithin = joinWithin.nanoseconds }
+                if let retention = group.retention {
+                    (own.retention, own.stretchesRetention) = (
+                        (retention ?? standard.retention).nanoseconds, retention == nil
+                    )
+                }
+                if let joinWithin = group.joinWithin {
+                    (own.joinWithin, own.stretchesJoinWithin) = (
+                        (joinWithin ?? standard.joinWithin).nanoseconds, joinWithin == nil
+                    )
+                }
                 if let hold = group.hold { own.hold = hold }
                 if let interval = group.interval { own.interval = interval?.nanoseconds }
                 if let count = group.trustAgainAfter { own.recovery.minConsecutive = count }

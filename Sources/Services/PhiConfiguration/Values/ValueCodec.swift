@@ -92,6 +92,11 @@ extension ValueCodec {
             }, notation: \.notation)
     }
 
+    /// A duration, or `auto`.
+    static func automaticDuration(_ part: WritableKeyPath<ServiceConfiguration, Duration?> & Sendable) -> ValueCodec {
+        automatic(part, expected: "a duration such as 24h, or auto", parse: positiveDuration, notation: \.notation)
+    }
+
     static func wholeNumber(
         _ part: WritableKeyPath<ServiceConfiguration, Int> & Sendable, in range: ClosedRange<Int>
     ) -> ValueCodec {

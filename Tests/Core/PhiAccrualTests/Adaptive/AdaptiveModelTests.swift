@@ -40,7 +40,7 @@ import Testing
         let node = node(phis.map(Policy.phi), random: &random, gaps: Int.random(in: 1...3000, using: &random))
         for (level, phi) in phis.enumerated() {
             let timeout = try #require(node.timeout(level))
-            guard timeout < .max / 4 else { continue }
+            guard timeout < .max / 4, timeout != node.model.batchTimeout else { continue }
             let slack = 2 + timeout >> 40
             #expect(try #require(node.model.phi(after: timeout.addingSaturated(slack))) >= phi * (1 - 1e-9))
             #expect(try #require(node.model.phi(after: timeout - slack)) <= phi * (1 + 1e-9) + 1e-9)
@@ -269,25 +269,25 @@ import Testing
         let policies = [try Policy(parsing: "mistakes=1/1000hb")]
         var node = IsolatedNode(policies)
         for number in 1...700 {
-            node.observe(number % 100 == 0 ? .seconds(10) : 10_000_000)
+            node.observe(number % 100 == 0 ? .seconds(1000) : .seconds(1))
             if number < 450 { #expect(node.shortfall() == nil, "a few outages may be bad luck") }
         }
         let shortfall = try #require(node.shortfall())
         #expect(shortfall.possibleWithin == nil)
         #expect(abs(shortfall.mistakesPerHeartbeat - 0.01) < 0.003)
         // Outages do not lengthen the timeout of the other heartbeats.
-        #expect(try #require(node.timeout()) < .milliseconds(100))
-        for _ in 0..<20_000 { node.observe(10_000_000) }
+        #expect(try #require(node.timeout()) < .seconds(10))
+        for _ in 0..<20_000 { node.observe(.seconds(1)) }
         #expect(node.shortfall() == nil)
     }
 
     @Test func `does not grow more certain with every outage it has seen`() throws {
         var (few, many) = (IsolatedNode(), IsolatedNode())
         for number in 1...2000 {
-            few.observe(number % 400 == 0 ? .seconds(100) : 10_000_000)
-            many.observe(number % 20 == 0 ? .seconds(100) : 10_000_000)
+            few.observe(number % 400 == 0 ? .seconds(10_000) : .seconds(1))
+            many.observe(number % 20 == 0 ? .seconds(10_000) : .seconds(1))
         }
-        for silence in [Int64.seconds(20), .seconds(60), .seconds(200)] {
+        for silence in [Int64.seconds(2000), .seconds(6000), .seconds(20_000)] {
             #expect(try #require(many.model.phi(after: silence)) <= #require(few.model.phi(after: silence)))
             #expect(try #require(many.model.phi(after: silence)) < 2.5)
         }

@@ -43,7 +43,7 @@ struct IsolatedNode {
     }
     /// A silence that had another cause than the node ends.
     mutating func skip(_ gap: Int64) {
-        model.skip(gap)
+        model.skip(Arrival(gap: gap, step: 1))
         updateLevels(after: nil, timestampUncertainty: 0)
     }
     /// The heartbeat that was observed last announces another interval.

@@ -30,6 +30,17 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        "timeout=5s", "timeout=2.5x", "price=10000,initially=1/1000hb", "price=10,initially=1/1h,after=2x,within=9s",
+    ])
+    func `keeps each kind of policy`(text: String) throws {
+        let policy = try Policy(parsing: text)
+        var writer = BinaryWriter()
+        writer.write(policy)
+        var reader = BinaryReader(writer.bytes)
+        #expect(try reader.state(Policy.self) == policy && reader.isAtEnd && policy.description == text)
+    }
+
     @Test func `that was damaged is refused or has only valid policies`() throws {
         var writer = BinaryWriter()
         writer.write(try Self.policies())
@@ -53,7 +64,9 @@ import Testing
         let isRuleValid =
             switch policy.rule {
             case .phi(let phi): phi > 0 && phi <= Policy.maxPhi
-            case .price(let price): price > 0 && price <= Policy.maxPrice
+            case .price(let price, let initially):
+                price > 0 && price <= Policy.maxPrice && initially.map(isValid) ?? true
+            case .timeout(let timeout): timeout != .never && isValid(timeout)
             case .mistakes(let budget): isValid(budget.rate)
             }
         return isRuleValid && [policy.after, policy.within].compactMap(\.self).allSatisfy(isValid)

@@ -35,7 +35,7 @@ private let bound =
         let error = #expect(throws: InvalidPolicy.self) { try Policy(parsing: text) }
         #expect(
             error?.description
-                == "invalid policy \"\(text)\": phi must be a number from 0.000001 to 1000000; write, for example, 'mistakes=1/30d,within=3s', 'price=1000', or 'phi=3'"
+                == "invalid policy \"\(text)\": phi must be a number from 0.000001 to 1000000; write, for example, 'timeout=5s', 'mistakes=1/30d,within=3s', 'price=1000', or 'phi=3'"
         )
     }
     @Test(arguments: [
@@ -50,7 +50,12 @@ private let bound =
         ),
         ("phi=8,phi=9", "'phi' is given twice"),
         ("phi=8,initially=1/10hb", "'initially' cannot be combined with 'phi'"),
-        ("price=9,initially=stated", "'initially' cannot be combined with 'price'"),
+        ("timeout=5s,after=2s", "'after' cannot be combined with 'timeout'"),
+        (
+            "timeout=never",
+            "timeout must be a duration above 0, such as 3s, or a multiple of the interval up to 1000000x, such as 5x"
+        ),
+        ("within=5s", "'within' must follow a price, a budget, or a threshold of phi; a plain timeout is 'timeout='"),
         ("mistakes=1", "mistakes must be a number of mistakes per time or per heartbeats, such as 1/30d or 1/10000hb"),
         (
             "mistakes=0/1d",

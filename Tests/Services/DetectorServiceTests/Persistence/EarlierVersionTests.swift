@@ -22,7 +22,7 @@ import Testing
         let clocks = ServiceClocks(boot: { BootClock.now }, wall: { WallClock.now + shift })
         let stage = try Stage(clocks: clocks) { configuration in
             configuration.model = .adaptive()
-            configuration.retention = retention
+            configuration.stated.retention = retention
             configuration.state = "\(folder.path)/state"
         }
         return (folder, stage)

@@ -97,7 +97,7 @@ import Testing
 
     @Test func `starts a new log if the old one may lack events, and still knows the nodes`() throws {
         let site = try Site()
-        let first = try site.start { $0.joinWithin = .seconds(5) }
+        let first = try site.start { $0.stated.joinWithin = .seconds(5) }
         let (living, dead) = (try first.publisher("living"), try first.publisher("dead"))
         var audience = try first.audience()
         try audience.waitForTrust(in: ["living", "dead"])
@@ -107,7 +107,7 @@ import Testing
         dead.stop()
         try FileManager.default.removeItem(atPath: "\(site.folder.path)/state/complete")
 
-        let second = try site.start { $0.joinWithin = .seconds(5) }
+        let second = try site.start { $0.stated.joinWithin = .seconds(5) }
         #expect(try second.status.epoch > epoch)
         #expect(try second.node("living").samples >= 20)
         let anew = try audience.next(of: "living")
@@ -115,7 +115,7 @@ import Testing
         second.service.stop()
 
         // A node without an event in the new log is restored too.
-        let third = try site.start { $0.joinWithin = .seconds(5) }
+        let third = try site.start { $0.stated.joinWithin = .seconds(5) }
         let suspicion = try audience.next(of: "dead")
         #expect(suspicion.from == .new && suspicion.to == .suspected)
         living.leave()

@@ -35,8 +35,8 @@ extension Detector {
     func allowance(_ slot: Int, _ level: Int) -> Int64? {
         switch nodes[slot].state.phase {
         case .learning, .trusted: timeout(slot, level) ?? Self.timeoutWithoutInterval << Int64(level)
-        case .new: rules(slot).joinWithin
-        case .left: nodes[slot].flags.contains(.kept) ? rules(slot).joinWithin : nil
+        case .new: joinWithin(slot)
+        case .left: nodes[slot].flags.contains(.kept) ? joinWithin(slot) : nil
         }
     }
 

@@ -12,7 +12,8 @@ extension Detector {
             end(pause, slot, at: due, into: &events)
         }
         if due.nanoseconds >= endOfRetention(slot) {
-            forget(slot, at: due, ownLate: now.nanoseconds.subtractingSaturated(due.nanoseconds), into: &events)
+            let ownLate = now.nanoseconds.subtractingSaturated(due.nanoseconds)
+            forget(slot, at: due, ownLate: ownLate, cause: .retention, into: &events)
             return
         }
         checkMassSilence(of: slot, at: due.nanoseconds, into: &events)
@@ -64,7 +65,7 @@ extension Detector {
 
     @inline(__always) func endOfRetention(_ slot: Int) -> Int64 {
         // A node that is only expected, and not overdue, has not become silent.
-        guard let retention = rules(slot).retention, !nodes[slot].flags.contains(.kept),
+        guard let retention = retention(slot), !nodes[slot].flags.contains(.kept),
             nodes[slot].state != NodeState()
         else { return .max }
         return max(retentionChangedAt, startOfRetention(slot).addingSaturated(retention))
@@ -81,14 +82,16 @@ extension Detector {
         guard nodes[slot].state.phase != .left, deadline != DeadlineSchedule.none || timeout(slot, last) != nil else {
             return since
         }
-        let latest = since.addingSaturated(Self.longestWithoutVerdict)
+        let longestTimeout = Int64(saturating: Double(Family.maxTimeout) * Double(nodes.models[slot].expectedGap ?? 0))
+        let latest = since.addingSaturated(max(Self.longestWithoutVerdict, longestTimeout))
         guard nodes[slot].state.isSuspected(atLevel: last) else { return latest }
         // Of a silence that began in an earlier run, the time until the restart counts.
         return min(
             latest, effectiveDeadline(slot, last).subtractingSaturated(max(0, arrival.subtractingSaturated(since))))
     }
 
-    /// Silence after which retention begins without a verdict: a policy may never suspect a node.
+    /// Silence after which retention begins without a verdict: a policy may never suspect a node. It is longer for nodes
+    /// whose timeouts can be.
     static var longestWithoutVerdict: Int64 { 366 * 86_400_000_000_000 }  // ns
 
     /// Schedules the node's next instant in the timing wheel.

@@ -24,7 +24,7 @@ extension Detector {
         guard let slot = nodes.slot(of: key), let pause = nodes.coldStates[slot].pause else { return false }
         end(pause, slot, at: now, into: &events)
         if now.nanoseconds >= endOfRetention(slot) {
-            forget(slot, at: now, ownLate: 0, into: &events)
+            forget(slot, at: now, ownLate: 0, cause: .retention, into: &events)
         } else {
             rearm(slot)
         }

@@ -217,17 +217,17 @@ extension Detector {
         node.missing += step - 1
         let expected = nodes.models[slot].expectedGap
         let followsRepetition = node.mayFollowRepetition(heartbeat, silence: silence)
+        let arrival = node.arrival(of: heartbeat, silence: silence, step: step)
         node.senderLate = Self.senderLateness(heartbeat, after: node, step: step, expected: expected)
         if followsRepetition {
             nodes.models[slot].begin(announcedInterval: heartbeat.announcedInterval)
             noteAnnouncement(heartbeat.announcedInterval, slot, &node)
             updateLevels(slot, after: nil)
         } else if isExempt(slot, node, silence: silence) {
-            nodes.models[slot].skip(silence)
+            nodes.models[slot].skip(arrival)
             noteAnnouncement(heartbeat.announcedInterval, slot, &node)
             updateLevels(slot, after: nil)
         } else {
-            let arrival = Arrival(gap: silence, step: step)
             node.recentGaps.append(silence, expected: expected)
             nodes.observe(arrival, slot, expected: expected)
             noteAnnouncement(heartbeat.announcedInterval, slot, &node)
@@ -278,7 +278,7 @@ extension Detector {
     @inline(__always) private mutating func renewDeadlines(
         _ slot: Int, _ node: inout WatchedNode, isLeaving: Bool, at now: Instant, _ evidence: inout [Evidence]
     ) {
-        let timeToReturn = isLeaving && node.flags.contains(.kept) ? rules(slot).joinWithin : nil
+        let timeToReturn = isLeaving && node.flags.contains(.kept) ? joinWithin(slot) : nil
         for level in 0..<levelCount {
             let timeout = isLeaving ? timeToReturn : timeout(slot, level) ?? Self.timeoutWithoutInterval << Int64(level)
             let isInTime = now.nanoseconds <= schedule[slot, level]

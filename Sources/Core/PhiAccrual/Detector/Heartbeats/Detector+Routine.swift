@@ -13,15 +13,15 @@ extension Detector {
         let (now, last) = (instant.nanoseconds, nodes[slot].lastArrival)
         guard now > last else { return false }
         let (expected, silence) = (nodes.models[slot].expectedGap, now.subtractingSaturated(last))
+        let arrival = nodes[slot].arrival(of: heartbeat, silence: silence, step: 1)
         nodes[slot].senderLate = Self.senderLateness(heartbeat, after: nodes[slot], step: 1, expected: expected)
         nodes[slot].recordRoutine(heartbeat, at: now)
         nodes.noteArrival(in: nodes[slot].group, at: now)
         // In an overload, this is true of all heartbeats. They take a tenth longer on the long way.
         if isDetectorAtFault(for: silence, since: last, expected: expected) {
-            nodes.models[slot].skip(silence)
+            nodes.models[slot].skip(arrival)
             updateLevels(slot, after: nil)
         } else {
-            let arrival = Arrival(gap: silence, step: 1)
             nodes[slot].recentGaps.append(silence, expected: expected)
             nodes.observe(arrival, slot, expected: expected)
             updateLevels(slot, after: arrival)

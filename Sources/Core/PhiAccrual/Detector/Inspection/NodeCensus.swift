@@ -94,8 +94,7 @@ extension Detector {
             census.groups[group].levels[level][state] += 1
             if node.hasInfeasibleBudget(atLevel: level) { census.groups[group].levels[level].infeasible += 1 }
             if node.state.isWatched {
-                census.groups[group].levels[level].budget += allowedMistakes(
-                    slot, level, under: provisionalBudget(slot, level))
+                census.groups[group].levels[level].budget += tolerableMistakes(slot, level)
             }
         }
         let badness = badness(slot, at: now)
@@ -122,6 +121,14 @@ extension Detector {
         else { return 0 }
         return (provisional?.mistakesPerHeartbeat ?? budget.rate.perHeartbeat(interval: Double(interval))) * 1e9
             / Double(interval)
+    }
+
+    /// Per second. A price has no budget, but a grown node should make no more mistakes than a young one may.
+    @inline(__always) private func tolerableMistakes(_ slot: Int, _ level: Int) -> Double {
+        guard case .price(_, let initially?) = plans.effectivePolicies[Int(nodes[slot].plan)][level].policy.rule,
+            let interval = nodes.models[slot].expectedGap, interval > 0
+        else { return allowedMistakes(slot, level, under: provisionalBudget(slot, level)) }
+        return initially.perHeartbeat(interval: Double(interval)) * 1e9 / Double(interval)
     }
 
     /// 0 for a node that needs no attention, up to 1 for one that missed a heartbeat, and above 1 for a suspected one.

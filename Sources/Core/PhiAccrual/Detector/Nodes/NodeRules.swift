@@ -17,8 +17,25 @@ package struct NodeRules: Hashable, Sendable {
     package var confirmations = 0
     /// How long an expected node may be away after its goodbye, in nanoseconds; nil: for ever.
     package var joinWithin: Int64?
+    /// Whether `retention` and `joinWithin` are defaults, which last at least `stretchedIntervals` of a node.
+    package var (stretchesRetention, stretchesJoinWithin) = (false, false)
+
+    /// A job that is due within one interval may be late, and miss one run.
+    private static let stretchedIntervals = 3.0
 
     package init() {}
+
+    /// - Parameter known: The node's own interval in nanoseconds, if it is known.
+    func retention(forInterval known: Int64?) -> Int64? {
+        stretchesRetention ? stretched(retention, known) : retention
+    }
+    /// - Parameter known: The node's own interval in nanoseconds, if it is known.
+    package func joinWithin(forInterval known: Int64?) -> Int64? {
+        stretchesJoinWithin ? stretched(joinWithin, known) : joinWithin
+    }
+    private func stretched(_ time: Int64?, _ known: Int64?) -> Int64? {
+        time.map { max($0, Int64(saturating: Self.stretchedIntervals * Double(known ?? interval ?? 0))) }
+    }
 }
 
 extension NodeRules: BinaryCodable {
@@ -30,6 +47,7 @@ extension NodeRules: BinaryCodable {
         writer.write(interval)
         writer.write(UInt8(clamping: confirmations))
         writer.write(joinWithin)
+        for flag in [stretchesRetention, stretchesJoinWithin] { writer.write(flag) }
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         func time(_ reader: inout BinaryReader) throws(CorruptData) -> Int64? {
@@ -41,7 +59,9 @@ extension NodeRules: BinaryCodable {
         onClose = try reader.state()
         interval = try time(&reader)
         confirmations = Int(try reader.integer(in: 0...UInt8(PeerEvidence.maxPeers)))
-        if reader.layout >= StateLayout.countdowns { joinWithin = try time(&reader) }
+        guard reader.layout >= StateLayout.countdowns else { return }
+        joinWithin = try time(&reader)
+        (stretchesRetention, stretchesJoinWithin) = (try reader.bool(), try reader.bool())
     }
 }
 
@@ -87,6 +107,16 @@ extension Detector {
     @inline(__always) func rules(ofGroup number: UInt16) -> NodeRules {
         rulesOfGroups.isEmpty ? configuration.rules.all : rulesOfGroups[Int(number)]
     }
+    /// In nanoseconds; nil keeps the node for ever.
+    @inline(__always) func retention(_ slot: Int) -> Int64? {
+        rules(slot).retention(forInterval: nodes.models[slot].expectedGap)
+    }
+    /// In nanoseconds; nil if the node may stay away for ever.
+    func joinWithin(_ slot: Int) -> Int64? {
+        let isHeard = nodes[slot].state.phase != .new || nodes.models[slot].samples > 0
+        return rules(slot).joinWithin(forInterval: isHeard ? nodes.models[slot].expectedGap : nil)
+    }
+
     /// Replaces the rules. What was decided under the old ones stays.
     ///
     /// - Complexity: Linear in the number of nodes if a retention changes.
@@ -95,9 +125,11 @@ extension Detector {
         configuration.rules = rules
         updateRulesOfGroups()
         let groups = Set(before.groups.keys).union(rules.groups.keys)
+        func differ(_ old: NodeRules, _ new: NodeRules) -> Bool {
+            (old.retention, old.stretchesRetention) != (new.retention, new.stretchesRetention)
+        }
         guard
-            before.all.retention != rules.all.retention
-                || groups.contains(where: { before[$0].retention != rules[$0].retention })
+            differ(before.all, rules.all) || groups.contains(where: { differ(before[$0], rules[$0]) })
         else { return }
         retentionChangedAt = now.nanoseconds
         for slot in nodes.slots where nodes.isInUse(slot) { rearm(slot) }

@@ -60,6 +60,13 @@ struct WatchedNode: Sendable {
     /// Nanoseconds since its last arrival; 0 at an earlier instant.
     @inline(__always) func silence(at now: Int64) -> Int64 { max(0, now.subtractingSaturated(lastArrival)) }
 
+    /// What a model learns from a fresh heartbeat, before that is recorded.
+    @inline(__always) func arrival(of heartbeat: Heartbeat, silence: Int64, step: Int64) -> Arrival {
+        var sentGap: Int64?
+        if let sent = heartbeat.sent, let lastSent { sentGap = sent.subtractingSaturated(lastSent) }
+        return Arrival(gap: silence, step: step, sentGap: sentGap, announcedInterval: heartbeat.announcedInterval)
+    }
+
     /// Compares a heartbeat with the newest accepted one.
     func order(_ heartbeat: Heartbeat, expectedInterval: Int64) -> HeartbeatOutcome {
         guard state.phase != .new, heartbeat.incarnation <= incarnation else { return .fresh }
