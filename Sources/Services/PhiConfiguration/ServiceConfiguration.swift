@@ -47,8 +47,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var http: HTTPAddress? = .standard
     package var cluster = ClusterSettings()
     package var security = SecuritySettings()
-    package var log = LogFormat.logfmt
-    package var logLevel = LogLevel.info
+    package var log = Log()
 
     package var levels: [Level] { policies.levels }
 
@@ -72,6 +71,11 @@ package struct ServiceConfiguration: Hashable, Sendable {
         package var recovery = RecoveryRule()
         /// How many other agents must agree with a suspicion. It has no key: only `phi gossip` has agents to ask.
         package var confirmations = 0
+    }
+
+    package struct Log: Hashable, Sendable {
+        package var format = LogFormat.logfmt
+        package var level = LogLevel.info
     }
 
     package struct Limits: Hashable, Sendable {

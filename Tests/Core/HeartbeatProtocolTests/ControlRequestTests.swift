@@ -11,6 +11,7 @@ import Testing
     static let requests: [(String, ControlRequest)] = [
         (#"{"do":"status","id":0}"#, .detector(.status)),
         (#"{"cursor":5,"do":"nodes","id":0,"limit":10}"#, .detector(.nodes(from: 5, limit: 10))),
+        (#"{"do":"incidents","id":0}"#, .incidents),
         (#"{"cursor":5,"do":"groups","id":0,"limit":10}"#, .detector(.groups(from: 5, limit: 10))),
         (
             #"{"do":"overview","group":"lab","id":0,"limit":10,"order":"phi"}"#,

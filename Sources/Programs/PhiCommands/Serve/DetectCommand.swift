@@ -65,7 +65,7 @@ struct DetectCommand: AsyncParsableCommand {
     private func checkSecurity(of configuration: ServiceConfiguration) throws {
         // systemd sets MAINPID for a reload, which reads no key, and hides the credentials of the service from it.
         if environmentValue("MAINPID") == nil {
-            _ = try AccessControl(configuration.security, logger: configuration.log.logger(label: "phi.detect"))
+            _ = try AccessControl(configuration.security, logger: configuration.log.format.logger(label: "phi.detect"))
         }
         let roles = try configuration.security.roles.map(RoleFolder.init)
         for warning in roles?.warnings(at: .now, nodes: configuration.expected) ?? [] {

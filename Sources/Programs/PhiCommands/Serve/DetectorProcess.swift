@@ -27,8 +27,8 @@ struct DetectorProcess {
         label: String
     ) async throws {
         (configuration, self.read, self.effective) = (effective.configuration, read, effective)
-        logger = configuration.log.logger(
-            label: label, level: Logger.Level(rawValue: configuration.logLevel.rawValue) ?? .info)
+        logger = configuration.log.format.logger(
+            label: label, level: Logger.Level(rawValue: configuration.log.level.rawValue) ?? .info)
         // Trap SIGHUP before anything runs: without a handler, it terminates the process.
         hangUps = await UnixSignalsSequence(trapping: .sighup)
         for warning in effective.warnings { logger.warning("\(warning)") }
@@ -60,7 +60,7 @@ struct DetectorProcess {
         let services: [(any Service)?] = [last, service, member, first, reloads, health]
         try await ServiceGroup(
             services: services.compactMap(\.self), gracefulShutdownSignals: [.sigterm, .sigint],
-            logger: configuration.log.logger(label: "phi.life", level: .error)
+            logger: configuration.log.format.logger(label: "phi.life", level: .error)
         ).run()
         logger.info("stopped")
     }

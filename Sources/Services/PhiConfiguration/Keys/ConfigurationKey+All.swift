@@ -363,7 +363,7 @@ extension ConfigurationKey {
         .init(
             "log",
             .text(
-                \.log, expected: "logfmt or json",
+                \.log.format, expected: "logfmt or json",
                 parse: { text in
                     guard let format = LogFormat(rawValue: text) else { throw Unexpected() }
                     return format
@@ -375,7 +375,7 @@ extension ConfigurationKey {
         .init(
             "log_level",
             .text(
-                \.logLevel, expected: LogLevel.allCases.map(\.rawValue).joined(separator: ", "),
+                \.log.level, expected: LogLevel.allCases.map(\.rawValue).joined(separator: ", "),
                 parse: { text in
                     guard let level = LogLevel(rawValue: text) else { throw Unexpected() }
                     return level

@@ -36,6 +36,89 @@ extension SystemTests {
             }
         }
 
+        private static let printed = """
+            heartbeats: [tcp://127.0.0.1:*]  # phi.yaml:2
+            connect: []  # default
+            probe: none  # default
+            shard: 1/1  # default
+            events: [tcp://127.0.0.1:*]  # phi.yaml:3
+            control: [tcp://127.0.0.1:*]  # phi.yaml:4
+            detector: adaptive  # default
+            profile: any  # default
+            levels:
+              suspect: mistakes=1/1d,within=5s  # phi.yaml:6
+              evict: phi=12  # phi.yaml:7
+            retention: 2d  # --retention
+            join_within: 1m  # default
+            interval: unknown  # default
+            groups:
+              core:
+                levels:
+                  evict: phi=20  # --group-level
+              edge:
+                levels:
+                  suspect: mistakes=1/7d  # phi.yaml:10
+                expect:
+                  - edge-1  # phi.yaml:11
+                  - edge-2  # phi.yaml:11
+            nodes:
+              edge/edge-1:
+                levels:
+                  suspect: phi=12  # phi.yaml:13
+            maintenance: []  # default
+            hold:
+              share: 0.5  # default
+              min_excess: 5  # phi.yaml:14
+              max_duration: 30s  # default
+              reconnection_time: 5s  # default
+            on_close: 2x  # default
+            damping: off  # default
+            trust_again_after: 1  # default
+            incidents:
+              after: 10s  # default
+              level: auto  # default
+              domains: auto  # default
+            notify: []  # default
+            state: none  # default
+            record: off  # default
+            limits:
+              nodes: 1000000  # default
+              events: 100000  # default
+              history: 30d  # default
+              history_size: 1GB  # default
+              memory: auto  # default
+              new_nodes:
+                rate: 2000  # default
+                burst: 100000  # default
+              connections: auto  # default
+              subscriptions: 1000  # default
+              replies: 64  # default
+              groups: 1000  # default
+              node_metrics: 1000  # default
+            http: 127.0.0.1:7780  # default
+            cluster:
+              name: none  # default
+              detector: auto  # default
+              replicas: 2  # default
+              presence: auto  # default
+              id: auto  # default
+              etcd: []  # default
+              user: none  # default
+              password_file: none  # default
+              ca_file: none  # default
+              cert_file: none  # default
+              key_file: none  # default
+            security:
+              key: none  # default
+              roles: none  # default
+              previous_key: none  # default
+              previous_endpoints: []  # default
+              ipc_mode: 0600  # default
+            insecure: false  # default
+            log: logfmt  # default
+            log_level: info  # default
+            """
+
         @Test func `is printed with the origin of every value`() async throws {
             try await TestBed.run { bed in
                 try bed.write(Self.file, to: "phi.yaml")
@@ -45,90 +128,7 @@ extension SystemTests {
                 #expect(try await program.exit() == 0)
                 #expect(program.errors == [])
                 #expect(program.output.contains { $0.hasPrefix("# level suspect: a new node is suspected after ") })
-                #expect(
-                    program.output.filter { !$0.hasPrefix("#") }
-                        == """
-                        heartbeats: [tcp://127.0.0.1:*]  # phi.yaml:2
-                        connect: []  # default
-                        probe: none  # default
-                        shard: 1/1  # default
-                        events: [tcp://127.0.0.1:*]  # phi.yaml:3
-                        control: [tcp://127.0.0.1:*]  # phi.yaml:4
-                        detector: adaptive  # default
-                        profile: any  # default
-                        levels:
-                          suspect: mistakes=1/1d,within=5s  # phi.yaml:6
-                          evict: phi=12  # phi.yaml:7
-                        retention: 2d  # --retention
-                        join_within: 1m  # default
-                        interval: unknown  # default
-                        groups:
-                          core:
-                            levels:
-                              evict: phi=20  # --group-level
-                          edge:
-                            levels:
-                              suspect: mistakes=1/7d  # phi.yaml:10
-                            expect:
-                              - edge-1  # phi.yaml:11
-                              - edge-2  # phi.yaml:11
-                        nodes:
-                          edge/edge-1:
-                            levels:
-                              suspect: phi=12  # phi.yaml:13
-                        maintenance: []  # default
-                        hold:
-                          share: 0.5  # default
-                          min_excess: 5  # phi.yaml:14
-                          max_duration: 30s  # default
-                          reconnection_time: 5s  # default
-                        on_close: 2x  # default
-                        damping: off  # default
-                        trust_again_after: 1  # default
-                        incidents:
-                          after: 10s  # default
-                          level: auto  # default
-                          domains: auto  # default
-                        notify: []  # default
-                        state: none  # default
-                        record: off  # default
-                        limits:
-                          nodes: 1000000  # default
-                          events: 100000  # default
-                          history: 30d  # default
-                          history_size: 1GB  # default
-                          memory: auto  # default
-                          new_nodes:
-                            rate: 2000  # default
-                            burst: 100000  # default
-                          connections: auto  # default
-                          subscriptions: 1000  # default
-                          replies: 64  # default
-                          groups: 1000  # default
-                          node_metrics: 1000  # default
-                        http: 127.0.0.1:7780  # default
-                        cluster:
-                          name: none  # default
-                          detector: auto  # default
-                          replicas: 2  # default
-                          presence: auto  # default
-                          id: auto  # default
-                          etcd: []  # default
-                          user: none  # default
-                          password_file: none  # default
-                          ca_file: none  # default
-                          cert_file: none  # default
-                          key_file: none  # default
-                        security:
-                          key: none  # default
-                          roles: none  # default
-                          previous_key: none  # default
-                          previous_endpoints: []  # default
-                          ipc_mode: 0600  # default
-                        insecure: false  # default
-                        log: logfmt  # default
-                        log_level: info  # default
-                        """.split(separator: "\n").map(String.init))
+                #expect(program.output.filter { !$0.hasPrefix("#") }.joined(separator: "\n") == Self.printed)
             }
         }
 
