@@ -12,7 +12,7 @@ security: {key: keys/detector.key, roles: keys/roles}
 
 # How certain is certain enough, for whom: the least certain first.
 levels:
-  suspect: price=10000,initially=1/1000hb,after=3.2x,within=10s  # stop sending requests there
+  suspect: price=15000,initially=1/1000hb,after=3.2x,within=10s  # stop sending requests there
   evict: timeout=1m  # put another one in its place
 
 groups:

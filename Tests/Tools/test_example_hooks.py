@@ -11,7 +11,7 @@ import threading
 import time
 import unittest
 import urllib.request
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 HOOKS = Path(__file__).resolve().parents[2] / "examples/hooks"
@@ -20,7 +20,7 @@ ALERTMANAGER = shutil.which("prometheus-alertmanager") or shutil.which("alertman
 
 
 def event(node, old="trusted", new="suspected", ahead=0, **more):
-    at = (datetime.now(timezone.utc) + timedelta(seconds=ahead)).strftime("%Y-%m-%dT%H:%M:%S.%f000Z")
+    at = (datetime.now(UTC) + timedelta(seconds=ahead)).strftime("%Y-%m-%dT%H:%M:%S.%f000Z")
     return {"kind": "transition", "group": "web", "node": node, "level": "suspect", "from": old, "to": new, "at": at, "epoch": 7,
             "sequence": 1, "cause": None, "labels": {}, "silence_seconds": 2.5, "explanation": "Why."} | more
 

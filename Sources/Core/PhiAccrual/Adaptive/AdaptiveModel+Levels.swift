@@ -214,8 +214,9 @@ extension AdaptiveModel {
             group: group.mistakes[min(7, level)])
         return candidates.shortened(choice, to: Self.longestOfYoung)
     }
-    /// The longest timeout that the budget of a young node gives beside a price, in intervals. A budget would wait at any cost.
-    private static let longestOfYoung: Float = 15
+    /// The longest timeout that the budget of a young node gives beside a price, in intervals: the first edge beyond the default
+    /// maximum. Where that is longer, as for fast nodes, a budget would wait at any cost.
+    private static let longestOfYoung: Float = 18
 
     private func controlled(
         _ rate: MistakeBudget.Rate, _ rule: TimeoutRule, _ maximum: Int64, _ group: borrowing GroupState

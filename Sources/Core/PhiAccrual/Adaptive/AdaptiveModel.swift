@@ -138,9 +138,7 @@ package struct AdaptiveModel: ArrivalModel {
             }
             guard !isWithheld else { return }
             tally(gap, in: &group.tables)
-            let least = isTogether ? min(meanGap, unit) : 0
-            learnVolatility(Float(gap))
-            meanGap = max(meanGap, least)
+            learnVolatility(Float(gap), keeping: isTogether ? min(meanGap, unit) : 0)
         }
         count()
         drift.observe(
@@ -166,16 +164,17 @@ package struct AdaptiveModel: ArrivalModel {
         isWithheld = runs.isIgnored
         guard !isWithheld else { return }
         tally(gap, in: &group)
-        learnVolatility(Float(gap))
+        learnVolatility(Float(gap), keeping: 0)
         meanGap = unit
         count()
     }
 
-    /// Whether the unit was learned from the gaps within batches. A few heartbeats that catch up say little against a long history.
+    /// Whether the unit was learned from the gaps within batches. Few heartbeats can only lengthen that of a new node.
     private func contradictsUnit(_ batch: DeliveryRuns.Batch) -> Bool {
         let (ratio, tolerance) = (batch.interval / unit, 1.1 + 1 / batch.heartbeats)
-        if Float(observed) <= Float(Self.unitGaps) + 3 * batch.heartbeats { return max(ratio, 1 / ratio) > tolerance }
-        return ratio > 1.25 * tolerance && batch.heartbeats >= Float(Self.gapsAgainstLonger)
+        let isLarge = batch.heartbeats >= Float(Self.gapsAgainstLonger)
+        let isNew = Float(observed) <= Float(Self.unitGaps) + 3 * batch.heartbeats
+        return isNew ? ratio > tolerance || isLarge && 1 / ratio > tolerance : isLarge && ratio > 1.25 * tolerance
     }
 
     private mutating func follow(_ batch: DeliveryRuns.Batch) {
@@ -230,7 +229,8 @@ package struct AdaptiveModel: ArrivalModel {
         group.tally(buckets, states: states, deviation: min(8, deviation / unit))
     }
 
-    @inline(__always) private mutating func learnVolatility(_ gap: Float) {
+    /// - Parameter least: The mean gap does not fall below it: heartbeats that waited together are no shorter interval.
+    @inline(__always) private mutating func learnVolatility(_ gap: Float, keeping least: Float) {
         let weight = 1 / (Float(observed) + 1)
         // An outage is not volatility: a single outage must not widen the next thousand deadlines.
         if observed >= 20, gap > Self.outage * unit { return }
@@ -239,6 +239,7 @@ package struct AdaptiveModel: ArrivalModel {
         let surprise = min(abs(gap - meanGap), most, observed < 20 ? most : 8 * deviation + 2 * unit)
         deviation += Self.volatilityRate * (surprise - deviation)
         excess += Self.volatilityRate * (min(max(0, gap - unit), most) - excess)
+        meanGap = max(meanGap, least)
     }
 
     // MARK: An interval that changes for good
@@ -414,7 +415,6 @@ extension AdaptiveModel {
         }
         assumedInterval = ShortFloat(try reader.magnitude())
         hasLongGap = try reader.bool()
-        guard reader.layout >= StateLayout.lives else { return }
-        runs = try DeliveryRuns(from: &reader, interval: unit)
+        if reader.layout >= StateLayout.lives { runs = try DeliveryRuns(from: &reader, interval: unit) }
     }
 }

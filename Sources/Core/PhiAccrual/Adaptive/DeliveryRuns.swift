@@ -49,7 +49,7 @@ struct DeliveryRuns: Sendable {
     /// The shortest silence before a run, in intervals.
     private static let shortestSilence: Float = 2.5
     /// The longest run: as a multiple of the silence before it, and in nanoseconds.
-    private static let (longestRun, longestTime): (Float, Float) = (4, 300_000_000_000)
+    private static let (longestRun, longestTime): (Float, Float) = (4, 3e11)
     /// The longest time that a gateway is assumed to need for each heartbeat, in nanoseconds.
     private static let handover: Float = 200_000_000
     /// Factor within which two silences are alike.

@@ -9,7 +9,7 @@ import { eventID, eventRow, literally } from './events.js';
 const STOPS = {
   mistakes: ['1/10s', '1/1m', '1/10m', '1/1h', '1/1d', '1/7d', '1/30d', '1/365d'],
   phi: ['1', '2', '3', '5', '8', '10', '12', '16'],
-  price: ['1', '10', '100', '1000', '10000', '100000', '1000000', '10000000'],
+  price: ['1', '10', '100', '1000', '15000', '100000', '1000000', '10000000'],
   timeout: ['1.5x', '2x', '3x', '4x', '5x', '10x', '15x', '30x'],
 };
 // The only markup that the page takes from the detector, whose module `Charts` escapes every text in it.

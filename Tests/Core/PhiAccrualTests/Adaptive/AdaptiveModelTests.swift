@@ -40,7 +40,7 @@ import Testing
         let node = node(phis.map(Policy.phi), random: &random, gaps: Int.random(in: 1...3000, using: &random))
         for (level, phi) in phis.enumerated() {
             let timeout = try #require(node.timeout(level))
-            guard timeout < .max / 4, timeout != node.model.batchTimeout else { continue }
+            guard timeout < .max / 4, node.model.timeoutBasis(in: node.levelStates[level]) == .rule else { continue }
             let slack = 2 + timeout >> 40
             #expect(try #require(node.model.phi(after: timeout.addingSaturated(slack))) >= phi * (1 - 1e-9))
             #expect(try #require(node.model.phi(after: timeout - slack)) <= phi * (1 + 1e-9) + 1e-9)

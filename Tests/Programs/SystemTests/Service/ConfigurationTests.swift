@@ -28,7 +28,7 @@ extension SystemTests {
                 #expect(try await good.exit() == 0)
                 #expect(
                     good.output.contains {
-                        $0.hasPrefix("# suspect at mistakes=1/1d: ") && $0.contains(" on a mobile link")
+                        $0.hasPrefix("# suspect at price=") && $0.contains(" on a mobile link")
                     })
                 let bad = try bed.phi("detect", "--check-config", "--state", "file/folder")
                 #expect(try await bad.exit() == 2)
@@ -49,7 +49,7 @@ extension SystemTests {
               suspect: mistakes=1/1d,within=5s  # phi.yaml:6
               evict: phi=12  # phi.yaml:7
             retention: 2d  # --retention
-            join_within: 1m  # default
+            join_within: auto  # default
             interval: unknown  # default
             groups:
               core:
