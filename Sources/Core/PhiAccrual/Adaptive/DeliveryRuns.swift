@@ -159,8 +159,9 @@ struct DeliveryRuns: Sendable {
         }
         let batch = Batch(interval: ((silence + gap) / 2 + duration) / Float(steps), heartbeats: Float(steps))
         guard gap >= Self.shortestSilence * Float(arrival.step) * batch.interval else { return nil }
-        // A batch makes up for the silence. A sender that hangs again and again sends fewer heartbeats than it should.
-        if min(silence, gap) / 2 + duration <= Float(steps) * stated { return batch }
+        // A batch makes up for more of the silence than lost heartbeats can. A sender that hangs again and again sends fewer
+        // heartbeats than it should.
+        if 1.1 * silence / Self.shortestSilence + duration <= Float(steps) * stated { return batch }
         // How many that is, is not known of one that announces nothing and never was regular.
         guard arrival.announcedInterval == 0, flags.contains(.followsShortRun) else { return nil }
         return duration <= Float(steps) * Self.handover ? batch : nil

@@ -5,6 +5,8 @@ struct IsolatedNode {
     private(set) var model = AdaptiveModel(.init())
     private(set) var group: AdaptiveModel.GroupState
     private var other = AdaptiveModel(.init())
+    /// What its heartbeats announce, in nanoseconds.
+    private var announcedInterval: Float = 0
     let thresholds: [AdaptiveModel.Threshold]
     private(set) var levelStates: [AdaptiveModel.LevelState]
 
@@ -31,6 +33,7 @@ struct IsolatedNode {
     }
 
     mutating func begin(announcedInterval: Int64, timestampUncertainty: Int64 = 0) {
+        self.announcedInterval = Float(announcedInterval)
         model.begin(announcedInterval: announcedInterval)
         updateLevels(after: nil, timestampUncertainty: timestampUncertainty)
     }
@@ -38,16 +41,19 @@ struct IsolatedNode {
         observe(Arrival(gap: gap, step: step), timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog)
     }
     mutating func observe(_ arrival: Arrival, timestampUncertainty: Int64 = 0, hasBacklog: Bool = false) {
+        var arrival = arrival
+        arrival.announcedInterval = announcedInterval
         model.observe(arrival, in: &group)
         updateLevels(after: arrival, timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog)
     }
     /// A silence that had another cause than the node ends.
     mutating func skip(_ gap: Int64) {
-        model.skip(Arrival(gap: gap, step: 1))
+        model.skip(Arrival(gap: gap, step: 1, announcedInterval: Int64(announcedInterval)))
         updateLevels(after: nil, timestampUncertainty: 0)
     }
     /// The heartbeat that was observed last announces another interval.
     mutating func scaleInterval(by factor: Float) {
+        announcedInterval *= factor
         model.scaleInterval(by: factor)
         updateLevels(after: Arrival(gap: 0, step: 1), timestampUncertainty: 0)
     }

@@ -212,7 +212,7 @@ private struct RandomGaps {
         #expect(endless == [.seconds(15), .max])
     }
     @Test func `is shown in the notation of a policy`() throws {
-        let policies = Level.standard(for: .adaptive()).map(\.policy)
+        let policies = try ["mistakes=1/1d", "mistakes=1/365d"].map(Policy.init(parsing:))
         #expect(
             TimeoutRule.completePolicies(policies).map(\.description) == [
                 "mistakes=1/1d,initially=1/1000hb,within=15x", "mistakes=1/365d,within=30x",

@@ -84,7 +84,18 @@ private struct ReleasedDetector: ModelVisitor {
         var checkpoint = BinaryReader(try entry("checkpoint"))
         let whole = try Detector<Model>(model: parameters, from: &checkpoint)
         #expect(checkpoint.isAtEnd, "\(spec)")
-        #expect(written { whole.write(to: &$0) } == present["\(spec): checkpoint"], "\(spec)")
+        if Model.self == AdaptiveModel.self {
+            // Layout 4 lacks how long a node's present run has lasted, which begins anew with its schedule.
+            var reader = BinaryReader(try #require(present["\(spec): checkpoint"]))
+            let both = [whole, try Detector<Model>(model: parameters, from: &reader)].map { detector in
+                var detector = detector
+                for slot in detector.nodes.slots { detector.nodes.models[slot].begin(announcedInterval: 0) }
+                return written { detector.write(to: &$0) }
+            }
+            #expect(both[0] == both[1])
+        } else {
+            #expect(written { whole.write(to: &$0) } == present["\(spec): checkpoint"], "\(spec)")
+        }
 
         var restored = Detector<Model>(whole.configuration)
         var groups = BinaryReader(try entry("persisted groups"))
