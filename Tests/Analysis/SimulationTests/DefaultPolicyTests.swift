@@ -9,8 +9,13 @@ private struct Fleet {
     private(set) var events: [Event] = []
     private var sequences: [Int: UInt32] = [:]
 
-    init(_ policies: String...) throws {
-        let stated = try policies.enumerated().map { try Level(name: "l\($0)", policy: Policy(parsing: $1)) }
+    private static func levels(_ policies: [String]) throws -> [Level] {
+        try policies.enumerated().map { try Level(name: "l\($0)", policy: Policy(parsing: $1)) }
+    }
+
+    init(_ policies: String...) throws { try self.init(policies) }
+    init(_ policies: [String]) throws {
+        let stated = try Self.levels(policies)
         var configuration = Detector<AdaptiveModel>.Configuration(
             levels: stated.isEmpty ? Level.standard : stated, model: .init(profile: NetworkProfile.any?.lateness),
             retention: .hours(24))
@@ -37,6 +42,9 @@ private struct Fleet {
         let expectation = DetectorInput.expectation(
             identities[0], Self.key(0), until: Instant(nanoseconds: until), at: Instant(nanoseconds: 0))
         detector.apply(expectation, into: &events)
+    }
+    mutating func apply(_ policies: [String], at now: Int64) throws {
+        detector.apply(PolicyTable(levels: try Self.levels(policies)), at: Instant(nanoseconds: now), into: &events)
     }
     mutating func advance(to now: Int64) { detector.advance(to: Instant(nanoseconds: now), into: &events) }
 
@@ -65,7 +73,7 @@ private struct Fleet {
         fleet.advance(to: last + 40 * interval)
         let silences = [0, 1].map { Double(fleet.changes(to: .suspected, level: $0).last?.evidence.silence ?? 0) }
         #expect(abs(silences[0] / Double(interval) - 3.2) < 0.1)
-        #expect((10...30.5).contains(silences[1] / Double(interval)))
+        #expect((19.9...30.5).contains(silences[1] / Double(interval)))
     }
 
     @Test func `give the same timeouts in intervals, from a millisecond to a month`() throws {
@@ -74,7 +82,7 @@ private struct Fleet {
             for number in 0..<2000 as Range<Int64> { fleet.hear(at: number * interval, every: interval) }
             fleet.advance(to: 2100 * interval)
             let silences = [0, 1].map { fleet.changes(to: .suspected, level: $0).map(\.evidence.silence) }
-            #expect(silences.map { $0.map { (Double($0) / Double(interval) * 10).rounded() } } == [[32], [100]])
+            #expect(silences.map { $0.map { (Double($0) / Double(interval) * 10).rounded() } } == [[32], [200]])
         }
     }
 
@@ -153,7 +161,27 @@ private struct Fleet {
     }
 }
 
+@Suite struct `Silences that are no mistakes` {
+    @Test(arguments: [["mistakes=1/1d,after=300s"], ["mistakes=1/1d", "price=1000000"]])
+    func `make no budget infeasible`(policies: [String]) throws {
+        var fleet = try Fleet(policies)
+        for number in 0..<3000 as Range<Int64> {
+            fleet.hear(at: .seconds(number + number / 400 * 200), every: .seconds(1))
+        }
+        #expect(fleet.notices.isEmpty)
+    }
+}
+
 @Suite struct `A plain timeout` {
+    @Test func `that is removed leaves no timeout behind`() throws {
+        var fleet = try Fleet("timeout=25h", "price=1000000")
+        fleet.hear(at: 0, every: 0)
+        try fleet.apply(["price=15000", "price=1000000"], at: 0)
+        fleet.hear(at: .milliseconds(1), every: 0)
+        fleet.advance(to: .hours(1))
+        #expect([0, 1].map { fleet.changes(to: .suspected, level: $0).count } == [1, 1])
+    }
+
     @Test(arguments: [0, 1, 2, 500] as [Int64]) func `applies from the first heartbeat on, without an interval too`(
         gaps: Int64
     ) throws {
@@ -216,6 +244,28 @@ private struct Fleet {
             #expect(found.at.nanoseconds > now && found.evidence.silence <= max(2 * period, 16 * interval), comment)
             #expect(abs(Double(found.evidence.expected ?? 0) / Double(interval) - 1) < 0.3, comment)
         }
+    }
+
+    @Test func `is learned if its silences take turns, and its first batch leaves the announced interval`() throws {
+        var (fleet, sent, flush) = (try Fleet(), Int64(0), Int64(0))
+        for batch in 0..<20 {
+            flush += batch % 2 == 0 ? 20 : 8
+            for place in 0..<flush - sent {
+                fleet.hear(at: .seconds(flush) + .milliseconds(11 * place), every: .seconds(1))
+            }
+            sent = flush
+        }
+        let silences = fleet.changes(to: .suspected).map(\.evidence.silence)
+        #expect(silences.count <= 2 && silences.allSatisfy { $0 > .seconds(3) })
+    }
+
+    @Test func `is learned from send times if it takes long for each heartbeat`() throws {
+        var fleet = try Fleet()
+        for number in 0..<600 as Range<Int64> {
+            let arrival = Int64.seconds(number / 30 * 60 + 60) + .milliseconds(number % 30 * 400)
+            fleet.hear(at: arrival, every: 0, sent: 1 + .seconds(2 * number))
+        }
+        #expect(fleet.changes(to: .suspected).count == 2)
     }
 
     @Test func `is not assumed of a node that hangs again and again`() throws {

@@ -79,7 +79,11 @@ extension AdaptiveModel {
     @inline(never) private static func setTimeoutsWithoutInterval(
         _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<LevelState>
     ) {
-        guard thresholds.contains(where: { $0.timeoutWithoutInterval != nil }) else { return }
+        guard thresholds.contains(where: { $0.timeoutWithoutInterval != nil }) else {
+            // A plain timeout may have been removed.
+            for level in thresholds.indices { levelStates[level].timeout = nil }
+            return
+        }
         var (before, later) = (Int64(0), Int64.max)
         for level in thresholds.indices.reversed() {
             later =
@@ -194,8 +198,12 @@ extension AdaptiveModel {
                 levelStates[level].choice = choice(
                     at: price, from: candidates, thresholds[level], &levelStates[level].controller, level, group)
             case .mistakes(let budget):
+                var budget = controlled(budget.rate, thresholds[level], maximum, group)
+                // With several levels, a dropout outlasts the last one and is an outage. A long minimum may cover it.
+                budget.countsDropouts =
+                    thresholds.count == 1 && inIntervals(levelStates[level].timeout ?? 0) <= 1.01 * Family.maxTimeout
                 levelStates[level].choice = levelStates[level].controller.choose(
-                    from: candidates, controlled(budget.rate, thresholds[level], maximum, group),
+                    from: candidates, budget,
                     heartbeats: heartbeatsSinceChoice, samples: UInt32(clamping: samples),
                     group: group.mistakes[min(7, level)])
             }

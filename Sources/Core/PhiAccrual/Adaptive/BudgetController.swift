@@ -90,6 +90,8 @@ struct BudgetController: Sendable {
         var limit: Float
         /// Whether the user stated it, and must hear if it cannot be met.
         var isPromised: Bool
+        /// Whether silences beyond the longest timeout of the model are mistakes.
+        var countsDropouts = true
     }
 
     /// The budget in force, in mistakes per heartbeat: the looser of the stated one and that of a young node.
@@ -125,7 +127,7 @@ struct BudgetController: Sendable {
         balance = min(0.5, max(-0.5, balance))
         updatePrice(candidates, wanted: target * (1 + balance) / correction, samples: samples)
         let choice = affordable(from: candidates, target / correction)
-        let isShort = isInfeasible(choice, candidates, target, correction, limit: budget.limit)
+        let isShort = isInfeasible(choice, candidates, target, correction, budget)
         if budget.isPromised { hysteresis.record(isShort, &agreeingHeartbeats, heartbeatsHeard) }
         return isYoung ? candidates.bounded(choice) : choice
     }
@@ -166,8 +168,9 @@ struct BudgetController: Sendable {
     /// a prior, a profile, or a fitted tail predicts some on a perfect link.
     private mutating func isInfeasible(
         _ choice: TimeoutChoice, _ candidates: borrowing TimeoutCandidates, _ target: Float, _ correction: Float,
-        limit: Float
+        _ budget: Budget
     ) -> Bool {
+        let limit = budget.limit
         let tolerated = target * (hysteresis.wasShort ? 1.2 : 1.5)
         var isProven = false
         isLimited = false
@@ -178,7 +181,7 @@ struct BudgetController: Sendable {
             isLimited = limited.seen * correction > tolerated
             isProven = isLimited && record.shows(moreThan: tolerated, ofPredicted: limited.all)
         }
-        return isProven || candidates.outages > tolerated
+        return isProven || budget.countsDropouts && candidates.outages > tolerated
     }
 
     // MARK: What is published

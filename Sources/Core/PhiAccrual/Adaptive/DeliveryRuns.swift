@@ -40,12 +40,14 @@ struct DeliveryRuns: Sendable {
         static var followsShortRun: Flags { Flags(rawValue: 4) }
         /// The silence before the present run was learned.
         static var isLearned: Flags { Flags(rawValue: 8) }
-        static var all: Flags { [.hasMembers, .isFirst, .followsShortRun, .isLearned] }
+        /// The send times of the run's newest heartbeats show that they had waited.
+        static var isConfirmed: Flags { Flags(rawValue: 16) }
+        static var all: Flags { [.hasMembers, .isFirst, .followsShortRun, .isLearned, .isConfirmed] }
     }
 
-    /// The longest first run, in intervals and in nanoseconds, and the longest gap in one, in intervals. They are short, because
-    /// the announced interval may be wrong.
-    private static let (firstRun, firstRunTime, firstGap): (Float, Float, Float) = (0.25, 500_000_000, 0.125)
+    /// The longest first run that no send times confirm, in nanoseconds, and the longest gap in one, in intervals. They are short,
+    /// because the announced interval may be wrong.
+    private static let (firstRunTime, firstGap): (Float, Float) = (2e9, 0.25)
     /// The shortest silence before a run, in intervals.
     private static let shortestSilence: Float = 2.5
     /// The longest run: as a multiple of the silence before it, and in nanoseconds.
@@ -53,7 +55,7 @@ struct DeliveryRuns: Sendable {
     /// The longest time that a gateway is assumed to need for each heartbeat, in nanoseconds.
     private static let handover: Float = 200_000_000
     /// Factor within which two silences are alike.
-    private static let alike: Float = 2
+    private static let alike: Float = 3
     /// The shortest gap on the schedule, and the longest gap of heartbeats that waited together, in intervals.
     private static let (regularGap, storedGap): (Float, Float) = (0.9, 0.75)
 
@@ -107,7 +109,7 @@ struct DeliveryRuns: Sendable {
         }
         let isOnSchedule = steps == .max || silence.value + duration < (Float(steps) + 1) * interval
         let shortest = longest == .zero ? silence.value : min(silence.value, period)
-        if gap >= shortest / Self.alike || isLong && (isOnSchedule || gap >= Self.firstGap * shortest) {
+        if gap >= shortest / Self.alike || isLong && (isOnSchedule || gap >= shortest / (2 * Self.longestRun)) {
             return endRun(with: arrival, isLong: isLong, interval: interval)
         }
         duration += gap
@@ -116,7 +118,7 @@ struct DeliveryRuns: Sendable {
             return .alone
         }
         steps = UInt16(clamping: Int64(steps).addingSaturated(arrival.step))
-        flags.insert(.hasMembers)
+        flags = flags.subtracting(.isConfirmed).union(arrival.isCatchingUp ? [.hasMembers, .isConfirmed] : .hasMembers)
         return gap < Self.storedGap * due ? .together : .alone
     }
 
@@ -124,7 +126,7 @@ struct DeliveryRuns: Sendable {
 
     private func continuesFirstRun(_ arrival: Arrival, interval: Float) -> Bool {
         let share = Float(arrival.gap) / (Float(arrival.step) * interval)
-        return share < Self.firstGap && duration <= min(Self.firstRun * interval, Self.firstRunTime)
+        return share < Self.firstGap && duration <= Self.firstRunTime
             || arrival.isCatchingUp && share < Self.storedGap && duration <= Self.longestTime
     }
 
@@ -164,7 +166,7 @@ struct DeliveryRuns: Sendable {
         if 1.1 * silence / Self.shortestSilence + duration <= Float(steps) * stated { return batch }
         // How many that is, is not known of one that announces nothing and never was regular.
         guard arrival.announcedInterval == 0, flags.contains(.followsShortRun) else { return nil }
-        return duration <= Float(steps) * Self.handover ? batch : nil
+        return flags.contains(.isConfirmed) || duration <= Float(steps) * Self.handover ? batch : nil
     }
 
     private mutating func beginRun(after gap: Float, step: Int64) {

@@ -28,7 +28,7 @@ public struct Level: Hashable, Sendable {
     package static func suspect(_ policy: Policy = .phi(8)) -> Level { Level(plain: "suspect", policy) }
 
     /// The default levels. `suspect` waits at least 3.2 intervals, and one more wherever that avoids a mistake in 15,000
-    /// heartbeats. `evict` waits at least ten, and one more for a mistake in a million.
+    /// heartbeats. `evict` waits at least twenty, and one more for a mistake in a million.
     ///
     /// They state no maximum, so that a level that a user states beside them keeps its own.
     public static let standard = standard(for: .adaptive(.init()))
@@ -38,7 +38,7 @@ public struct Level: Hashable, Sendable {
         guard model.isAdaptive else { return [.suspect(.phi(model.nativeThreshold ?? 8))] }
         return [
             .suspect(Policy(.price(15_000, initially: TimeoutRule.initialBudget), after: .intervals(3.2))),
-            Level(plain: "evict", Policy(.price(1e6), after: .intervals(10))),
+            Level(plain: "evict", Policy(.price(1e6), after: .intervals(20))),
         ]
     }
 }

@@ -58,14 +58,15 @@ package struct PolicyTable: Hashable, Sendable {
     /// Two levels whose stated maximum timeouts contradict their order, for the nodes of a scope; nil if there are none.
     /// Bounds in different units cannot be compared; the detector then raises the later one.
     package func contradiction(within scope: PolicyScope) -> String? {
-        var previous: (level: String, bound: TimeoutBound)?
+        var previous: (text: String, bound: TimeoutBound)?
         for level in levels.indices {
-            guard let within = effectivePolicy(within: scope, level: level).policy.bounds.within else { continue }
+            let policy = effectivePolicy(within: scope, level: level).policy
+            guard let within = policy.bounds.within else { continue }
+            let text = "\(policy.within == nil ? "timeout" : "within")=\(within) of level \(levels[level].name)"
             if let previous, previous.bound.isAbove(within) == true {
-                return "within=\(previous.bound) of level \(previous.level) is longer than within=\(within) of level "
-                    + "\(levels[level].name): the more certain level must not suspect a node earlier"
+                return "\(previous.text) is longer than \(text): the more certain level must not suspect a node earlier"
             }
-            previous = (levels[level].name, within)
+            previous = (text, within)
         }
         return nil
     }

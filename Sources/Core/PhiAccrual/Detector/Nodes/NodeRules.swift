@@ -33,8 +33,9 @@ package struct NodeRules: Hashable, Sendable {
     package func joinWithin(forInterval known: Int64?) -> Int64? {
         stretchesJoinWithin ? stretched(joinWithin, known) : joinWithin
     }
+    /// The configured interval counts beside a node's own: the wrapper of a job announces only how often it reports during a run.
     private func stretched(_ time: Int64?, _ known: Int64?) -> Int64? {
-        time.map { max($0, Int64(saturating: Self.stretchedIntervals * Double(known ?? interval ?? 0))) }
+        time.map { max($0, Int64(saturating: Self.stretchedIntervals * Double(max(known ?? 0, interval ?? 0)))) }
     }
 }
 
