@@ -101,7 +101,7 @@ struct Watch {
 
 func identity(_ name: String) -> NodeIdentity {
     let parts = name.split(separator: "/").map(String.init)
-    return try! NodeIdentity(group: parts[0], name: parts[1])
+    do { return try NodeIdentity(group: parts[0], name: parts[1]) } catch { preconditionFailure("\(error)") }
 }
 
 func unlabelled(_ group: String, _ count: Int) -> [String: [String: String]] {
