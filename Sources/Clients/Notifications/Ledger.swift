@@ -69,14 +69,16 @@ struct Ledger: Sendable {
 
     init(_ receiver: Receiver) { (kind, every) = (receiver.kind, receiver.every) }
 
+    private var knowsBySubject: Bool { kind == .alertmanager || kind == .pagerduty }
     var pending: Int { entries.values.count(where: \.record.isPending) }
     var hasRejections: Bool { entries.values.contains { $0.rejections > 0 } }
     var saved: [Record] { entries.values.sorted { $0.number < $1.number }.map(\.record) }
 
     // MARK: Inputs
 
+    /// Continues the records of an earlier run, or of a receiver that this one replaces.
     mutating func restore(_ records: [Record], at now: Instant) {
-        for var record in records {
+        for var record in records where entries[record.incident.id]?.record.wasSent != true {
             if record.isPending { record.noteAttempt() }  // perhaps after the last save
             add(record, at: now)
         }
@@ -110,13 +112,22 @@ struct Ledger: Sendable {
         return true
     }
 
-    /// Ends the incidents that their source no longer knows, as after it lost its state.
+    /// Leaves only the ends of what the receiver knows. An alert that may have arrived gets one too, since it would stay open.
+    mutating func retire(at now: Instant, time: Timestamp) {
+        entries = entries.filter { $0.value.record.acknowledged != nil || $0.value.record.wasSent && knowsBySubject }
+        for index in entries.indices where entries.values[index].record.acknowledged == nil {
+            entries.values[index].record.acknowledged = .init(phase: nil, revision: 0, count: 0)
+        }
+        _ = endAll(but: [], as: "no longer reported to this receiver", at: now, time: time)
+    }
+
+    /// Ends incidents of which nothing more will be heard, as after their source lost its state.
     /// - Returns: Whether there were any.
-    mutating func endAll(but open: Set<String>, at now: Instant, time: Timestamp) -> Bool {
+    mutating func endAll(but open: Set<String>, as words: String, at now: Instant, time: Timestamp) -> Bool {
         let lost = entries.values.filter { $0.record.end == nil && !open.contains($0.record.incident.id) }
         for var incident in lost.map(\.record.incident) {
             (incident.ended, incident.endReason) = (max(time, incident.began), .forgotten)
-            incident.summary = "no longer reported after a restart: \(incident.summary)"
+            incident.summary = "\(words): \(incident.summary)"
             _ = update(incident, isWanted: true, at: now)
         }
         return !lost.isEmpty
@@ -147,7 +158,7 @@ struct Ledger: Sendable {
 
     /// The ids of the incidents that need a message now, the most urgent first; and when the next one will.
     mutating func due(at now: Instant) -> (ids: [String], next: Instant?) {
-        if kind == .alertmanager || kind == .pagerduty { dropSuperseded() }
+        if knowsBySubject { dropSuperseded() }
         var due: [(rank: (Int, Int, Int, Int), id: String)] = []
         var next: Instant?
         for (id, entry) in entries {

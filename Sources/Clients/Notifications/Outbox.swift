@@ -86,6 +86,12 @@ struct Outbox: Sendable {
         ledger.change(to: new, at: now)
     }
 
+    /// The receiver is no longer configured, and gets only ends.
+    mutating func retire(at now: Instant, time: Timestamp) {
+        receiver.name += " (removed)"
+        ledger.retire(at: now, time: time)
+    }
+
     /// - Returns: Whether the ledger changed.
     mutating func update(_ incidents: [Incident], at now: Instant) -> Bool {
         incidents.count { ledger.update($0, isWanted: receiver.wants($0), at: now) } > 0

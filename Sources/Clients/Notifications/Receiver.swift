@@ -48,10 +48,19 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Names the place that remembers what it was sent. It stays the same if a filter, a name, or a signing key changes.
-    fileprivate var destination: String {
-        let routingKey = kind == .pagerduty ? String(decoding: secret ?? [], as: UTF8.self) : ""
-        return fingerprint([kind.rawValue, target, routingKey] + alertLabels.map { "\($0)=\($1)" }.sorted())
+    var destination: String {
+        let place = kind == .pagerduty ? ["", routingKey] : [target, ""]
+        return fingerprint([kind.rawValue] + place + Self.words(of: alertLabels))
     }
+
+    /// Stays the same if only its URL or command changes, as for a new token. PagerDuty knows an alert only under its routing key.
+    var role: String {
+        let filter = fingerprint([group ?? ""] + Self.words(of: labels))
+        return fingerprint([kind.rawValue, name, routingKey, filter] + Self.words(of: alertLabels))
+    }
+
+    private var routingKey: String { kind == .pagerduty ? String(decoding: secret ?? [], as: UTF8.self) : "" }
+    private static func words(of labels: [String: String]) -> [String] { labels.map { "\($0)=\($1)" }.sorted() }
 }
 
 extension [Receiver] {
@@ -63,11 +72,27 @@ extension [Receiver] {
             return "\(destination)-\(seen[destination] ?? 1)"
         }
     }
+
+    /// The key of the receiver that continues the ledger of a former one: one at its destination, or else a new one in its role.
+    /// - Parameter roles: Of all former receivers, by their keys.
+    func heir(of key: String, formerRoles roles: [String: String]) -> String? {
+        let keys = keys
+        if keys.contains(key) { return key }
+        let all = zip(keys, self)
+        return (all.first { key.hasPrefix($1.destination) } ?? all.first { roles[$0] == nil && $1.role == roles[key] })?.0
+    }
+
+    /// What to tell a user who gives these receivers no state folder.
+    package var warningsWithoutState: [String] {
+        guard contains(where: { $0.kind != .alive }) else { return [] }
+        return ["notify has no state folder, so a restart forgets dead nodes and leaves their alerts open: add --state"]
+    }
 }
 
 /// 24 hexadecimal digits of a hash.
-func fingerprint(_ parts: [String]) -> String {
-    let bytes = Array(parts.joined(separator: "\0").utf8)
+func fingerprint(_ parts: [String]) -> String { fingerprint(bytes: Array(parts.joined(separator: "\0").utf8)) }
+
+func fingerprint(bytes: [UInt8]) -> String {
     var hash = [UInt8](repeating: 0, count: Int(crypto_hash_sha256_BYTES))
     crypto_hash_sha256(&hash, bytes, UInt64(bytes.count))
     return hash.prefix(12).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()

@@ -11,7 +11,10 @@ struct Reconciler: Sendable {
         case wait(until: Instant?)
     }
 
-    private(set) var keys: [String] = []
+    /// The keys of the receivers in the configuration, in its order.
+    private var configured: [String] = []
+    /// Until when each removed receiver may be sent its ends.
+    private var leaving: [String: Instant] = [:]
     private var outboxes: [String: Outbox] = [:]
     /// Nil until the first complete list, since restored incidents may have ended.
     private var open: [String: Incident]?
@@ -19,48 +22,80 @@ struct Reconciler: Sendable {
     /// Whether `saved` has changed since this was reset.
     var hasNews = false
 
+    private static let timeToLeave = Duration.seconds(600)
+
     init(_ receivers: [Receiver], restoring saved: SavedLedgers = SavedLedgers(), seed: UInt64, at now: Instant) {
         random = SplitMix64(seed: seed)
-        reload(receivers, at: now)
-        for (key, entries) in saved.receivers { outboxes[key]?.ledger.restore(entries, at: now) }
-        hasNews = false
+        configure(receivers, at: now)
+        for (key, records) in saved.receivers.sorted(by: { $0.key < $1.key }) {
+            guard let heir = receivers.heir(of: key, formerRoles: saved.roles) else { continue }
+            outboxes[heir]?.ledger.restore(records, at: now)
+        }
     }
 
-    var states: [ReceiverState] { keys.compactMap { outboxes[$0]?.state } }
-    var saved: SavedLedgers { SavedLedgers(receivers: outboxes.mapValues(\.ledger.saved)) }
+    var keys: [String] { configured + leaving.keys.sorted() }
+    var states: [ReceiverState] { configured.compactMap { outboxes[$0]?.state } }
+    var saved: SavedLedgers {
+        let kept = outboxes.filter { leaving[$0.key] == nil }
+        return SavedLedgers(receivers: kept.mapValues(\.ledger.saved), roles: kept.mapValues(\.receiver.role))
+    }
 
     /// - Parameter incidents: All that are open. Others have ended.
     mutating func synchronize(open incidents: [Incident], at now: Instant, time: Timestamp) {
         open = [:]
         update(incidents, at: now)
         let ids = Set(incidents.map(\.id))
-        for key in keys where outboxes[key]?.ledger.endAll(but: ids, at: now, time: time) == true { hasNews = true }
+        for key in configured {
+            let hasEnds = outboxes[key]?.ledger.endAll(
+                but: ids, as: "no longer reported after a restart", at: now, time: time)
+            if hasEnds == true { hasNews = true }
+        }
     }
 
     /// - Parameter incidents: The new versions of those that opened, changed, or closed.
     mutating func update(_ incidents: [Incident], at now: Instant) {
         for incident in incidents { open?[incident.id] = incident.ended == nil ? incident : nil }
-        for key in keys where outboxes[key]?.update(incidents, at: now) == true { hasNews = true }
+        for key in configured where outboxes[key]?.update(incidents, at: now) == true { hasNews = true }
     }
 
-    /// A receiver that stays keeps what it has acknowledged, and is tried again at once. A new one gets the open incidents.
-    mutating func reload(_ receivers: [Receiver], at now: Instant) {
-        let incidents = (open ?? [:]).values.sorted { ($0.began, $0.id) < ($1.began, $1.id) }
-        hasNews = hasNews || !keys.isEmpty || !receivers.isEmpty
-        keys = receivers.keys
-        outboxes = Dictionary(
-            uniqueKeysWithValues: zip(keys, receivers).map { key, receiver in
-                var outbox = outboxes[key] ?? Outbox(receiver, at: now)
-                outbox.change(to: receiver, at: now)
-                _ = outbox.update(incidents, at: now)
-                return (key, outbox)
-            })
+    /// A receiver that stays keeps what it has acknowledged, and is tried again at once. A new one gets the open incidents, and a
+    /// removed one their ends.
+    mutating func reload(_ receivers: [Receiver], at now: Instant, time: Timestamp) {
+        let (former, roles) = (configured, saved.roles)
+        hasNews = hasNews || !former.isEmpty || !receivers.isEmpty
+        configure(receivers, at: now)
+        for key in former where !configured.contains(key) {
+            guard var outbox = outboxes.removeValue(forKey: key) else { continue }
+            if let heir = receivers.heir(of: key, formerRoles: roles) {
+                outboxes[heir]?.ledger.restore(outbox.ledger.saved, at: now)
+            } else if leaving.count < Receiver.maxCount {
+                outbox.retire(at: now, time: time)
+                (outboxes[key], leaving[key]) = (outbox, now + Self.timeToLeave)
+            }
+        }
+        update((open ?? [:]).values.sorted { ($0.began, $0.id) < ($1.began, $1.id) }, at: now)
     }
 
-    /// Nil if the receiver was removed.
+    private mutating func configure(_ receivers: [Receiver], at now: Instant) {
+        configured = receivers.keys
+        for (key, receiver) in zip(configured, receivers) {
+            outboxes[key, default: Outbox(receiver, at: now)].change(to: receiver, at: now)
+            leaving[key] = nil
+        }
+    }
+
+    /// Nil if the receiver was removed, and gets nothing more.
     /// - Parameter canJudge: Whether the source of the incidents works.
     mutating func next(for key: String, canJudge: Bool = true, at now: Instant) -> Turn? {
         guard let kind = outboxes[key]?.receiver.kind else { return nil }
+        if let end = leaving[key] {
+            guard now < end, outboxes[key]?.ledger.pending != 0, let turn = outboxes[key]?.next(at: now) else {
+                (outboxes[key], leaving[key]) = (nil, nil)
+                return nil
+            }
+            if case .wait(let time) = turn { return .wait(until: min(time ?? end, end)) }
+            return turn
+        }
         guard let open else { return .wait(until: nil) }
         if kind == .alive, !canJudge || open.values.contains(where: { $0.kind == .blind }) {
             return .wait(until: now + .seconds(1))
@@ -104,11 +139,14 @@ struct SavedLedgers: Codable, Sendable {
     private var version = Self.currentVersion
     /// By their keys.
     var receivers: [String: [Ledger.Record]] = [:]
+    var roles: [String: String] = [:]
 
     struct Unreadable: Error, CustomStringConvertible { let description: String }
     private struct Head: Decodable { let version: Int }
 
-    init(receivers: [String: [Ledger.Record]] = [:]) { self.receivers = receivers }
+    init(receivers: [String: [Ledger.Record]] = [:], roles: [String: String] = [:]) {
+        (self.receivers, self.roles) = (receivers, roles)
+    }
 
     init(_ bytes: [UInt8]) throws(Unreadable) {
         if let head = try? WireJSON.decode(Head.self, from: bytes), head.version > Self.currentVersion {

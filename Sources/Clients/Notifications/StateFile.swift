@@ -1,35 +1,112 @@
 import Basics
+import BinaryCoding
 import Platform
+import Synchronization
 
-/// A file that each write replaces as a whole, so that a crash or a full disk leaves the old contents or the new ones.
-package struct StateFile: Sendable {
+/// Contents that can be replaced on a full disk, and of which a crash leaves the old version or the new one.
+///
+/// Versions go in turn to `PATH.0` and `PATH.1`, and overwrite room that was taken beforehand. Each has a checksum, a number, its size,
+/// and its bytes. The intact one with the higher number counts.
+package final class StateFile: Sendable {
     package let path: String
+    /// That of the next version; nil until the files are read.
+    private let nextNumber = Mutex<UInt64?>(nil)
+
     private static let maxSize = 1 << 30
+    private static let checksumSize = 24
+    private static let headSize = checksumSize + 16
+    /// Some hundreds of incidents fit in.
+    private static let spareRoom = 256 << 10
 
     package struct Unwritable: Error, CustomStringConvertible { package let description: String }
 
-    package init(path: String) { self.path = path }
+    private enum Copy {
+        case unused, damaged
+        case intact(number: UInt64, contents: [UInt8])
+    }
 
-    /// Nil if there is no such file. One that cannot be read gives no bytes, which is a damaged state.
+    /// Takes its room, if there is any.
+    package init(path: String) {
+        self.path = path
+        reserve(for: 0)
+    }
+
+    /// Nil if nothing was written. If no version can be read, it gives no bytes, which is a damaged state.
     package func read() -> [UInt8]? {
-        guard let status = FileStatus(of: path) else { return errno == ENOENT ? nil : [] }
-        guard status.isRegular, status.size <= Self.maxSize else { return [] }
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        defer { if file >= 0 { close(file) } }
-        var bytes = [UInt8](repeating: 0, count: status.size)
-        return pread(file, &bytes, status.size, 0) == status.size ? bytes : []
+        let (contents, next) = newest()
+        nextNumber.withLock { $0 = next }
+        return contents
     }
 
     /// Returns when the contents are on the disk.
-    package func write(_ bytes: [UInt8]) throws(Unwritable) {
-        let new = path + ".new"
-        let file = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-        defer { if file >= 0 { close(file) } }
-        guard file >= 0, writeAll(bytes, to: file) == nil, fsync(file) == 0 || errno == EINVAL, rename(new, path) == 0
-        else {
-            let reason = lastErrorText
-            unlink(new)  // a part of it would keep the last room of a full disk
-            throw Unwritable(description: "cannot write \(path.escapingControls): \(reason)")
+    package func write(_ contents: [UInt8]) throws(Unwritable) {
+        try nextNumber.withLock { next throws(Unwritable) in
+            let number = next ?? newest().next
+            var writer = BinaryWriter()
+            writer.write(number)
+            writer.write(UInt64(contents.count))
+            let body = writer.bytes + contents
+            let file = openCopy(number, O_WRONLY | O_CREAT)
+            defer { if file >= 0 { close(file) } }
+            guard file >= 0, writeAll(fingerprint(bytes: body).utf8 + body, to: file) == nil,
+                fsync(file) == 0 || errno == EINVAL
+            else { throw Unwritable(description: "cannot write \(name(number).escapingControls): \(lastErrorText)") }
+            next = number &+ 1
+            let room = Self.room(for: contents.count)
+            if lseek(file, 0, SEEK_END) > room * 4 { _ = ftruncate(file, off_t(room)) }
+            reserve(for: contents.count)
         }
+    }
+
+    private func name(_ number: UInt64) -> String { "\(path).\(number % 2)" }
+
+    /// A pipe in its place must not block.
+    private func openCopy(_ number: UInt64, _ flags: Int32) -> Int32 {
+        open(name(number), flags | O_CLOEXEC | O_NONBLOCK, 0o600)
+    }
+
+    private static func room(for size: Int) -> Int { spareRoom + size * 2 }
+
+    /// Appends zeros, since only written blocks are certain to exist.
+    private func reserve(for size: Int) {
+        for number: UInt64 in 0...1 {
+            let file = openCopy(number, O_WRONLY | O_CREAT)
+            guard file >= 0 else { continue }
+            defer { close(file) }
+            let end = Int(lseek(file, 0, SEEK_END))
+            guard end >= 0, end < Self.room(for: size) else { continue }
+            _ = writeAll([UInt8](repeating: 0, count: Self.room(for: size) - end), to: file)
+        }
+    }
+
+    private func newest() -> (contents: [UInt8]?, next: UInt64) {
+        var (best, isDamaged): ((number: UInt64, contents: [UInt8])?, Bool) = (nil, false)
+        for place: UInt64 in 0...1 {
+            switch copy(at: place) {
+            case .unused: break
+            case .damaged: isDamaged = true
+            case .intact(let number, let contents): if number >= best?.number ?? 0 { best = (number, contents) }
+            }
+        }
+        guard let best else { return (isDamaged ? [] : nil, 0) }
+        return (best.contents, best.number &+ 1)
+    }
+
+    private func copy(at place: UInt64) -> Copy {
+        guard let status = FileStatus(of: name(place)) else { return errno == ENOENT ? .unused : .damaged }
+        let file = openCopy(place, O_RDONLY)
+        defer { if file >= 0 { close(file) } }
+        var head = [UInt8](repeating: 0, count: Self.headSize)
+        guard status.isRegular, pread(file, &head, Self.headSize, 0) >= 0 else { return .damaged }
+        if head.allSatisfy({ $0 == 0 }) { return .unused }
+        var reader = BinaryReader(Array(head[Self.checksumSize...]))
+        guard let number = try? reader.integer(UInt64.self), let size = try? reader.integer(UInt64.self),
+            size <= min(status.size, Self.maxSize)
+        else { return .damaged }
+        var contents = [UInt8](repeating: 0, count: Int(size))
+        guard pread(file, &contents, Int(size), off_t(Self.headSize)) == size,
+            head.starts(with: fingerprint(bytes: head[Self.checksumSize...] + contents).utf8)
+        else { return .damaged }
+        return .intact(number: number, contents: contents)
     }
 }
