@@ -59,7 +59,9 @@ package final class Notifier: Sendable {
         if !changed.isEmpty { change { $0.update(changed, at: MonotonicClock.now) } }
     }
 
-    package func reload(_ receivers: [Receiver]) { change { $0.reload(receivers, at: MonotonicClock.now, time: .present) } }
+    package func reload(_ receivers: [Receiver]) {
+        change { $0.reload(receivers, at: MonotonicClock.now, time: .present) }
+    }
 
     /// Gives what is due a second and a half to be delivered, and saves the state. `save` is not called afterwards.
     package func stop() {

@@ -79,7 +79,8 @@ extension [Receiver] {
         let keys = keys
         if keys.contains(key) { return key }
         let all = zip(keys, self)
-        return (all.first { key.hasPrefix($1.destination) } ?? all.first { roles[$0] == nil && $1.role == roles[key] })?.0
+        return (all.first { key.hasPrefix($1.destination) } ?? all.first { roles[$0] == nil && $1.role == roles[key] })?
+            .0
     }
 
     /// What to tell a user who gives these receivers no state folder.

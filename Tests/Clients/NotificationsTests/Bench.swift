@@ -25,6 +25,8 @@ struct Bench {
 
     mutating func update(_ incidents: Incident...) { reconciler.update(incidents, at: now) }
 
+    mutating func reload(_ receivers: [Receiver]) { reconciler.reload(receivers, at: now, time: time) }
+
     mutating func restart(with receivers: [Receiver], open: [Incident]) throws {
         reconciler = Reconciler(receivers, restoring: try SavedLedgers(reconciler.saved.bytes), seed: 2, at: now)
         reconciler.synchronize(open: open, at: now, time: time)

@@ -58,7 +58,7 @@ import Testing
         bench.run(for: .seconds(3600))
         #expect(bench.attempts.count == 1)
         bench.answer = back
-        bench.reconciler.reload([bench.attempts[0].delivery.receiver], at: bench.now)
+        bench.reload([bench.attempts[0].delivery.receiver])
         bench.run(for: .zero)
         #expect(bench.messages == ["opened a"])
     }
@@ -83,7 +83,7 @@ import Testing
         bench.update(.down("w", labels: ["team": "web"]), storage, blind)
         bench.run(for: .seconds(1))
         receiver.labels = ["team": "web"]
-        bench.reconciler.reload([receiver], at: bench.now)
+        bench.reload([receiver])
         bench.update(storage.closed())
         bench.run(for: .seconds(1))
         #expect(bench.messages == ["opened x", "opened s", "closed s", "opened w"])
@@ -97,9 +97,9 @@ import Testing
         var bench = Bench([old, kept])
         bench.update(a)
         bench.run(for: .seconds(1))
-        bench.reconciler.reload([new, kept], at: bench.now)
+        bench.reload([new, kept])
         bench.run(for: .seconds(1))
-        #expect(bench.accepted.map(\.receiver) == [old, kept, new])
+        #expect(bench.accepted.map(\.receiver.target) == [old, kept, new, old].map(\.target))
         #expect(bench.reconciler.next(for: [old].keys[0], at: bench.now) == nil)
     }
 
@@ -117,7 +117,7 @@ import Testing
     @Test func `keeps its state in bytes of a known version`() throws {
         let saved = """
             {"receivers":{"k":[{"acknowledged":{"count":1,"phase":"firing","revision":1},"incident":\
-            \(String(decoding: try WireJSON.encode(a), as: UTF8.self)),"wasSent":true}]},"version":1}
+            \(String(decoding: try WireJSON.encode(a), as: UTF8.self)),"wasSent":true}]},"roles":{"k":"r"},"version":1}
             """
         #expect(try SavedLedgers(Array(saved.utf8)).bytes == Array(saved.utf8))
         #expect([Receiver(.slack, "http://a.invalid")].keys == ["e307392688737a30bde90990-1"])

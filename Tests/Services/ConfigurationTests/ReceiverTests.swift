@@ -41,6 +41,9 @@ import Testing
         ("{alive: 'https://a.invalid', every: 0s}", "every must be from 100ms"),
         ("{alertmanager: 'http://a.invalid', alert_labels: {node: a}}", "cannot set node"),
         ("{alertmanager: 'http://a.invalid', alert_labels: {a.b: a}}", "refuses the label"),
+        ("{exec: cat, name: 'https://a.invalid/SECRET'}", "name is invalid"),
+        ("{exec: cat, group: 'https://a.invalid/SECRET'}", "group is invalid"),
+        ("{alive: 'https://a.invalid', every: 'https://a.invalid/SECRET'}", "every must be a duration"),
         ("{exec: SECRET, name: first}", "two receivers are called first"),
     ])
     func `are refused with their line, and without their secret`(item: String, sentence: String) throws {
@@ -49,6 +52,12 @@ import Testing
         }
         let text = error?.description ?? ""
         #expect(text.hasPrefix("phi.yaml:3: ") && text.contains(sentence) && !text.contains("SECRET"), "\(text)")
+    }
+
+    @Test func `are warned of without a state folder, unless they get no incidents`() throws {
+        #expect(try read("notify: {exec: cat}").warnings.map { $0.hasPrefix("notify has no state folder") } == [true])
+        #expect(try read("notify: {exec: cat}\nstate: folder").warnings == [])
+        #expect(try read("notify: {alive: 'https://a.invalid'}").warnings == [])
     }
 
     @Test func `take secrets from files as editors save them`() throws {

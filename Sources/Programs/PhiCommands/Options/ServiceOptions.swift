@@ -50,15 +50,15 @@ struct ServiceOptions: ParsableArguments {
     /// Reads the options, the environment, and the configuration file as they are now.
     /// - Parameter more: From other options of the command.
     /// - Throws: `InvalidConfiguration`, or the error that occurred when the file was read.
-    func read(adding more: [OptionSetting] = []) throws -> EffectiveConfiguration {
+    func read(adding more: [OptionSetting] = [], secretsMayBeHidden: Bool = false) throws -> EffectiveConfiguration {
         let environment = ProcessInfo.processInfo.environment
         let path = config ?? environment[ConfigurationSources.fileVariable].flatMap { $0.isEmpty ? nil : $0 }
         let file = try path.map {
             (name: $0, contents: try InputFile.contents(ofFile: $0, upTo: ConfigurationSources.maxFileSize))
         }
-        return try ConfigurationSources(file: file, environment: environment, options: settings + more).read { name in
-            try ProfileOption(parsing: name).load()?.lateness
-        }
+        var sources = ConfigurationSources(file: file, environment: environment, options: try settings + more)
+        sources.secretsMayBeHidden = secretsMayBeHidden
+        return try sources.read { try ProfileOption(parsing: $0).load()?.lateness }
     }
 }
 

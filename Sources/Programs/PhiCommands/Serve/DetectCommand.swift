@@ -33,9 +33,12 @@ struct DetectCommand: AsyncParsableCommand {
     @Flag(help: .testNotify)
     var testNotify = false
 
+    /// systemd sets MAINPID for a reload, and hides the credentials of the service from its commands.
+    private var isCheckBeforeReload: Bool { checkConfig && !testNotify && environmentValue("MAINPID") != nil }
+
     func run() async throws {
         let read: @Sendable () throws -> EffectiveConfiguration = {
-            try options.read(adding: cluster.settings + member.settings)
+            try options.read(adding: cluster.settings + member.settings, secretsMayBeHidden: isCheckBeforeReload)
         }
         let effective = try InvalidConfiguration.reported(read)
         if testNotify { return try effective.configuration.notify.sendTests() }
@@ -63,8 +66,7 @@ struct DetectCommand: AsyncParsableCommand {
 
     /// Fails if a key or a role file cannot be used.
     private func checkSecurity(of configuration: ServiceConfiguration) throws {
-        // systemd sets MAINPID for a reload, which reads no key, and hides the credentials of the service from it.
-        if environmentValue("MAINPID") == nil {
+        if !isCheckBeforeReload {
             _ = try AccessControl(configuration.security, logger: configuration.log.format.logger(label: "phi.detect"))
         }
         let roles = try configuration.security.roles.map(RoleFolder.init)

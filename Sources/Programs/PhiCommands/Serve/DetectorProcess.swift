@@ -155,7 +155,9 @@ private struct ReloadOnHangUp: Service {
             access.reload()
             do {
                 let effective = try read()
-                for warning in effective.warnings { logger.warning("\(warning)") }
+                for warning in effective.warnings where !current.notifyWarnings.contains(warning) {
+                    logger.warning("\(warning)")
+                }
                 let reload = effective.configuration.changes(from: current)
                 try await apply(reload, effective)
                 current = reload.configuration

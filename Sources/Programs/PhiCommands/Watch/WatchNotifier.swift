@@ -42,6 +42,7 @@ final class WatchNotifier: Sendable {
         guard let file = try InvalidConfiguration.reported(options.read) else { return nil }
         let hangUps = await UnixSignalsSequence(trapping: .sighup)
         let state = try (options.state ?? file.state).map(Self.lockedFile)
+        if state == nil { for warning in file.receivers.warningsWithoutState { Console.note(warning) } }
         var incidents = FeedIncidents(file.incidents, source: source.name, at: MonotonicClock.now)
         var ledgers: [UInt8]?
         if let state, let bytes = state.read() {
@@ -97,17 +98,17 @@ final class WatchNotifier: Sendable {
 
     /// The file in a state folder, which stays locked until the program ends. A detector may use the same folder.
     private static func lockedFile(in folder: String) throws(UnusableFolder) -> StateFile {
-        let file = StateFile(path: "\(folder)/watch.state")
+        let path = "\(folder)/watch.state"
         mkdir(folder, 0o700)
         let lock = open("\(folder)/watch.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard lock >= 0 else {
-            if errno == ENOSPC { return file }  // a full disk must not keep it from paging
+            if errno == ENOSPC { return StateFile(path: path) }  // a full disk must not keep it from paging
             throw UnusableFolder(folder: folder, reason: lastErrorText)
         }
         guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
             throw UnusableFolder(folder: folder, reason: "another 'phi watch' uses it; give each its own")
         }
-        return file
+        return StateFile(path: path)
     }
 }
 

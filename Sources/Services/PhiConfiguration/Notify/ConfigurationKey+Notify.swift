@@ -6,7 +6,7 @@ extension ConfigurationKey {
         "notify",
         ValueCodec(
             parse: { builder, value, path in
-                var reader = ReceiverReader()
+                var reader = ReceiverReader(secretsMayBeHidden: builder.secretsMayBeHidden)
                 let receivers = reader.receivers(in: value)
                 builder.problems += reader.problems
                 if reader.problems.isEmpty { builder.set(path, \.notify, receivers, at: value.location) }
@@ -17,6 +17,10 @@ extension ConfigurationKey {
             "notify now lists \(new.isEmpty ? "no receiver" : new.map(\.name).joined(separator: ", "))"
         },
         meaning: "The [receivers](notifications.md) that get the incidents.", default: "none")
+}
+
+extension ServiceConfiguration {
+    package var notifyWarnings: [String] { state == nil ? notify.warningsWithoutState : [] }
 }
 
 extension Receiver {

@@ -8,6 +8,7 @@ import Platform
 /// A secret in the wrong place is still a secret, so its messages repeat no URL, command, or unknown key.
 struct ReceiverReader {
     private(set) var problems: [ConfigurationProblem] = []
+    private let secretsMayBeHidden: Bool
 
     private static let kinds = Receiver.Kind.allCases.map(\.rawValue)
     private static let example = "{ntfy: 'https://ntfy.sh/TOPIC'}"
@@ -16,10 +17,11 @@ struct ReceiverReader {
 
     private struct Mistake: Error {
         let sentence: String
+        var isUnreadableFile = false
         init(_ sentence: String) { self.sentence = sentence }
     }
-    /// systemd hides the credentials of a service from the check before a reload. The service itself reads them afterwards.
-    private struct HiddenFile: Error {}
+
+    init(secretsMayBeHidden: Bool) { self.secretsMayBeHidden = secretsMayBeHidden }
 
     mutating func receivers(in value: RawValue) -> [Receiver] {
         let items: [RawValue]
@@ -55,7 +57,8 @@ struct ReceiverReader {
     }
 
     private mutating func attempt(at location: SourceLocation, _ body: () throws -> Void) {
-        do { try body() } catch let mistake as Mistake { report(location, mistake.sentence) } catch is HiddenFile {
+        do { try body() } catch let mistake as Mistake {
+            if !(mistake.isUnreadableFile && secretsMayBeHidden) { report(location, mistake.sentence) }
         } catch { report(location, "\(error)") }
     }
 
@@ -100,8 +103,8 @@ struct ReceiverReader {
         }
         switch key {
         case "name", "group":
-            let name = try ClusterSettings.validName(text, of: key == "name" ? "receiver" : key)
-            if key == "name" { receiver.name = name } else { receiver.group = name }
+            if let reason = NodeIdentity.invalidity(ofName: text) { throw Mistake("\(key) is invalid: \(reason)") }
+            if key == "name" { receiver.name = text } else { receiver.group = text }
         case "every":
             let longest = receiver.kind == .alive ? Duration.seconds(86_400) : Receiver.alertLifetime / 4
             receiver.every = try duration(text, key, upTo: longest)
@@ -128,8 +131,9 @@ struct ReceiverReader {
     /// Without the white space around them, and without the mark of byte order that some editors write.
     private static func contents(of path: String, _ key: String, isWhole: Bool = true) throws -> String {
         guard let text = readText(of: path, size: maxFileSize) else {
-            if environmentValue("MAINPID") != nil { throw HiddenFile() }
-            throw Mistake("cannot read the file of \(key): \(lastErrorText)")
+            var mistake = Mistake("cannot read the file of \(key): \(lastErrorText)")
+            mistake.isUnreadableFile = true
+            throw mistake
         }
         let trimmed = text.trimmingCharacters(in: .whitespacesAndNewlines.union(["\u{FEFF}"]))
         guard !trimmed.isEmpty else { throw Mistake("the file of \(key) is empty") }
@@ -167,7 +171,9 @@ struct ReceiverReader {
     }
 
     private static func duration(_ text: String, _ key: String, upTo longest: Duration) throws -> Duration {
-        let duration = try Duration(parsing: text)
+        guard let duration = try? Duration(parsing: text) else {
+            throw Mistake("\(key) must be a duration such as 30s")
+        }
         guard duration >= .milliseconds(100), duration <= longest else {
             throw Mistake("\(key) must be from 100ms to \(longest.notation), found \(duration.notation)")
         }

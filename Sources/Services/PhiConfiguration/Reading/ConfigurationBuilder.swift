@@ -14,6 +14,7 @@ struct ConfigurationBuilder {
 
     var configuration = ServiceConfiguration()
     var problems: [ConfigurationProblem] = []
+    var secretsMayBeHidden = false
     /// Where each value was set, by its path, such as `limits.nodes`. A value whose path is missing has its default.
     private(set) var locations: [String: SourceLocation] = [:]
     /// The global levels, from one source; nil if no source sets them.

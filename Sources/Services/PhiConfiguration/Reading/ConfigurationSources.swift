@@ -7,6 +7,8 @@ package struct ConfigurationSources: Sendable {
     package var file: (name: String, contents: [UInt8])?
     package var environment: [String: String] = [:]
     package var options: [OptionSetting] = []
+    /// Whether a receiver's file that cannot be read is no mistake. The receivers are then unfit for sending.
+    package var secretsMayBeHidden = false
 
     /// Maximum size of a file in bytes. The names of tens of thousands of nodes fit.
     package static let maxFileSize = 1 << 20
@@ -33,6 +35,7 @@ package struct ConfigurationSources: Sendable {
         lateness: (String) throws -> LatenessProfile?
     ) throws(InvalidConfiguration) -> EffectiveConfiguration {
         var builder = ConfigurationBuilder()
+        builder.secretsMayBeHidden = secretsMayBeHidden
         for (name, key) in ConfigurationKey.sharedVariables {
             guard let text = environment[name], !text.isEmpty else { continue }
             key.codec.parse(&builder, RawValue(content: .text(text), location: .variable(name)), key.path)
@@ -45,7 +48,8 @@ package struct ConfigurationSources: Sendable {
         return EffectiveConfiguration(
             builder,
             warnings: warnings + builder.formerNameWarnings + builder.configuration.policies.warnings
-                + builder.configuration.limits.warnings + builder.configuration.incidentWarnings)
+                + builder.configuration.limits.warnings + builder.configuration.incidentWarnings
+                + builder.configuration.notifyWarnings)
     }
 
     /// Checks the options alone, each by itself.

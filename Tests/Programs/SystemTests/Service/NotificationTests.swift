@@ -27,6 +27,23 @@ extension SystemTests {
         @Test(.enabled(if: has("/usr/bin/etcd"), "needs etcd: run tools/setup --all-tests"))
         func `of a reader report a cluster without detectors`() async throws { try await run("cluster") }
 
+        @Test func `need their secrets, except in the check before a reload by systemd`() async throws {
+            try await run("hidden")
+        }
+
+        #if os(Linux)
+            @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+            func `end after a restart what began on a full disk`() async throws {
+                let disk = try #require(SmallDisk(mebibytes: 8))
+                try await TestBed.run { bed in
+                    try await bed.python(
+                        .own("receivers/notifications"), "--phi", try TestBed.phi, "--disk", disk.path, "disk"
+                    ).expectSuccess()
+                }
+                disk.makeRoom()
+            }
+        #endif
+
         private func run(_ parts: String...) async throws {
             try await TestBed.run { bed in
                 let scripts = try parts.map {

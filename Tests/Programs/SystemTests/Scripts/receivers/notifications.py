@@ -1,6 +1,6 @@
 """Notifications from real detectors and readers, to real receivers and to a server that records requests. All on loopback.
 
-    notifications.py --phi PHI PART
+    notifications.py --phi PHI [--disk SMALL_DISK] PART
 """
 
 import argparse
@@ -316,9 +316,47 @@ def cluster():
     lose_and_regain(server, detector)
 
 
+def hidden():
+    Path("phi.yaml").write_text("notify: [{slack: 'file:missing'}]")
+    ends = [word for end in ("heartbeats", "events", "control") for word in (f"--{end}", f"ipc://{os.getcwd()}/{end}")]
+    for options, status in (["--check-config"], 0), (["--test-notify"], 2), (["--check-config", "--test-notify"], 2), ([], 2):
+        result = subprocess.run([PHI, "detect", "--config", "phi.yaml", "--http", "off", *ends, *options], env={**os.environ, "MAINPID": "1"},
+                                text=True, capture_output=True, check=False, timeout=60)
+        assert (result.returncode, "cannot read the file of slack" in result.stderr) == (status, status == 2), result
+
+
+def disk():
+    """Incidents that open on a full disk keep their ids through a restart, and end: at a detector and at a reader."""
+    server, ballast = Recorder(), arguments.disk / "ballast"
+    for name in "detector", "watch":
+        (arguments.disk / name).mkdir(0o700)
+        Path(name).symlink_to(arguments.disk / name)
+    detector = Detector("detector", f"notify: [{{webhook: '{server.url}/own'}}]")
+    node = Node("db-1", [detector])
+    watch = watcher(server, *detector.reader)
+    watch.says('"trusted"')
+    with contextlib.suppress(OSError), ballast.open("wb", buffering=0) as file:
+        while True:
+            file.write(bytes(4096))
+    node.dies()
+    ids = {path: server.incident("opened", "db/db-1", path)["id"] for path in ("/own", "/hook")}
+    until("the state store is lost", lambda: detector.ask("tune", "--node", "db/db-1", "first=mistakes=1/7d,within=3x") and "disabled" in detector.ask("status"))
+    lost = server.incident("opened", "state-store", "/own")["id"]
+    assert (watch.end(signal.SIGTERM), detector.end(signal.SIGTERM)) == (0, 0)
+    ballast.unlink()
+    detector.start()
+    watch.start()
+    assert server.incident("closed", "state-store", "/own")["id"] == lost
+    node.returns()
+    for path, opened in ids.items():
+        assert server.incident("closed", "db/db-1", path)["id"] == opened
+        assert {body["data"]["id"] for body in server.bodies(path) if body["data"]["kind"] == "node"} == {opened}
+
+
 parser = argparse.ArgumentParser()
 parser.add_argument("--phi", required=True)
-parser.add_argument("part", choices=["alertmanager", "ntfy", "receivers", "reader", "quorum", "cluster"])
+parser.add_argument("--disk", type=Path)
+parser.add_argument("part", choices=["alertmanager", "ntfy", "receivers", "reader", "quorum", "cluster", "hidden", "disk"])
 arguments = parser.parse_args()
 PHI = os.path.abspath(arguments.phi)
 for variable in [name for name in os.environ if name.startswith("PHI_")]:
