@@ -20,7 +20,7 @@ struct Domains: Sendable {
         var key: Key
         /// Nodes that are up or down; not those that left.
         fileprivate(set) var watched: Int32 = 0
-        /// Trusted or learning, and not paused: a paused node may be down unnoticed.
+        /// Trusted or learning. A paused node may be down unnoticed, and counts only if it came back in its pause.
         fileprivate(set) var up: Int32 = 0
         fileprivate(set) var down: Set<Fleet.Slot> = []
         fileprivate var references: Int32 = 0
@@ -84,7 +84,7 @@ struct Domains: Sendable {
         for index in node.domains.lazy.map(Int.init) where node.verdict != .left {
             domains[index].watched += sign
             if !node.isDown {
-                if !node.isPaused { domains[index].up += sign }
+                if !node.isPaused || node.isBackInPause { domains[index].up += sign }
             } else if sign > 0 {
                 domains[index].down.insert(slot)
             } else {

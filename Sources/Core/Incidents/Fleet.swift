@@ -10,9 +10,11 @@ struct Fleet: Sendable {
         var verdict: Verdict
         var since: Timestamp
         var isPaused = false
+        /// Whether it came back during its present pause.
+        var isBackInPause = false
         var domains: [Domains.ID] = []
         var cause: Evidence.Cause?
-        /// Empty while it is trusted: such nodes are many, and their labels are not needed.
+        /// Empty while it is trusted, unless its group has a minimum: such nodes are many, and their labels are not needed.
         var labels: [String: String] = [:]
 
         var isDown: Bool { verdict == .suspected }
@@ -34,6 +36,8 @@ struct Fleet: Sendable {
         var excused = 0
         /// Nodes that are suspected or have left.
         var missing: Set<Slot> = []
+        /// The other nodes, if their labels are kept.
+        var labelled: Set<Slot> = []
 
         fileprivate var isEmpty: Bool { trusted == 0 && learning == 0 && missing.isEmpty }
     }
@@ -54,22 +58,28 @@ struct Fleet: Sendable {
 
     func downChildren(of slot: Slot) -> [Slot] { downChildren[self[slot].identity]?.sorted() ?? [] }
 
+    /// Whether the labels of all these nodes are unknown.
+    func areUnheard(_ slots: some Sequence<Slot>) -> Bool {
+        slots.allSatisfy { self[$0].cause == .joinTimeout && self[$0].labels.isEmpty }
+    }
+
     /// The nodes in the order of their verdicts.
     func chronological(_ slots: some Sequence<Slot>) -> [Slot] {
         slots.map { (self[$0].since, $0) }.sorted(by: <).map(\.1)
     }
 
-    /// - Parameter names: The labels that may form a domain; nil: all.
-    mutating func set(_ verdict: NodeVerdict, isPaused: Bool, names: [String]?, at now: Instant) -> Slot {
+    mutating func set(_ verdict: NodeVerdict, isPaused: Bool, under settings: IncidentSettings, at now: Instant) -> Slot
+    {
         var node = Node(identity: verdict.node, verdict: verdict.verdict, since: verdict.since, isPaused: isPaused)
         node.cause = verdict.cause.flatMap(Evidence.Cause.init)
-        node.domains = domains.retain(group: verdict.node.group, labels: verdict.labels, names: names)
-        if node.verdict != .trusted { node.labels = verdict.labels }
+        node.domains = domains.retain(group: verdict.node.group, labels: verdict.labels, names: settings.domains)
+        if node.verdict != .trusted || settings.minTrusted[verdict.node.group] != nil { node.labels = verdict.labels }
         let slot: Slot
         if let known = slots[verdict.node] {
             slot = known
             let old = self[slot]
             if old.isDown, node.isDown { (node.since, node.cause) = (old.since, old.cause) }
+            node.isBackInPause = isPaused && (old.isDown || old.isBackInPause)
             count(slot, sign: -1)
             domains.noteRelabelling(from: old.domains, to: node.domains, at: now)
             for id in old.domains { domains.release(id) }
@@ -85,6 +95,7 @@ struct Fleet: Sendable {
     mutating func setPaused(_ isPaused: Bool, _ slot: Slot) {
         count(slot, sign: -1)
         nodes[Int(slot)].isPaused = isPaused
+        nodes[Int(slot)].isBackInPause = false
         count(slot, sign: 1)
     }
 
@@ -104,6 +115,9 @@ struct Fleet: Sendable {
         case .trusted: group.trusted += sign
         case .learning: group.learning += sign
         default: if sign > 0 { group.missing.insert(slot) } else { group.missing.remove(slot) }
+        }
+        if node.verdict == .trusted || node.verdict == .learning, !node.labels.isEmpty {
+            if sign > 0 { group.labelled.insert(slot) } else { group.labelled.remove(slot) }
         }
         if node.isPaused, node.verdict != .trusted { group.excused += sign }
         if !group.isEmpty { groups[node.identity.group] = group }

@@ -11,12 +11,17 @@ extension Incident {
         (self.kind, self.subject, self.summary) = (kind, subject, summary)
     }
 
+    typealias Member = (identity: NodeIdentity, labels: [String: String])
+
     /// Sets what follows from its nodes.
     ///
-    /// - Parameter members: The most important first.
-    mutating func setNodes(_ members: [(identity: NodeIdentity, labels: [String: String])]) {
-        count = members.count
-        nodes = members.prefix(Self.maxNamedNodes).map(\.identity.description)
+    /// - Parameters:
+    ///   - named: The most important first.
+    ///   - others: Nodes that only count for its groups and labels.
+    mutating func setNodes(_ named: [Member], concerning others: [Member] = []) {
+        count = named.count
+        nodes = named.prefix(Self.maxNamedNodes).map(\.identity.description)
+        let members = named + others
         labels = Self.shared(by: members.lazy.map(\.labels))
         var names: Set<String> = []
         var values: [String: Set<String>] = [:]
@@ -31,6 +36,9 @@ extension Incident {
         groups = Self.listed(names)
         labelValues = Self.bounded(values.mapValues(Self.listed))
     }
+
+    /// For an incident whose nodes were never heard, and so may have any labels.
+    mutating func concernAllLabels() { labelValues = ["*": []] }
 
     static func shared(by labels: some Sequence<[String: String]>) -> [String: String] {
         var shared: [String: String]?

@@ -19,6 +19,11 @@ struct IncidentBook: Sendable {
         var delay = IncidentBook.changeDelay
         /// The latest instant for the update that is waiting.
         var limit: Instant?
+        /// When further receivers must learn of it.
+        var urgentUpdate: Instant?
+        /// Such updates keep a distance, which doubles up to the usual delay.
+        var nextUrgentUpdate = Instant(nanoseconds: .min)
+        var urgentDistance = Duration.seconds(1)
     }
     private var entries: [Ticket: Entry] = [:]
     private(set) var closed: [Incident] = []
@@ -79,6 +84,27 @@ struct IncidentBook: Sendable {
         } else if updates[ticket] == nil {
             updates[ticket] = now + entry.delay
         }
+        updates[ticket] = earliest(updates[ticket], entry.urgentUpdate)
+    }
+
+    /// Hastens the update of an incident if this node of it concerns receivers that do not have it.
+    mutating func noteMember(of ticket: Ticket, group: String, labels: [String: String], at now: Instant) {
+        guard let entry = entries[ticket], entry.urgentUpdate == nil,
+            !entry.incident.concerns(group: group) || !entry.incident.concerns(labels: labels)
+        else { return }
+        let due = max(now, entry.nextUrgentUpdate)
+        entries[ticket]?.nextUrgentUpdate = due + entry.urgentDistance
+        entries[ticket]?.urgentDistance = min(entry.urgentDistance * 2, Self.changeDelay)
+        hasten(ticket, to: due)
+    }
+
+    /// An incident that takes nodes from another says so before the other ends.
+    mutating func noteTakeover(by ticket: Ticket, at now: Instant) { hasten(ticket, to: now) }
+
+    private mutating func hasten(_ ticket: Ticket, to due: Instant) {
+        guard entries[ticket] != nil else { return }
+        entries[ticket]?.urgentUpdate = due
+        updates[ticket] = earliest(updates[ticket], due)
     }
 
     mutating func popDueUpdate(at now: Instant) -> Ticket? { updates.popDue(at: now) }
@@ -86,6 +112,7 @@ struct IncidentBook: Sendable {
     /// Publishes the draft if it says something new.
     mutating func update(_ ticket: Ticket, to draft: Incident) {
         entries[ticket]?.limit = nil
+        entries[ticket]?.urgentUpdate = nil
         guard var entry = entries[ticket] else { return }
         var incident = entry.incident.updated(to: draft)
         guard incident != entry.incident else { return }

@@ -16,6 +16,7 @@ extension IncidentTracker {
         writer.write(list: book.tickets.compactMap { ticket in book[ticket].map { (ticket, $0) } }) { writer, entry in
             writer.write(incident: entry.1)
             writer.write(list: savedNodes(of: entry.0)) { $0.write($1) }
+            for reason in Outage.lossesOfDeadNodes { writer.write(outages.outages[entry.0]?.losses[reason] ?? 0) }
         }
         return writer.bytes
     }
@@ -37,7 +38,9 @@ extension IncidentTracker {
             let incident = try reader.incident()
             var nodes: [SavedNode] = []
             for _ in 0..<(try reader.count(ofBytes: 8)) { nodes.append(try reader.state()) }
-            guard restore(incident, nodes, at: now) else {
+            var losses: [Incident.EndReason: Int] = [:]
+            for reason in Outage.lossesOfDeadNodes { losses[reason] = try reader.tally() }
+            guard restore(incident, nodes, losses: losses.filter { $0.value > 0 }, at: now) else {
                 throw CorruptData("two incidents in it have the same subject or node, or one has no valid subject")
             }
         }
@@ -53,11 +56,14 @@ extension IncidentTracker {
                 verdict: NodeVerdict(
                     node.identity, down == nil ? .learning : .suspected, since: node.since, cause: node.cause?.rawValue,
                     labels: history?.labels ?? node.labels),
-                pause: pauses[node.identity].map { $0 - now }, history: history)
+                pause: pauses[node.identity].map { $0 - now }, wait: vanished[node.identity].map { $0 - now },
+                history: history)
         }
     }
 
-    private mutating func restore(_ incident: Incident, _ nodes: [SavedNode], at now: Instant) -> Bool {
+    private mutating func restore(
+        _ incident: Incident, _ nodes: [SavedNode], losses: [Incident.EndReason: Int], at now: Instant
+    ) -> Bool {
         let ticket = book.newTicket()
         book.restore(incident, as: ticket)
         let isOutage = incident.kind == .node || incident.kind == .domain
@@ -68,14 +74,18 @@ extension IncidentTracker {
         let slots = nodes.map { node in
             let identity = node.verdict.node
             defer { setPause(of: identity, until: node.pause.map { now + $0 }) }
+            vanished[identity] = node.wait.map { now + $0 }
             // An unstable node may be down as well.
             if !isOutage, let slot = fleet.slots[identity] { return slot }
-            return fleet.set(node.verdict, isPaused: false, names: settings.domains, at: now)
+            return fleet.set(node.verdict, isPaused: false, under: settings, at: now)
         }
         switch incident.kind {
-        case .node: return incident.identity.map { outages.restore(.node($0), slots, as: ticket, at: now) } ?? false
+        case .node:
+            return incident.identity.map { outages.restore(.node($0), slots, losses: losses, as: ticket, at: now) }
+                ?? false
         case .domain:
-            return outages.restore(.domain(fleet.domains.retain(Domains.Key(of: incident))), slots, as: ticket, at: now)
+            return outages.restore(
+                .domain(fleet.domains.retain(Domains.Key(of: incident))), slots, losses: losses, as: ticket, at: now)
         case .group: return shortages.restore(incident.subject, as: ticket)
         case .unstable:
             let members = nodes.compactMap { node in node.history.map { (node.verdict.node, $0) } }
@@ -90,6 +100,8 @@ private struct SavedNode {
     var verdict: NodeVerdict
     /// The time that is left of its pause.
     var pause: Duration?
+    /// The time that is left of the wait for a verdict, if the detector has none.
+    var wait: Duration?
     /// Of an unstable node. Without it, the node is down.
     var history: UnstableNodes.History?
 }
@@ -105,6 +117,7 @@ extension SavedNode: BinaryCodable {
             $0.write($1.value)
         }
         writer.write(pause?.nanoseconds)
+        writer.write(wait?.nanoseconds)
         writer.write(history) { writer, history in
             for series in [history.restarts, history.flaps] {
                 writer.write(series.count)
@@ -125,6 +138,7 @@ extension SavedNode: BinaryCodable {
             verdict.labels[name] = try reader.text()
         }
         if try reader.bool() { pause = .nanoseconds(try reader.integer(Int64.self)) }
+        if try reader.bool() { wait = .nanoseconds(try reader.integer(Int64.self)) }
         guard try reader.bool() else { return }
         var history = UnstableNodes.History()
         history.restarts = try reader.series()

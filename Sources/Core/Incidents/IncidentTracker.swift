@@ -7,6 +7,10 @@ import PhiAccrual
 package struct IncidentTracker: Sendable {
     /// How long a node that was down gets to reappear at a detector that has lost its state.
     private static let timeToReappear = Duration.seconds(900)
+    /// How long a node stays down after the detector has dropped it of its own accord.
+    private static let timeToReturn = Duration.seconds(30 * 86400)
+    /// Further nodes that the detector drops are forgotten at once.
+    private static let maxDropped = 10_000
     /// Larger incidents take too long to describe at each request.
     private static let maxNodesOfPresent = 2000
 
@@ -24,7 +28,10 @@ package struct IncidentTracker: Sendable {
     var source: (epoch: UInt64, level: String)?
     /// Until the first snapshot, restored incidents stay as they are, and only blindness opens one.
     private var hasSnapshot = false
-    private var vanished = Timers<NodeIdentity>()
+    /// Nodes in trouble on which the detector has no verdict, with the end of the wait for one.
+    var vanished = Timers<NodeIdentity>()
+    /// Of those, the verdicts that a new level assumes until it has watched them.
+    private var assumed: [NodeIdentity: NodeVerdict] = [:]
     /// The instant of the last input.
     var now = Instant(nanoseconds: 0)
 
@@ -78,10 +85,12 @@ package struct IncidentTracker: Sendable {
         let moment = Moment(now: now, time: time)
         if hasSnapshot {
             while let node = pauses.popDue(at: now) { setPause(of: node, until: nil) }
-            while let node = vanished.popDue(at: now) { forget(node) }
+            while let node = vanished.popDue(at: now) {
+                if let verdict = assumed[node] { set(verdict, relief: .reconfigured) } else { forget(node) }
+            }
             outages.advance(to: moment, fleet: &fleet, book: &book)
             shortages.advance(to: moment, fleet: fleet, book: &book)
-            unstable.advance(to: moment, fleet: fleet, book: &book)
+            unstable.advance(to: moment, fleet: fleet, outages: outages, book: &book)
         }
         blindSpots.advance(to: moment, book: &book)
         while let ticket = book.popDueUpdate(at: now) {
@@ -106,20 +115,21 @@ package struct IncidentTracker: Sendable {
     ///
     /// - Parameters:
     ///   - snapshot: The verdicts on all nodes at `level`.
-    ///   - epoch: Of the event log. In the same log, a node that is missing was forgotten. In another, it may not be known yet.
+    ///   - epoch: Of the event log. In the same log and level, a node that is missing was forgotten. Else it may not be known yet.
     package mutating func apply(snapshot: some Sequence<NodeVerdict>, epoch: UInt64, at now: Instant) {
         self.now = now
         let isNewLog = source?.epoch != epoch
-        let relief: Incident.EndReason = source.map { $0.level != level } == true ? .reconfigured : .recovered
+        let isNewLevel = source.map { $0.level != level } ?? false
         source = (epoch, level)
         var missing = Set(fleet.slots.values)
         for verdict in snapshot where verdict.verdict != .new {
             if let slot = fleet.slots[verdict.node] { missing.remove(slot) }
-            set(verdict, relief: relief)
+            guard !deferAssumption(verdict, isNewLevel: isNewLevel) else { continue }
+            set(verdict, relief: isNewLevel ? .reconfigured : .recovered)
         }
         for node in missing.sorted().map({ fleet[$0] }) where vanished[node.identity] == nil {
             let isInTrouble = node.isDown || unstable.ticket(of: node.identity) != nil
-            if isNewLog, isInTrouble {
+            if isNewLog || isNewLevel, isInTrouble {
                 vanished[node.identity] = now + Self.timeToReappear
             } else {
                 forget(node.identity)
@@ -146,7 +156,9 @@ package struct IncidentTracker: Sendable {
         switch event {
         case .transition(let transition):
             guard transition.level == level, let verdict = NodeVerdict(transition) else { return }
-            guard let suspicion = set(verdict, relief: .recovered) else { return }
+            guard !deferAssumption(verdict, isNewLevel: false), let suspicion = set(verdict, relief: .recovered),
+                pauses[verdict.node] == nil
+            else { return }
             unstable.note(.flap(suspicion), of: verdict.node, labels: verdict.labels, after: settings.after, at: now)
         case .notice(let notice):
             if let name = notice.node, let node = try? NodeIdentity(group: notice.group ?? "", name: name) {
@@ -179,7 +191,9 @@ package struct IncidentTracker: Sendable {
     /// - Returns: Whether a new snapshot is needed, because another level or other labels count.
     @discardableResult
     package mutating func change(_ settings: IncidentSettings, firstLevel: String, at now: Instant) -> Bool {
-        let needsSnapshot = settings.level ?? firstLevel != level || settings.domains != self.settings.domains
+        let needsSnapshot =
+            settings.level ?? firstLevel != level || settings.domains != self.settings.domains
+            || settings.minTrusted.keys.contains { self.settings.minTrusted[$0] == nil }
         (self.now, self.settings, level) = (now, settings, settings.level ?? firstLevel)
         outages.change(after: settings.after)
         shortages.change(settings)
@@ -188,6 +202,21 @@ package struct IncidentTracker: Sendable {
 
     // MARK: Nodes
 
+    /// A new level begins by trusting a restored node that the old one suspected. That is no sign of life.
+    ///
+    /// - Returns: Whether the verdict is of this kind, and waits for a real one.
+    private mutating func deferAssumption(_ verdict: NodeVerdict, isNewLevel: Bool) -> Bool {
+        let node = verdict.node
+        guard verdict.cause == Evidence.Cause.restored.rawValue, [.trusted, .learning].contains(verdict.verdict),
+            isNewLevel || vanished[node] != nil, isDown(node)
+        else { return false }
+        assumed[node] = verdict
+        vanished[node] = vanished[node] ?? now + Self.timeToReappear
+        return true
+    }
+
+    private func isDown(_ node: NodeIdentity) -> Bool { fleet.slots[node].map { fleet[$0].isDown } ?? false }
+
     /// - Parameter relief: Why an incident ends if the node is heard.
     /// - Returns: The duration of a suspicion that ends, unless a domain or a parent was its cause.
     @discardableResult
@@ -195,12 +224,17 @@ package struct IncidentTracker: Sendable {
         let node = verdict.node
         guard verdict.verdict != .new else { return nil }
         guard verdict.verdict != .forgotten else {
-            forget(node)
+            let cause = verdict.cause.flatMap(Evidence.Cause.init)
+            if cause == .retention || cause == .displaced, isDown(node), vanished.count < Self.maxDropped {
+                (vanished[node], assumed[node]) = (now + Self.timeToReturn, nil)
+            } else {
+                forget(node)
+            }
             return nil
         }
-        vanished[node] = nil
+        (vanished[node], assumed[node]) = (nil, nil)
         let known = fleet.slots[node]
-        let wasDown = known.map { fleet[$0].isDown } ?? false
+        let wasDown = isDown(node)
         var flap: Duration?
         if let known { outages.noteChange(of: known, in: fleet) }
         if let known, wasDown, verdict.verdict != .suspected {
@@ -208,18 +242,20 @@ package struct IncidentTracker: Sendable {
             let time = outages.clear(known, verdict.verdict == .left ? .left : relief, in: fleet, at: now)
             if isFlap { flap = time }
         }
-        let slot = fleet.set(verdict, isPaused: pauses[node] != nil, names: settings.domains, at: now)
+        let slot = fleet.set(verdict, isPaused: pauses[node] != nil, under: settings, at: now)
         if !wasDown, verdict.verdict == .suspected {
             outages.suspect(slot, silence: verdict.silence, patience: unstable.patience(with: node), in: fleet, at: now)
         }
         outages.noteChange(of: slot, in: fleet)
         shortages.noteChange(in: node.group)
+        if let ticket = shortages.ticket(of: node.group) {
+            book.noteMember(of: ticket, group: node.group, labels: verdict.labels, at: now)
+        }
         return flap
     }
 
     private mutating func forget(_ node: NodeIdentity) {
-        pauses[node] = nil
-        vanished[node] = nil
+        (pauses[node], vanished[node], assumed[node]) = (nil, nil, nil)
         guard let slot = fleet.slots[node] else { return }
         outages.noteChange(of: slot, in: fleet)
         _ = outages.clear(slot, .forgotten, in: fleet, at: now)
@@ -249,10 +285,12 @@ package struct IncidentTracker: Sendable {
         case .resumed: setPause(of: node, until: nil)
         case .restarted:
             guard let slot = fleet.slots[node] else { return }
+            let isPlanned = fleet[slot].verdict == .left || fleet[slot].cause == .notBack || pauses[node] != nil
             // A quick restart makes no transition, but may bring other labels.
-            if fleet[slot].verdict == .trusted, vanished[node] == nil {
+            if fleet[slot].verdict == .trusted && vanished[node] == nil || assumed[node] != nil {
                 set(NodeVerdict(node, .trusted, since: fleet[slot].since, labels: notice.labels), relief: .recovered)
             }
+            guard !isPlanned else { return }
             unstable.note(.restart, of: node, labels: notice.labels, after: settings.after, at: now)
         case .flapping where fleet.slots[node] != nil:
             unstable.note(.damped, of: node, labels: notice.labels, after: settings.after, at: now)

@@ -9,14 +9,21 @@ struct Outage: Sendable {
     let cause: Cause
     var members: Set<Fleet.Slot> = []
     /// How many members it lost for each reason.
-    private(set) var losses: [Incident.EndReason: Int] = [:]
+    var losses: [Incident.EndReason: Int] = [:]
     /// Why it lost the node that it is about.
     private var fateOfNode: Incident.EndReason?
     var hasLostMember = false
+    /// Members that joined or changed since the last review.
+    var news: Set<Fleet.Slot> = []
+    /// Whether one of them came from another incident.
+    var hasTakenOver = false
     /// Since when its cause has been gone, while members remain.
     var recovering: Instant?
     /// Whether it stays open without its cause, because its members are too many for an incident each.
     var isLingering = false
+
+    /// One loss of these kinds forbids to claim a recovery. The first weighs more.
+    static let lossesOfDeadNodes = [Incident.EndReason.merged, .forgotten]
 
     init(_ cause: Cause) { self.cause = cause }
 
@@ -36,6 +43,7 @@ struct Outage: Sendable {
 
     mutating func lose(_ slot: Fleet.Slot, _ identity: NodeIdentity, _ reason: Incident.EndReason) {
         members.remove(slot)
+        news.remove(slot)
         losses[reason, default: 0] += 1
         hasLostMember = true
         if cause == .node(identity) { fateOfNode = reason }
@@ -75,10 +83,13 @@ struct Outage: Sendable {
         // At a tie the later one wins, so that a recovery is never claimed lightly.
         let mostFrequent = Incident.EndReason.allCases.reversed().max { losses[$0] ?? 0 < losses[$1] ?? 0 }
         let reason = fateOfNode ?? mostFrequent ?? .recovered
+        let objection = reason == .recovered ? Self.lossesOfDeadNodes.first { losses[$0] != nil } : nil
         var summary: String
         switch cause {
         case .node(let identity): summary = "\(identity) \(Self.fate(reason, count: 1))"
-        case .domain(let id): summary = "The nodes\(fleet.domains[id].key.phrase) \(Self.fate(reason, count: 2))"
+        case .domain(let id):
+            summary =
+                "\(objection == nil ? "The" : "Some") nodes\(fleet.domains[id].key.phrase) \(Self.fate(reason, count: 2))"
         }
         if reason == .recovered || reason == .left { summary += " after \(time)" }
         for other in [Incident.EndReason.left, .forgotten, .merged] where other != reason {
@@ -86,7 +97,7 @@ struct Outage: Sendable {
             summary +=
                 "; \(counted(count, domain == nil ? "dependent node" : "node")) \(Self.fate(other, count: count))"
         }
-        return (reason, summary)
+        return (objection ?? reason, summary)
     }
 
     private static func be(_ count: Int) -> String { count == 1 ? "is" : "are" }
@@ -105,7 +116,7 @@ struct Outage: Sendable {
         switch cause {
         case .connectionClosed: "its connection closed"
         case .failureReported: "its failure was reported"
-        case .joinTimeout: "it is expected, and was not heard"
+        case .joinTimeout: "it was not heard in time"
         case .notBack: "it said goodbye, and did not come back"
         default: "its heartbeats stopped"
         }

@@ -50,6 +50,9 @@ struct Outages: Sendable {
 
     func ticket(of slot: Slot) -> Ticket? { suspicions[slot]?.ticket }
 
+    /// When a node that is down and has no incident is due for one.
+    func dueTime(of slot: Slot) -> Instant? { suspicions[slot].flatMap { $0.ticket == nil ? $0.due : nil } }
+
     /// Whether a domain or a parent is the cause.
     func explains(_ slot: Slot, in fleet: Fleet) -> Bool {
         ticket(of: slot).map { outages[$0]?.cause != .node(fleet[slot].identity) } ?? false
@@ -79,7 +82,10 @@ struct Outages: Sendable {
     /// Call it after any change of a node.
     mutating func noteChange(of slot: Slot, in fleet: Fleet) {
         guard !outages.isEmpty else { return }
-        if let ticket = ticket(of: slot) { changed.insert(ticket) }
+        if let ticket = ticket(of: slot) {
+            changed.insert(ticket)
+            outages[ticket]?.news.insert(slot)
+        }
         for id in fleet[slot].domains { if let ticket = tickets[.domain(id)] { changed.insert(ticket) } }
     }
 
@@ -94,11 +100,14 @@ struct Outages: Sendable {
     }
 
     /// - Returns: False if another incident has this cause, or one of these nodes.
-    mutating func restore(_ cause: Outage.Cause, _ members: [Slot], as ticket: Ticket, at now: Instant) -> Bool {
+    mutating func restore(
+        _ cause: Outage.Cause, _ members: [Slot], losses: [Incident.EndReason: Int], as ticket: Ticket, at now: Instant
+    ) -> Bool {
         guard tickets[cause] == nil, members.allSatisfy({ suspicions[$0] == nil }) else { return false }
         tickets[cause] = ticket
         outages[ticket] = Outage(cause)
         outages[ticket]?.members = Set(members)
+        outages[ticket]?.losses = losses
         for slot in members { suspicions[slot] = Suspicion(at: now, due: now, ticket: ticket, wasReported: true) }
         changed.insert(ticket)
         return true
@@ -143,8 +152,20 @@ struct Outages: Sendable {
                 open(.domain(finding.domain), with: finding.nodes, at: moment, &fleet, &book)
             }
         }
+        place(roots.map(\.root).filter { !postponed.contains($0) }, at: moment, &fleet, &book)
+        // A node that has had an incident is never without one. Each turn places at least one more node.
+        var left = waiting.filter { suspicions[$0]?.wasReported == true }
+        while !left.isEmpty {
+            left.removeAll { ticket(of: $0) != nil }
+            place(self.roots(of: left, in: fleet).map(\.root), at: moment, &fleet, &book)
+        }
+        for slot in waiting where ticket(of: slot) == nil { timers[.due(slot)] = now + Self.retryInterval }
+    }
+
+    /// Gives each node an incident: one that explains it, its own, or the shared one.
+    private mutating func place(_ roots: [Slot], at moment: Moment, _ fleet: inout Fleet, _ book: inout IncidentBook) {
         var surplus: [Slot] = []
-        for (root, _) in roots where ticket(of: root) == nil && !postponed.contains(root) {
+        for root in roots where ticket(of: root) == nil {
             if let ticket = openOutage(for: root, in: fleet) {
                 add([root], to: ticket, in: fleet)
             } else if outages.count < IncidentBook.maxOpen {
@@ -154,7 +175,6 @@ struct Outages: Sendable {
             }
         }
         if !surplus.isEmpty { open(.domain(Domains.fleet), with: surplus, at: moment, &fleet, &book) }
-        for slot in waiting where ticket(of: slot) == nil { timers[.due(slot)] = now + Self.retryInterval }
     }
 
     /// For each node, its last ancestor that is down and has no incident. Each node is passed once, so cycles end.
@@ -192,7 +212,9 @@ struct Outages: Sendable {
             let down = isFull ? [] : Array(fleet.domains[id].down)
             add(wholeDomains(among: down, but: ticket, in: fleet), to: ticket, in: fleet)
         }
-        if let draft = outages[ticket]?.draft(in: fleet) { book.open(draft, as: ticket, origin: origin) }
+        guard var draft = outages[ticket]?.draft(in: fleet) else { return }
+        if draft.labelValues.isEmpty, fleet.areUnheard(nodes) { draft.concernAllLabels() }
+        book.open(draft, as: ticket, origin: origin)
     }
 
     /// The open incident that explains a node: its own, its parent's, or that of its smallest domain.
@@ -210,8 +232,10 @@ struct Outages: Sendable {
             guard self.ticket(of: slot) != ticket else { continue }
             detach(slot, .merged, in: fleet)
             suspicions[slot]?.ticket = ticket
+            if suspicions[slot]?.wasReported == true { outages[ticket]?.hasTakenOver = true }
             suspicions[slot]?.wasReported = true
             outages[ticket]?.members.insert(slot)
+            outages[ticket]?.news.insert(slot)
             timers[.due(slot)] = nil
             if explains(slot, in: fleet) { recent.remove(slot) }
             let limit = fleet[slot].since.unixNanoseconds.subtractingSaturated(Self.maxLeadOfChild.nanoseconds)
@@ -269,7 +293,11 @@ struct Outages: Sendable {
             outage.recovering = since
             timers[.dissolves(ticket)] = min(moment.now + grace, since + grace * 6)
         }
-        outage.hasLostMember = false
+        if outage.hasTakenOver { book.noteTakeover(by: ticket, at: moment.now) }
+        for slot in outage.news {
+            book.noteMember(of: ticket, group: fleet[slot].identity.group, labels: fleet[slot].labels, at: moment.now)
+        }
+        (outage.hasLostMember, outage.hasTakenOver, outage.news) = (false, false, [])
         book.note(ticket, count: outage.members.count, isSilenced: outage.isSilenced(in: fleet), at: moment.now)
         outages[ticket] = outage
     }

@@ -53,7 +53,9 @@ struct Shortages: Sendable {
         let group = fleet.groups[name] ?? Fleet.Group()
         let summary = "\(name) has \(group.trusted) of \(counted(minimums[name] ?? 0, "node"))"
         var incident = Incident(.group, about: name, summary)
-        incident.setNodes(fleet.chronological(group.missing).reversed().map { (fleet[$0].identity, fleet[$0].labels) })
+        let member = { (slot: Fleet.Slot) in (fleet[slot].identity, fleet[slot].labels) }
+        incident.setNodes(
+            fleet.chronological(group.missing).reversed().map(member), concerning: group.labelled.map(member))
         incident.group = name
         incident.groups = [name]
         incident.isSilenced = isSilenced(name, group)
@@ -91,6 +93,7 @@ struct Shortages: Sendable {
         }
         var incident = draft(name, in: fleet)
         incident.began = moment.time(of: since)
+        if group.trusted + group.learning == 0, fleet.areUnheard(group.missing) { incident.concernAllLabels() }
         let ticket = book.newTicket()
         tickets[name] = ticket
         book.open(incident, as: ticket, origin: (name, group.missing.map { fleet[$0].since }.max() ?? incident.began))

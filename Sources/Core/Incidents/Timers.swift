@@ -16,6 +16,7 @@ struct Timers<Key: Hashable & Sendable>: Sendable {
     private var lastNumber = 0
 
     var next: Instant? { heap.min?.at }
+    var count: Int { entries.count }
 
     subscript(key: Key) -> Instant? {
         get { entries[key]?.at }

@@ -11,6 +11,7 @@ struct UnstableNodes: Sendable {
     private static let calm = Duration.seconds(60)...Duration.seconds(900)
     /// So many unstable nodes of a group share one incident.
     private static let minShared = 3
+    private static let retryInterval = Duration.milliseconds(250)
 
     /// Restarts or suspicions of one node.
     struct Series {
@@ -40,6 +41,8 @@ struct UnstableNodes: Sendable {
         fileprivate var longestCalm = Duration.zero
         fileprivate var longestSuspicion = Duration.zero
         fileprivate var isUnstable = false
+        /// Whether the detector may suspect it although its heartbeats arrive.
+        fileprivate var isDamped = false
         fileprivate var ticket: Ticket?
 
         init() {}
@@ -82,7 +85,7 @@ struct UnstableNodes: Sendable {
     /// How long a suspicion must last to be more than another flap.
     func patience(with node: NodeIdentity) -> Duration {
         guard let history = histories[node], history.isUnstable else { return .zero }
-        return min(history.longestSuspicion * 2, Self.window)
+        return history.isDamped ? Self.window : min(history.longestSuspicion * 2, Self.window)
     }
 
     enum Upset {
@@ -100,15 +103,15 @@ struct UnstableNodes: Sendable {
         history.labels = labels
         history.longestCalm = max(history.longestCalm, now - (history.last ?? now))
         history.last = now
-        var isDamped = false
         switch upset {
         case .restart: history.restarts.add(at: now, isUnstable: history.isUnstable)
         case .flap(let time):
+            history.isDamped = false
             history.flaps.add(at: now, isUnstable: history.isUnstable)
             if time < Self.window { history.longestSuspicion = max(history.longestSuspicion, time) }
-        case .damped: isDamped = true
+        case .damped: history.isDamped = true
         }
-        if !history.isUnstable, isDamped || max(history.restarts.count, history.flaps.count) >= Self.minCount {
+        if !history.isUnstable, history.isDamped || max(history.restarts.count, history.flaps.count) >= Self.minCount {
             history.isUnstable = true
             singles[node.group, default: []].insert(node)
             timers[.due(node)] = now + min(after, Self.calm.lowerBound / 2)  // others may follow
@@ -145,11 +148,17 @@ struct UnstableNodes: Sendable {
         return true
     }
 
-    mutating func advance(to moment: Moment, fleet: Fleet, book: inout IncidentBook) {
+    mutating func advance(to moment: Moment, fleet: Fleet, outages: Outages, book: inout IncidentBook) {
         while let timer = timers.popDue(at: moment.now) {
             switch timer {
             case .due(let node): if ticket(of: node) == nil { place(node, at: moment, fleet, &book) }
             case .calm(let node):
+                // A node that is down stays here until another incident has it.
+                if ticket(of: node) != nil, let due = fleet.slots[node].flatMap(outages.dueTime) {
+                    timers[.calm(node)] = max(
+                        min(due, moment.now + Self.calm.lowerBound), moment.now + Self.retryInterval)
+                    continue
+                }
                 let verdict = fleet.slots[node].map { fleet[$0].verdict }
                 remove(node, verdict == .suspected ? .merged : verdict == .left ? .left : .recovered)
             }
@@ -197,7 +206,13 @@ struct UnstableNodes: Sendable {
         var scope = isShared ? Scope.group(node.group) : .node(node)
         let nodes = isShared ? Array(singles[node.group] ?? []) : [node]
         if tickets[scope] == nil, entries.count >= IncidentBook.maxOpen { scope = .all }
-        if let ticket = tickets[scope] { return add(nodes, to: ticket) }
+        if let ticket = tickets[scope] {
+            if nodes.contains(where: { self.ticket(of: $0) != nil }) { book.noteTakeover(by: ticket, at: moment.now) }
+            for node in nodes {
+                book.noteMember(of: ticket, group: node.group, labels: histories[node]?.labels ?? [:], at: moment.now)
+            }
+            return add(nodes, to: ticket)
+        }
         let ticket = book.newTicket()
         tickets[scope] = ticket
         entries[ticket] = Entry(scope: scope)

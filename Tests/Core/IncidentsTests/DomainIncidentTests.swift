@@ -76,8 +76,9 @@ import Testing
             watch.lines == [
                 "10 opened: 37 of 40 nodes with rack=2 are down", "80 changed: 40 of 40 nodes with rack=2 are down",
                 "210 opened: api/api-1 is down: its heartbeats stopped",
-                "210 closed: The nodes with rack=2 are back after 210 s; 1 node is still down, in another incident",
+                "210 closed: Some nodes with rack=2 are back after 210 s; 1 node is still down, in another incident",
             ])
+        #expect(watch.messages.last?.incident.endReason == .merged)
     }
 
     @Test mutating func `stays open for many nodes that remain, but hides no new crash`() {

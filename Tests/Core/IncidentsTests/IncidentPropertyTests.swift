@@ -59,6 +59,40 @@ import Testing
     }
 }
 
+/// Checks that a node which stays suspected gets an incident in time, and is never without one again.
+private struct Coverage {
+    /// By suspected node, from when on it must be in an incident.
+    var dueTimes: [String: Instant] = [:]
+    private var covered: Set<String> = []
+
+    mutating func run(_ watch: inout Watch, to seconds: Double) {
+        let end = Instant(nanoseconds: Int64(saturating: seconds * 1e9))
+        note(watch)
+        while let deadline = watch.tracker.nextDeadline, max(deadline, watch.now) < end {
+            watch.run(to: max(deadline, watch.now) + .nanoseconds(1))
+            note(watch)
+        }
+        watch.run(to: end)
+        note(watch)
+    }
+
+    mutating func note(_ watch: Watch) {
+        let suspected = watch.verdicts.filter { $0.value.verdict == .suspected }
+        dueTimes = dueTimes.filter { suspected[$0.key] != nil }
+        covered = covered.filter { suspected[$0] != nil }
+        for (name, verdict) in suspected {
+            // `after`, the wait for a domain, and one retry.
+            let due = dueTimes[name] ?? watch.now + .milliseconds(20_500)
+            dueTimes[name] = due
+            if let incident = watch.tracker.incident(of: verdict.node), incident.kind != .group {
+                covered.insert(name)
+            } else if covered.contains(name) || watch.now > due {
+                Issue.record("\(name) has no incident at \(watch.now.nanoseconds.seconds)")
+            }
+        }
+    }
+}
+
 @Suite struct `Incidents of any history` {
     @Test(arguments: 0..<30 as Range<UInt64>) func `cover each node that stays down, and each ends once`(seed: UInt64)
         throws
@@ -70,25 +104,37 @@ import Testing
             return ["rack": "\(random.next() % 4)", "parent": parent].compactMapValues { $0 }
         }
         var watch = Watch(Dictionary(uniqueKeysWithValues: names.map { ($0, labels()) })) { $0.minTrusted = ["g1": 6] }
-        var time = 0.0
+        var (time, coverage) = (0.0, Coverage())
         for _ in 0..<150 {
             time += [0, 0.5, 3, 20].randomElement(using: &random) ?? 0
+            coverage.run(&watch, to: time)
             let name = names[Int(random.next() % 30)]
             let some = random.next() % 4 == 0 ? watch.nodes(with: "rack", "\(random.next() % 4)") : [name]
-            switch random.next() % 16 {
+            switch random.next() % 17 {
             case 0..<5: watch.set(some, .suspected, at: time)
             case 5..<9: watch.set(some, .trusted, at: time)
             case 9: watch.set(some, random.next() % 2 == 0 ? .left : .forgotten, at: time)
             case 10: watch.pause(some, at: time, for: 50)
             case 11: watch.labels[name] = labels()
-            case 12: try watch.restart(at: time)
+            case 12:
+                try watch.restart(at: time)
+                coverage.dueTimes = [:]
             case 13: for name in some + some + some { watch.notice("restarted", about: name, at: time) }
             case 14:
                 _ = watch.change { $0.domains = random.next() % 2 == 0 ? nil : [] }
                 watch.tracker.apply(snapshot: watch.snapshot, epoch: 1, at: watch.now)
+            case 15:
+                for length in [60.0, 1, 1, 1, 1] {
+                    watch.set([name], .suspected, at: time)
+                    time += length
+                    coverage.run(&watch, to: time)
+                    watch.set([name], .trusted, at: time)
+                    coverage.note(watch)
+                }
+                watch.set([name], .suspected, at: time)
             default:
                 time += 2000
-                watch.run(to: time)
+                coverage.run(&watch, to: time)
                 let listed = watch.tracker.open.filter { $0.kind == .node || $0.kind == .domain }.flatMap(\.nodes)
                 #expect(listed.sorted() == watch.verdicts.filter { $0.value.verdict == .suspected }.keys.sorted())
             }

@@ -64,6 +64,37 @@ import Testing
         #expect(watch.tracker.open.map(\.kind) == [.node] && watch.messages.last?.incident.endReason == .merged)
     }
 
+    @Test mutating func `that dies keeps its incident until the next one opens`() {
+        for (time, length) in [(0.0, 60.0), (62, 2), (66, 2), (70, 2), (74, 2)] {
+            watch.set(["web/web-1"], .suspected, at: time)
+            watch.set(["web/web-1"], .trusted, at: time + length)
+        }
+        watch.set(["web/web-1"], .suspected, at: 77)
+        watch.run(to: 999)
+        let steps = watch.messages.dropFirst(2).map { "\($0.at.notation) \($0.change.step) \($0.incident.kind)" }
+        #expect(steps == ["86 opened unstable", "197 opened node", "197 closed unstable"])
+    }
+
+    @Test(arguments: [true, false]) mutating func `is not one whose restarts are planned`(saysGoodbye: Bool) {
+        if !saysGoodbye { watch.pause(["web/web-1"], at: 0, for: 30) }
+        for time in stride(from: 0.0, to: 30, by: 3) {
+            if saysGoodbye { watch.set(["web/web-1"], .left, at: time) }
+            watch.notice("restarted", about: "web/web-1", at: time + 1)
+            if saysGoodbye { watch.set(["web/web-1"], .trusted, at: time + 1) }
+        }
+        watch.run(to: 999)
+        #expect(watch.lines == [])
+    }
+
+    @Test(arguments: [true, false]) mutating func `that is damped is down only after five minutes`(isHeard: Bool) {
+        watch.notice("flapping", about: "web/web-1", at: 0)
+        watch.set(["web/web-1"], .suspected, at: 0)
+        if isHeard { watch.set(["web/web-1"], .trusted, at: 70) }
+        watch.run(to: 999)
+        #expect(watch.messages.map(\.incident.kind) == [.unstable] + (isHeard ? [] : [.node]) + [.unstable])
+        #expect(watch.messages.map(\.at) == (isHeard ? [10, 280] : [10, 300, 300]))
+    }
+
     @Test mutating func `shares an incident with many of its group`() {
         for time in stride(from: 0.0, to: 100, by: 2) {
             for name in watch.labels.keys.sorted() { watch.notice("restarted", about: name, at: time) }
