@@ -292,8 +292,11 @@ package struct IncidentTracker: Sendable {
             }
             guard !isPlanned else { return }
             unstable.note(.restart, of: node, labels: notice.labels, after: settings.after, at: now)
-        case .flapping where fleet.slots[node] != nil:
+        case .flapping:
+            guard let slot = fleet.slots[node] else { return }
             unstable.note(.damped, of: node, labels: notice.labels, after: settings.after, at: now)
+            // The notice may follow its suspicion.
+            outages.extendPatience(with: slot, to: unstable.patience(with: node))
         default: break
         }
     }

@@ -70,6 +70,14 @@ struct Outages: Sendable {
         timers[.ages(slot)] = due + min(max(silence, Self.together.lowerBound), Self.together.upperBound)
     }
 
+    /// Gives a node that is down, and has no incident yet, at least this time since its suspicion.
+    mutating func extendPatience(with slot: Slot, to patience: Duration) {
+        guard let suspicion = suspicions[slot], suspicion.ticket == nil else { return }
+        let due = max(suspicion.due, suspicion.at + patience)
+        suspicions[slot]?.due = due
+        timers[.due(slot)] = due
+    }
+
     /// - Returns: For how long the node was suspected.
     mutating func clear(_ slot: Slot, _ reason: Incident.EndReason, in fleet: Fleet, at now: Instant) -> Duration {
         detach(slot, reason, in: fleet)

@@ -86,9 +86,11 @@ import Testing
         #expect(watch.lines == [])
     }
 
-    @Test(arguments: [true, false]) mutating func `that is damped is down only after five minutes`(isHeard: Bool) {
-        watch.notice("flapping", about: "web/web-1", at: 0)
+    @Test(arguments: [true, false], [true, false])
+    mutating func `that is damped is down only after five minutes`(isHeard: Bool, isNoticeFirst: Bool) {
+        if isNoticeFirst { watch.notice("flapping", about: "web/web-1", at: 0) }
         watch.set(["web/web-1"], .suspected, at: 0)
+        if !isNoticeFirst { watch.notice("flapping", about: "web/web-1", at: 0) }
         if isHeard { watch.set(["web/web-1"], .trusted, at: 70) }
         watch.run(to: 999)
         #expect(watch.messages.map(\.incident.kind) == [.unstable] + (isHeard ? [] : [.node]) + [.unstable])
