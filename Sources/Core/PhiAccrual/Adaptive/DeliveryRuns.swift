@@ -126,7 +126,7 @@ struct DeliveryRuns: Sendable {
 
     private func continuesFirstRun(_ arrival: Arrival, interval: Float) -> Bool {
         let share = Float(arrival.gap) / (Float(arrival.step) * interval)
-        return share < Self.firstGap && duration <= Self.firstRunTime
+        return share < Self.firstGap && Float(arrival.gap) <= Self.handover && duration <= Self.firstRunTime
             || arrival.isCatchingUp && share < Self.storedGap && duration <= Self.longestTime
     }
 
