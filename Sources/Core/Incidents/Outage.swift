@@ -27,7 +27,8 @@ struct Outage: Sendable {
 
     init(_ cause: Cause) { self.cause = cause }
 
-    var domain: Domains.ID? { if case .domain(let id) = cause { id } else { nil } }
+    /// Swift 6.3.1 crashes when it optimises a caller into which this is inlined.
+    @inline(never) var domain: Domains.ID? { if case .domain(let id) = cause { id } else { nil } }
 
     /// The node that it is about, if that is a member.
     func root(in fleet: Fleet) -> Fleet.Slot? {
