@@ -82,6 +82,11 @@ struct TuneCommand: ParsableCommand {
     private var scope: PolicyScope { node.map { .node($0) } ?? group ?? .everyone }
 
     private static func table(_ answer: PoliciesAnswer) -> [String] {
+        let width = (answer.levels.map(\.policy) + answer.overrides.map(\.policy)).reduce(28) { max($0, $1.count) }
+        func row(_ level: String, _ scope: String, _ policy: String, _ origin: String, _ meaning: String) -> String {
+            "\(level.padded(to: 8)) \(scope.escapingControls.padded(to: 20)) \(policy.padded(to: width)) "
+                + "\(origin.padded(to: 20)) \(meaning)"
+        }
         let levels = answer.levels.map { level in
             row(level.name, answer.node ?? "all nodes", level.policy, level.origin, meaning(level))
         }
@@ -94,13 +99,6 @@ struct TuneCommand: ParsableCommand {
         let head = row("LEVEL", "FOR", "POLICY", "SET BY", "TIMEOUT")
         // For a single node, the level rows already show its effective policies. Other overrides do not apply to it.
         return [head] + levels + (answer.node == nil ? overrides : [])
-    }
-
-    private static func row(
-        _ level: String, _ scope: String, _ policy: String, _ origin: String, _ meaning: String
-    ) -> String {
-        "\(level.padded(to: 8)) \(scope.escapingControls.padded(to: 20)) \(policy.padded(to: 28)) "
-            + "\(origin.padded(to: 20)) \(meaning)"
     }
 
     private static func meaning(_ level: LevelPolicyStatus) -> String {

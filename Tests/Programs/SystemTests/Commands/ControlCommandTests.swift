@@ -35,15 +35,16 @@ extension SystemTests {
         @Test func `shows all policies`() async throws {
             let answer = #"""
                 {"levels":[{"allows":{"max_seconds":4,"median_seconds":2,"min_seconds":1,"nodes":3},\#
-                "name":"suspect","origin":"default","policy":"mistakes=1/1d"}],"overrides":[{"allows":{"nodes":0},\#
+                "name":"suspect","origin":"default","policy":"price=15000,initially=1/1000hb"}],\#
+                "overrides":[{"allows":{"nodes":0},\#
                 "group":"edge","level":"suspect","origin":"tune, group edge","policy":"phi=10","source":"tune"}]}
                 """#
             try await expect(
                 "tune", sends: #"{"do":"tune","id":1}"#, answer: answer,
                 prints: [
-                    "LEVEL    FOR                  POLICY                       SET BY               TIMEOUT",
-                    "suspect  all nodes            mistakes=1/1d                default              1 s to 4 s, median 2 s (3 nodes)",
-                    "suspect  group edge           phi=10                       tune, group edge     no node has this policy yet",
+                    "LEVEL    FOR                  POLICY                         SET BY               TIMEOUT",
+                    "suspect  all nodes            price=15000,initially=1/1000hb default              1 s to 4 s, median 2 s (3 nodes)",
+                    "suspect  group edge           phi=10                         tune, group edge     no node has this policy yet",
                 ])
         }
 
