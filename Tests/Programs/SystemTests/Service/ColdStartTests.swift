@@ -6,7 +6,7 @@ import Testing
 extension SystemTests.Soaks {
     /// Detectors that watch the same nodes in the full form, with their titles in the table.
     private static let otherDetectors: [(title: String, options: [String])] = [
-        ("`after=6.2x`", ["--level", "suspect=mistakes=1/1d,after=6.2x"]),
+        ("`after=6.2x`", ["--level", "suspect=price=15000,after=6.2x"]),
         ("`fixed,timeout=3s`", ["--detector", "fixed,timeout=3s"]),
         ("`akka`", ["--detector", "akka"]),
     ]
