@@ -83,6 +83,7 @@ extension Detector {
     ///     minimum.
     ///   - persistedArrival: The last arrival that was persisted with `bytes`, on the present clock.
     ///   - isExpected: Whether this run expects the node.
+    ///   - timeouts: Those of the published verdicts, per level. They shorten the time until `latest`.
     /// - Returns: False if `bytes` could not be read, so that the node starts without learned state.
     @discardableResult
     @specialized(where Model == AdaptiveModel)
@@ -92,7 +93,7 @@ extension Detector {
         verdicts: [Verdict?],
         last: Verdict? = nil, incarnation: UInt32, life: (number: UInt32, restarts: UInt32) = (0, 0),
         lastHeard: Instant? = nil, persistedArrival: Instant? = nil, isExpected: Bool = false, soonest: Instant,
-        latest: Instant,
+        latest: Instant, timeouts: @autoclosure () -> [Int64?] = [],
         at now: Instant,
         into events: inout [Event]
     ) -> Bool {
@@ -116,7 +117,7 @@ extension Detector {
         if nodes[slot].state.phase != .new, nodes.coldStates[slot].life == 0 {
             nodes.coldStates[slot].beginLife(above: highestFormerLife)
         }
-        restoreDeadlines(slot, soonest: soonest.nanoseconds, latest: latest.nanoseconds)
+        restoreDeadlines(slot, soonest: soonest.nanoseconds, latest: latest.nanoseconds, published: timeouts)
         if let stored, let countdown = stored.countdown {
             nodes.coldStates[slot].disprovedHold = countdown.disprovedHold?.shifted(by: now.nanoseconds)
             nodes.coldStates[slot].wasAwayInPause = countdown.wasAwayInPause
@@ -139,12 +140,15 @@ extension Detector {
     }
 
     /// Gives a restored node its full time.
-    private mutating func restoreDeadlines(_ slot: Int, soonest: Int64, latest: Int64) {
+    private mutating func restoreDeadlines(_ slot: Int, soonest: Int64, latest: Int64, published: () -> [Int64?]) {
         nodes.coldStates[slot].spared.countsFrom = soonest
         let hasLeft = nodes[slot].state.phase == .left
         for level in 0..<levelCount {
             let time = hasLeft ? allowance(slot, level) : timeout(slot, level)
-            let deadline = time.map { soonest.addingSaturated(max(0, $0)) }
+            var deadline = time.map { soonest.addingSaturated(max(0, $0)) }
+            if deadline == nil, !hasLeft, let timeout = published().dropFirst(level).first ?? nil {
+                deadline = min(latest, soonest.addingSaturated(max(0, timeout)))
+            }
             schedule.set(slot, level, to: deadline ?? (hasLeft ? DeadlineSchedule.none : latest))
         }
     }

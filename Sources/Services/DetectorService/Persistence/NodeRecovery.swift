@@ -16,6 +16,17 @@ struct NodeRecovery {
         var last: UInt64 = 0
         /// The last published transition at any level, including levels that no longer exist. Events come in their order.
         var lastEvent: StoredEvent?
+        /// The last transition of each level.
+        var events: [Int: StoredEvent] = [:]
+
+        /// In nanoseconds. It takes long to parse them.
+        var timeouts: [Int64?] {
+            verdicts.indices.map { level in
+                guard let event = events[level], case .transition(let transition)? = try? EventMessage(event)
+                else { return nil }
+                return transition.threshold.seconds.map { Int64(saturating: $0 * 1e9) }
+            }
+        }
     }
     private let found: StoreContents
     private let levels: [Level]
@@ -35,7 +46,7 @@ struct NodeRecovery {
                 ?? PublishedState(identity: identity, verdicts: Array(repeating: nil, count: levels.count))
             node.lastEvent = event
             if let index = levels.firstIndex(where: { $0.name.utf8.elementsEqual(level.utf8) }) {
-                node.verdicts[index] = verdict
+                (node.verdicts[index], node.events[index]) = (verdict, event)
                 if event.sequence > node.last { (node.incarnation, node.last) = (event.incarnation, event.sequence) }
             }
             published[key] = node
@@ -106,7 +117,8 @@ struct NodeRecovery {
                 lastHeard: lastHeard.map(instant),
                 persistedArrival: learned.flatMap { $0.lastArrival > 0 ? instant($0.lastArrival) : nil },
                 isExpected: expected.contains(node.identity),
-                soonest: deadlines.soonest, latest: deadlines.latest, at: deadlines.now, into: &result.events)
+                soonest: deadlines.soonest, latest: deadlines.latest, timeouts: node.timeouts,
+                at: deadlines.now, into: &result.events)
         }
         detector.restoreFormerLife(found.formerLife)
         restore(group: "")  // for nodes whose names are not known yet
