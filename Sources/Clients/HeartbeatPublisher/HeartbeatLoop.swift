@@ -87,7 +87,7 @@ struct HeartbeatLoop: ~Copyable {
     private mutating func sendDue() throws {
         let now = MonotonicClock.now
         try sender.update(at: now.nanoseconds)
-        state.isSubscribed.store(sender.hasSubscribers, ordering: .relaxed)
+        state.isSubscribed.store(sender.hasSubscribers(for: beat.key), ordering: .relaxed)
         if now >= nextSlotStart {
             try beginSlot(at: now.nanoseconds)
         } else if sender.repetitions.admit(at: now), isSent, state.isWorking(at: now.nanoseconds) {

@@ -84,7 +84,7 @@ public final class HeartbeatPublisher: Sendable {
 
     deinit { end.signal() }
 
-    /// Whether a detector has subscribed. False for long means that none runs at these endpoints.
+    /// Whether a detector has subscribed to this node. False for long means that none runs at these endpoints, or none that owns its shard.
     public var isSubscribed: Bool { state.isSubscribed.load(ordering: .relaxed) }
 
     /// Sends a goodbye and stops, so that the node's silence does not count as a failure. Returns when the goodbye has
