@@ -1,44 +1,34 @@
-import EventLoop
-import Logging
+import HeartbeatProtocol
 import PhiAccrual
-import PhiConfiguration
-import Platform
-import PlatformFoundation
 
 /// Which cluster a detector belongs to, and what it requires of it.
 ///
-/// Two clusters may have the same name. So each has a random id, and a detector keeps that of the first one that it joins, also in its state folder.
+/// Two clusters may have the same name. So each has a random id, and a detector keeps that of the first one that it joins.
 struct ClusterIdentity: Sendable {
     let cluster: String
     private let settings: ClusterDefinition
     /// Nil until it has joined, unless it is configured or stored.
-    private var id: String?
-    private let file: String?
+    private(set) var id: String?
+    /// Whether etcd had a cluster with that id.
+    private(set) var isAdmitted = false
 
-    init(cluster: String, _ configuration: ServiceConfiguration) {
-        let (levels, own) = (configuration.levels.map(\.name), configuration.cluster)
-        self.cluster = cluster
+    init(cluster: String, id: String?, levels: [String], replicas: Int, presence: String?) {
+        (self.cluster, self.id) = (cluster, id)
         settings = ClusterDefinition(
-            id: "", epoch: 0, levels: levels, replicas: own.replicas, presence: own.presenceLevel(among: levels),
-            presenceLease: 0)
-        file = configuration.state.map { "\($0)/cluster-id" }
-        id =
-            own.id
-            ?? file.flatMap { readText(of: $0, size: 256)?.split(whereSeparator: \.isNewline).first.map(String.init) }
+            id: "", epoch: 0, levels: levels, replicas: replicas, presence: presence, presenceLease: 0)
     }
 
     /// For a cluster that does not exist, or no longer.
-    var newDefinition: ClusterDefinition {
+    func newDefinition(at time: Timestamp) -> ClusterDefinition {
         var definition = settings
         definition.id = id ?? String(UInt64.random(in: 1 << 60 ... .max), radix: 16)
-        (definition.epoch, definition.presenceLease) = (
-            UInt64(clamping: WallClock.now / 1_000_000), .random(in: 1..<1 << 53)
-        )
+        definition.epoch = UInt64(clamping: time.unixNanoseconds / 1_000_000)
+        definition.presenceLease = .random(in: 1..<1 << 53)
         return definition
     }
 
     /// - Parameter found: Nil if the key has something else.
-    mutating func admit(to found: ClusterDefinition?, logger: Logger) throws(ClusterRefusal) -> ClusterDefinition {
+    mutating func admit(to found: ClusterDefinition?) throws(ClusterRefusal) -> ClusterDefinition {
         guard let found else {
             throw refusal("its key 'cluster' in etcd was not written by this version of Phi: use another name")
         }
@@ -48,13 +38,7 @@ struct ClusterIdentity: Sendable {
                     + "use another name, or move the detector with --cluster-id \(found.id)")
         }
         if let difference = found.difference(from: settings) { throw refusal(difference) }
-        id = found.id
-        if let file, readText(of: file, size: 256) != found.id + "\n" {
-            do { try Data("\(found.id)\n".utf8).write(to: URL(filePath: file), options: .atomic) } catch {
-                logger.warning(
-                    "cannot store the id of the cluster", metadata: ["file": "\(file)", "reason": "\(error)"])
-            }
-        }
+        (id, isAdmitted) = (found.id, true)
         return found
     }
 

@@ -12,20 +12,13 @@ package final class ClusterService: Service {
 
     /// Starts. etcd need not be running.
     package init(_ link: ClusterLink, _ configuration: ServiceConfiguration, logger: Logger) throws {
-        let (status, stop) = (link.status, try WakeUp())
-        let member = ClusterMember(
-            name: status.detector, cluster: status.name, levels: configuration.levels.map(\.name),
-            retention: configuration.retention, joinWithin: configuration.joinWithin)
+        let stop = try WakeUp()
         if configuration.security.key == nil, configuration.cluster.presence != "off" {
             logger.warning(
                 "without keys, any peer can state the labels of any node, such as its address in the keys of presence")
         }
         thread = try ServiceThread(
-            name: "phi-cluster",
-            owning: ClusterRun(
-                member, ClusterIdentity(cluster: status.name, configuration), etcd: configuration.cluster.etcd,
-                link: link,
-                logger: logger, stop: stop), until: stop
+            name: "phi-cluster", owning: ClusterRun(link, configuration, logger: logger, stop: stop), until: stop
         ) { try $0.run() }
     }
 

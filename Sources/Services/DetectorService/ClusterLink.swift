@@ -12,8 +12,27 @@ package final class ClusterLink: Sendable {
         case published([EventMessage])
         /// The verdicts of an earlier run. It takes long to parse them, so the receiver does.
         case restored(@Sendable () -> [EventMessage])
-        /// The last heartbeat of a node arrived at this instant.
-        case heard(NodeIdentity, at: Instant)
+        /// Their planned absence has begun, or was restored.
+        case paused([NodeIdentity])
+        /// The answer to `reportSilence`; nil if the detector does not know the node.
+        case silence(NodeIdentity, Silence?)
+    }
+    /// What the detector knows of a node beyond its verdicts.
+    package struct Silence: Sendable {
+        package let at: Instant
+        /// Nil if it is not known.
+        package let lastArrival: Instant?
+        package let isPaused: Bool
+        /// How soon it must be back after a goodbye; nil unless the configuration expects it.
+        package let joinWithin: Duration?
+        /// A deadline passes without a suspicion while the node is paused.
+        package let levels: [(timeout: Duration?, deadline: Instant?, isSuspected: Bool)]
+
+        package init(_ status: NodeStatus, joinWithin: Duration?, at now: Instant) {
+            (at, isPaused, self.joinWithin) = (now, status.pause != nil, joinWithin)
+            lastArrival = status.isSilenceMinimum ? nil : status.lastArrival
+            levels = status.levels.map { ($0.timeout.map { .nanoseconds($0) }, $0.deadline, $0.verdict == .suspected) }
+        }
     }
     /// To the detector.
     package enum Request: Hashable, Sendable {
@@ -21,7 +40,7 @@ package final class ClusterLink: Sendable {
         case watch(Set<UInt8>)
         case expect(NodeIdentity, within: Duration)
         case expectNoLonger(NodeIdentity)
-        case reportHeartbeat(NodeIdentity)
+        case reportSilence(NodeIdentity)
     }
     package let reports: Mailbox<Report>
     private let current: Mutex<ClusterStatus>
@@ -55,6 +74,7 @@ package final class ClusterLink: Sendable {
 struct ClusterOutbox {
     let link: ClusterLink
     private var events: [EventMessage] = []
+    private var paused: [NodeIdentity] = []
 
     init(_ link: ClusterLink) { self.link = link }
 
@@ -64,7 +84,13 @@ struct ClusterOutbox {
         case .transition(var transition):
             if link.status.scope == .local { transition.scope = .local }
             event = .transition(transition)
-        case .notice(let notice): guard notice.code == Notice.Code.restarted.rawValue else { return }
+        case .notice(let notice):
+            if notice.code == Notice.Code.paused.rawValue,
+                let node = try? NodeIdentity(group: notice.group ?? "", name: notice.node ?? "")
+            {
+                paused.append(node)
+            }
+            guard notice.code == Notice.Code.restarted.rawValue else { return }
         }
         events.append(event)
     }
@@ -72,5 +98,6 @@ struct ClusterOutbox {
     /// Call it after a batch, so that the levels of a node change together.
     mutating func flush() {
         if !events.isEmpty { link.reports.put(.published(exchange(&events, with: []))) }
+        if !paused.isEmpty { link.reports.put(.paused(exchange(&paused, with: []))) }
     }
 }

@@ -72,6 +72,7 @@ package final class DetectorService: Service {
                 ClusterStatus(name: $0, detector: configuration.cluster.detectorName), links)
         }
         cluster?.reports.put(.restored(recovered.verdicts))
+        cluster?.reports.put(.paused(Array(recovered.nodePauses.keys)))
         let labels = NodeLabels(in: log.state)
         var start = DetectorLoopStart(
             configuration: configuration, recovered: recovered, labels: labels, context: context,

@@ -160,7 +160,7 @@ import Testing
         let node = try NodeIdentity(group: "g", name: "n")
         cluster.members["a"]?.noteHeartbeat(of: node, at: cluster.now - .seconds(60))
         #expect(feed == ["suspected 1, life 1, 2 votes"] && cluster.present == [])
-        #expect(cluster.members["a"]?.dequeueRequests().last == .reportHeartbeat(node))
+        #expect(cluster.members["a"]?.dequeueRequests().last == .reportSilence(node))
         cluster.members["a"]?.noteHeartbeat(of: node, at: cluster.now)
         #expect(feed.last == "trusted 1, life 1, 1 vote" && cluster.present == ["n"])
     }
@@ -279,16 +279,20 @@ import Testing
         #expect(moved <= 3 * 512 / (count + 1))
     }
 
-    @Test func `stay with their former owner during the handover`() throws {
+    @Test func `stay with their former owner until the new one hears their nodes`() throws {
         var cluster = SimulatedCluster(["a"], replicas: 1)
         for node in 0..<20 { try cluster.publish(.trusted, of: "\(node)", by: "a") }
         cluster.start("b")
         cluster.settle()
         #expect(cluster.members["a"]?.dequeueRequests() == [.watch(Set(UInt8.min ... .max))])
-        cluster.pass(ClusterMember.handover)
         let kept = ShardOwners(among: ["a", "b"], replicas: 1).shards(of: "a")
+        let moved = Set(cluster.view.nodes.keys.map { NodeKey(of: $0).firstByte }).subtracting(kept)
+        cluster.pass(WatchedShards.handover)
+        #expect(cluster.members["a"]?.dequeueRequests() == [.watch(kept.union(moved))], "b has not heard them yet")
+        for node in 0..<20 { try cluster.publish(.trusted, of: "\(node)", by: "b") }
+        cluster.pass(.seconds(1))
         #expect(cluster.members["a"]?.dequeueRequests() == [.watch(kept)])
-        #expect(cluster.view.nodes.allSatisfy { $1.opinions.isEmpty != kept.contains(NodeKey(of: $0).firstByte) })
+        #expect(cluster.view.nodes.allSatisfy { ($1.opinions["a"] != nil) == kept.contains(NodeKey(of: $0).firstByte) })
         #expect(cluster.present.count == 20)
     }
 }

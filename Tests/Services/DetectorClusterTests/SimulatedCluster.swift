@@ -12,22 +12,28 @@ struct SimulatedEtcd {
     private(set) var history: [KeyVersion] = []
     var leases: Set<Int64> = []
 
-    mutating func commit(_ transaction: Transaction) {
+    /// - Returns: What it changed; nil if it needs a lease that does not exist.
+    @discardableResult
+    mutating func commit(_ transaction: Transaction) -> [KeyVersion]? {
         let changes = changes(by: transaction)
-        guard !changes.isEmpty, changes.allSatisfy({ $0.lease == 0 || leases.contains($0.lease) }) else { return }
+        guard changes.allSatisfy({ $0.lease == 0 || leases.contains($0.lease) }) else { return nil }
+        guard !changes.isEmpty else { return [] }
         #expect(Set(changes.map(\.key)).count == changes.count, "etcd refuses two writes of one key")
         #expect(transaction.operations.count <= 128)
         apply(changes)
+        return changes
     }
 
     mutating func end(lease: Int64) {
         leases.remove(lease)
+        guard keys.values.contains(where: { $0.lease == lease }) else { return }
         apply(keys.values.filter { $0.lease == lease }.map { KeyVersion(key: $0.key, revision: revision + 1) })
     }
 
     private mutating func apply(_ changes: [KeyVersion]) {
         for change in changes { keys[change.key] = change.value == nil ? nil : change }
-        (history, revision) = (history + changes, revision + 1)
+        history += changes
+        revision += 1
     }
 
     private func changes(by transaction: Transaction) -> [KeyVersion] {
@@ -60,14 +66,14 @@ struct SimulatedCluster {
     var etcd = SimulatedEtcd()
     var members: [String: ClusterMember] = [:]
     var now = Instant(nanoseconds: 0)
-    private var lastLease = presenceLease
+    private var lastLease: Int64 = 1000
 
     /// Each detector owns every node, unless there are fewer replicas.
     init(_ names: [String], replicas: Int = 9) {
         let definition = ClusterDefinition(
             id: "id", epoch: 7, levels: Self.levels, replicas: replicas, presence: "suspect",
             presenceLease: Self.presenceLease)
-        etcd.leases = [Self.presenceLease]
+        etcd.leases = Set(ClusterView.presenceLeases(of: definition))
         etcd.commit(Transaction(operations: [.put(keys.definition, json: definition)]))
         for name in names { start(name) }
         pass(.seconds(10))

@@ -20,6 +20,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var detectors = 0
     /// How many of the 256 shards it watches.
     public var shards = 0
+    /// Which nodes do not send their heartbeats to the detectors that should watch them; nil if this detector knows of none.
+    public var warning: String?
 
     package init(name: String, detector: String) { (self.name, self.detector) = (name, detector) }
 }

@@ -22,6 +22,8 @@ struct ClusterBallot {
     let voters: [Voter]
     let record: NodeRecord?
     let levels: [String]
+    /// Whether a detector may yet hear a node that its owners do not.
+    var isSearchOpen = false
 
     /// A start of the node that the cluster has not accepted yet, with the verdict on it at the first level.
     var newStart: (incarnation: UInt32, motion: Motion)? {
@@ -40,6 +42,16 @@ struct ClusterBallot {
     var isForgotten: Bool {
         let opinions = voters.compactMap(\.opinion)
         return !opinions.isEmpty && opinions.allSatisfy(\.isForgotten)
+    }
+
+    /// Whether most voters miss the node at a level, with those at which a pause spares it the suspicion.
+    func isAway(level: Int) -> Bool {
+        guard voters.contains(where: { $0.opinion?.isAway == true }), !isSearchOpen else { return false }
+        let isKnown = !established.isEmpty
+        let votes = count(.suspected, level: level, hasVote: { !isKnown || $0?.isEstablished == true }) {
+            $0.isAway == true || $0[level].verdict == .suspected
+        }.votes
+        return votes.agreeing.count >= votes.required
     }
 
     func forgetting(level: Int) -> Motion {
@@ -79,8 +91,9 @@ struct ClusterBallot {
         }.first(where: \.isPassed)
     }
 
-    /// No detector has heard this start: it died while it had no owner, or is only expected. Then all owners vote on their silence.
+    /// No detector has heard this start: it died while it had no owner, or is only expected. Then all that listen for it vote on their silence.
     private func silence(of incarnation: UInt32, level: Int) -> Motion? {
+        guard !isSearchOpen else { return nil }
         let hasLeft = voters.contains { $0.opinion?.incarnation == incarnation && $0.opinion?[level].verdict == .left }
         var motion = count(hasLeft ? .left : .suspected, level: level, hasVote: { _ in true }) {
             [.suspected, .left].contains($0[level].verdict)
@@ -114,4 +127,5 @@ extension ClusterBallot.Motion {
 
 extension Opinion {
     var isEstablished: Bool { isHeard && !isForgotten }
+    var isUp: Bool { isHeard && self[0].verdict == .trusted && isAway != true }
 }

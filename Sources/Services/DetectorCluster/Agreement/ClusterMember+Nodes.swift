@@ -10,44 +10,67 @@ extension ClusterMember {
 
     /// Nil if the keys are as they should be, or if another detector has to change them.
     mutating func writes(
-        for node: NodeIdentity, _ definition: ClusterDefinition, _ events: inout EventWriter, at now: Instant
+        for node: NodeIdentity, presenceLease: Int64, _ events: inout EventWriter, at now: Instant
     ) -> Transaction? {
-        let stored = view.nodes[node] ?? ClusterView.Node()
+        let all = view.nodes[node] ?? ClusterView.Node()
+        let stored = ClusterView.Node(record: all.record, opinions: all.opinions.filter { view.isCurrent($1, of: $0) })
         if locals[node]?.isForgotten == true, !stored.record.exists || locals[node]?.opinion == nil {
             locals[node] = nil
         }
-        let nodeOwners = owners[NodeKey(of: node).firstByte]
+        let shard = NodeKey(of: node).firstByte
+        let (nodeOwners, isWatched) = (owners[shard], shards.contains(shard))
         due[node] = nil
-        follow(node, stored, isOwner: nodeOwners.contains(name), at: now)
-        let (own, ownKey) = (opinion(on: node, stored.record, at: now), keys.opinion(on: node, of: name))
-        var operations: [Transaction.Operation] = []
-        if let own, own != stored.opinions[name]?.value { operations.append(.put(ownKey, json: own, lease: lease)) }
-        if own == nil, stored.opinions[name] != nil { operations.append(.delete(ownKey)) }
+        shards.note(need(of: node, stored, owners: nodeOwners, at: now), of: node, in: shard)
+        follow(node, stored, isOwner: nodeOwners.contains(name), isWatched: isWatched, at: now)
 
-        let ballot = ballot(on: node, stored, own: own, owners: nodeOwners)
-        let shared = isWatched(node) ? sharedWrites(for: node, ballot, definition, &events, at: now) : []
+        var own = opinion(on: node, stored.record, at: now)
+        // Thousands of keys on the detector's lease would make each write slow.
+        own?.lease = view.isUpgraded ? lease : nil
+        let ownKey = keys.opinion(on: node, of: name)
+        var operations: [Transaction.Operation] = []
+        if let own, own != stored.opinions[name]?.value {
+            operations.append(.put(ownKey, json: own, lease: own.lease == nil ? lease : 0))
+        }
+        if own == nil, all.opinions[name] != nil { operations.append(.delete(ownKey)) }
+        if own?.isMiss == true, stored.opinions.values.contains(where: { $0.value?.isUp == true }) {
+            hearing.noteMissOfHeardNode()
+        }
+        let stale = all.opinions.keys.filter { isWatched && $0 != name && stored.opinions[$0] == nil }
+        operations += stale.map { .delete(keys.opinion(on: node, of: $0)) }
+
+        let ballot = ballot(on: node, stored, own: own, owners: nodeOwners, at: now)
+        let shared = isWatched ? sharedWrites(for: node, ballot, presenceLease: presenceLease, &events, at: now) : []
+        func unchanged(_ detector: String) -> Transaction.Condition {
+            .revision(of: keys.opinion(on: node, of: detector), is: all.opinions[detector]?.revision ?? 0)
+        }
         if shared.isEmpty {
-            let unchanged = Transaction.Condition.revision(of: ownKey, is: stored.opinions[name]?.revision ?? 0)
-            return operations.isEmpty ? nil : Transaction(conditions: [unchanged], operations: operations)
+            return operations.isEmpty
+                ? nil : Transaction(conditions: (stale + [name]).map(unchanged), operations: operations)
         }
         var conditions: [Transaction.Condition] = [
             .revision(of: keys.node(node), is: stored.record.revision),
             .revision(of: keys.presence(node), is: view.presence(of: node)),
             .unchanged(keys.opinions(on: node), since: view.revision),
         ]
-        conditions += stored.opinions.map { .revision(of: keys.opinion(on: node, of: $0), is: $1.revision) }
+        conditions += all.opinions.keys.map(unchanged)
+        for (voter, opinion) in stored.opinions where voter != name {
+            if let lease = opinion.value?.lease { conditions.append(.lease(of: keys.detector(voter), is: lease)) }
+        }
         if !stored.record.exists { conditions.append(.revision(of: keys.formerLife, is: view.formerLife.revision)) }
         return Transaction(conditions: conditions, operations: operations + shared)
     }
 
     /// A node may die while it has no owner. So a new owner expects the nodes that the cluster trusts, and forgets the others in time.
-    private mutating func follow(_ node: NodeIdentity, _ stored: ClusterView.Node, isOwner: Bool, at now: Instant) {
+    private mutating func follow(
+        _ node: NodeIdentity, _ stored: ClusterView.Node, isOwner: Bool, isWatched: Bool, at now: Instant
+    ) {
         let trusted = stored.record.value?.verdicts.firstIndex(of: .trusted)
-        if isOwner, let trusted, locals[node]?.isHeard != true {
+        let isSearched = if case .search = shards.need(of: node) { isWatched } else { false }
+        if isOwner || isSearched, let trusted, locals[node]?.isHeard != true {
             let time = timeToHear(stored.record.value?.timeouts.dropFirst(trusted).first ?? nil)
             // Again, if nothing came of it: the detector may have had no room for the node, or was made to forget it.
             let end = expected[node].map { $0 + time + SelfObservation.reconnectionTime }
-            if end.map({ locals[node] == nil && !isBefore($0, for: node, at: now) }) ?? true {
+            if end.map({ locals[node] == nil && pauses[node] == nil && !isBefore($0, for: node, at: now) }) ?? true {
                 expected[node] = now
                 requests.append(.expect(node, within: time))
                 due[node] = now + time + SelfObservation.reconnectionTime
@@ -59,12 +82,30 @@ extension ClusterMember {
             isOwner && trusted == nil && stored.record.exists && stored.opinions.isEmpty && locals[node] == nil
         orphans[node] = isOrphan ? orphans[node] ?? now + retention : nil
         if let end = orphans[node] { due[node] = end }
+        let group = GroupName(node.group)
+        if let leader = view.groups[group]?.leader, view.isOutdated(leader), leader.value?.node == node.name {
+            pendingGroups.insert(group)
+        }
+    }
+
+    /// Whether this detector trusts the node at the level of presence, and not just because of a pause.
+    func isUp(_ node: NodeIdentity) -> Bool {
+        guard let level = presenceLevel, registration.isListening else { return false }
+        return locals[node]?.opinion?[level].verdict == .trusted && pauses[node] ?? .heard == .heard
     }
 
     /// What the detector says about a node, as far as it has listened long enough to contradict the cluster.
     private mutating func opinion(on node: NodeIdentity, _ stored: Stored<NodeRecord>, at now: Instant) -> Opinion? {
-        guard let local = locals[node], var opinion = local.opinion else { return nil }
-        guard let record = stored.value else { return opinion }
+        guard let local = locals[node], var opinion = local.opinion else {
+            return opinionOnUnheard(node, stored.value, at: now)
+        }
+        if pauses[node] == .away { opinion.isAway = true }
+        // Before it joined, the detector was down, stopped, or cut off. Its suspicions of that time may be out of date.
+        let upToDate = joined + timeToHear(local.transitions[0]?.threshold.seconds ?? 0)
+        guard let record = stored.value else {
+            let isEarly = opinion.isHeard && opinion[0].verdict == .suspected && isBefore(upToDate, for: node, at: now)
+            return isEarly ? nil : opinion
+        }
         if let began = expected[node] {
             // The detector suspects an expected node at all levels at once.
             for (level, timeout) in zip(levels.indices, record.timeouts)
@@ -72,19 +113,47 @@ extension ClusterMember {
                 opinion.levels[level] = Opinion.AtLevel()
             }
         }
+        if isNotBack(node, opinion, record, at: now) {
+            for level in levels.indices { opinion.levels[level].cause = Evidence.Cause.notBack.rawValue }
+        }
 
         guard opinion.isHeard, opinion.contradicts(record) else { return opinion }
         if opinion[0].verdict == .trusted {
             // Trust may only mean that this detector waits longer. Without a heartbeat since the verdict, it would revive the dead.
             guard local.heardAtRevision < stored.revision else { return opinion }
             locals[node]?.awaited = local.awaited ?? (now, view.revision)
-            requests.append(.reportHeartbeat(node))
+            requests.append(.reportSilence(node))
             due[node] = now
             return nil
         }
-        // Before its present lease, the detector was down, stopped, or cut off. Its suspicions of that time may be out of date.
-        return isBefore(leaseBegan + timeToHear(local.transitions[0]?.threshold.seconds ?? 0), for: node, at: now)
-            ? nil : opinion
+        return isBefore(upToDate, for: node, at: now) ? nil : opinion
+    }
+
+    /// The detector publishes nothing about a paused node that it expects in vain.
+    private mutating func opinionOnUnheard(_ node: NodeIdentity, _ record: NodeRecord?, at now: Instant) -> Opinion? {
+        guard let state = pauses[node], state != .heard, let began = expected[node], let level = presenceLevel,
+            !isBefore(began + timeToHear(record?.timeouts.dropFirst(level).first ?? nil), for: node, at: now)
+        else { return nil }
+        return Opinion(incarnation: 0, isHeard: false, levels: levels.map { _ in Opinion.AtLevel() }, isAway: true)
+    }
+
+    /// Whether an expected node is overdue after a goodbye that this detector missed. Those that received it may be gone.
+    private mutating func isNotBack(_ node: NodeIdentity, _ opinion: Opinion, _ record: NodeRecord, at now: Instant)
+        -> Bool
+    {
+        guard opinion[0].verdict == .suspected, opinion.incarnation == record.incarnation,
+            record.verdicts.contains(.left),
+            opinion[0].cause.flatMap(Evidence.Cause.init)?.outweighsGoodbye != true
+        else {
+            locals[node]?.missedGoodbye = nil
+            return false
+        }
+        if case .due(let instant) = locals[node]?.missedGoodbye {
+            return instant.map { !isBefore($0, for: node, at: now) } ?? false
+        }
+        locals[node]?.missedGoodbye = .asked
+        requests.append(.reportSilence(node))
+        return false
     }
 
     /// How long a living node may take to connect and be heard.
@@ -101,7 +170,9 @@ extension ClusterMember {
     }
 
     /// With this detector's present opinion, which is written together with what follows from it.
-    private func ballot(on node: NodeIdentity, _ stored: ClusterView.Node, own: Opinion?, owners: [String])
+    private mutating func ballot(
+        on node: NodeIdentity, _ stored: ClusterView.Node, own: Opinion?, owners: [String], at now: Instant
+    )
         -> ClusterBallot
     {
         let group = GroupName(node.group)
@@ -110,6 +181,7 @@ extension ClusterMember {
                 switch view.detectors[voter]?.value {
                 case nil: .silent
                 case let detector? where !detector.isListening: .notListening
+                case let detector? where detector.isDeaf == true: .noOpinion
                 case let detector?: detector.isHolding(group) ? .hold : nil
                 }
             return ClusterBallot.Voter(
@@ -119,11 +191,22 @@ extension ClusterMember {
         if !voters.contains(where: { $0.absence == nil }) {
             for index in voters.indices where voters[index].absence == .hold { voters[index].absence = nil }
         }
-        return ClusterBallot(voters: voters, record: stored.record.value, levels: levels)
+        var ballot = ClusterBallot(voters: voters, record: stored.record.value, levels: levels)
+        let opinions = voters.compactMap(\.opinion)
+        if stored.record.value?[0] == .trusted, opinions.contains(where: \.isMiss),
+            !opinions.contains(where: { $0.isEstablished || $0[0].verdict == .left }),
+            own == nil || isSearchOpen(stored)
+        {
+            // A detector that never answers, for example because it is full, must not keep a dead node trusted.
+            let since = if case .search(let since) = shards.need(of: node) { since } else { now }
+            let time = timeToHear(stored.record.value?.timeouts.first ?? nil) * 3
+            ballot.isSearchOpen = shards.need(of: node) == nil || isBefore(since + time, for: node, at: now)
+        }
+        return ballot
     }
 
     private func sharedWrites(
-        for node: NodeIdentity, _ ballot: ClusterBallot, _ definition: ClusterDefinition, _ events: inout EventWriter,
+        for node: NodeIdentity, _ ballot: ClusterBallot, presenceLease: Int64, _ events: inout EventWriter,
         at now: Instant
     ) -> [Transaction.Operation] {
         if ballot.record?.isForgotten == true {
@@ -133,16 +216,18 @@ extension ClusterMember {
         let isOver = ballot.record != nil && (ballot.isForgotten || orphans[node].map { $0 <= now } == true)
         var (record, operations) = verdicts(on: node, ballot, isOver: isOver, &events)
         if let record, !operations.isEmpty { operations.append(.put(keys.node(node), json: record)) }
-        guard let level = definition.presence.flatMap(levels.firstIndex) else { return operations }
+        guard let level = presenceLevel else { return operations }
 
         // A new start is a new presence, so it does not inherit the lead.
         let isPresent = view.presence(of: node) != 0
-        if record?[level] == .trusted, isPresent, record?.life == ballot.record?.life { return operations }
+        // A detector of release 0.2.0 would restore the presence of a paused node again and again.
+        let isTrusted = record?[level] == .trusted && !(ballot.isAway(level: level) && view.isUpgraded)
+        if isTrusted, isPresent, record?.life == ballot.record?.life { return operations }
         // After the lease of presence has ended, a verdict alone may be out of date.
-        if record?[level] == .trusted, registration.isListening, let local = locals[node],
+        if isTrusted, isUp(node), let local = locals[node],
             ballot.voters.contains(where: { $0.name == name && $0.opinion?[level].verdict == .trusted })
         {
-            return operations + [.put(keys.presence(node), json: local.labels, lease: definition.presenceLease)]
+            return operations + [.put(keys.presence(node), json: local.labels, lease: presenceLease)]
         }
         return operations + (isPresent ? [.delete(keys.presence(node))] : [])
     }

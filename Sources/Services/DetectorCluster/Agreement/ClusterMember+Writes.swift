@@ -28,9 +28,12 @@ extension ClusterMember {
         if parts.isEmpty { parts = elections(definition, limit: limit) }
         if parts.isEmpty { parts = nodeWrites(definition, &events, limit: limit, at: now) }
         guard !parts.isEmpty else { return nil }
-        // The fence: nothing is written by a detector that has lost its lease, or that has missed a change of votes.
+        // The fence: nothing is written by a detector that has lost its lease, or that has missed a change of votes or of the epoch.
         return Transaction(
-            conditions: [.lease(of: key, is: lease), .unchanged(keys.detectors, since: view.revision)],
+            conditions: [
+                .lease(of: key, is: lease), .unchanged(keys.detectors, since: view.revision),
+                .revision(of: keys.definition, is: view.definition.revision),
+            ],
             // etcd counts only writes at the top towards its quota. Without this one, a cluster would go on until the disk is full.
             operations: [.put(keys.lastWriter, json: name)] + parts.map(Transaction.Operation.nested))
     }
@@ -67,13 +70,14 @@ extension ClusterMember {
         return parts
     }
 
-    /// The revision of the write is the leader's token. Nil while the leader is present.
+    /// The revision of the write gives the leader's token. Nil while the leader is present, and has a token of this epoch.
     private func election(in name: GroupName, _ definition: ClusterDefinition) -> Transaction? {
         guard let group = view.groups[name] else { return nil }
         if let leader = group.leader.value, let node = try? NodeIdentity(group: name.description, name: leader.node),
             group.present[node]?.revision == leader.since
         {
-            return nil
+            // A snapshot may have a leader that has died since. Its owners know, unless they are too old to renew its token.
+            guard view.isOutdated(group.leader), isUp(node) || !view.isUpgraded else { return nil }
         }
         let key = keys.leader(name)
         let unchanged = Transaction.Condition.revision(of: key, is: group.leader.revision)
@@ -82,29 +86,33 @@ extension ClusterMember {
                 ($0.value.revision, $0.key.name) < ($1.value.revision, $1.key.name)
             })
         else { return Transaction(conditions: [unchanged], operations: [.delete(key)]) }
-        let leader = LeaderRecord(node: node.name, since: presence.revision, labels: presence.value ?? [:])
+        let leader = LeaderRecord(
+            node: node.name, since: presence.revision, labels: presence.value ?? [:],
+            tokenOffset: definition.tokenOffset)
         return Transaction(
             conditions: [unchanged, .revision(of: keys.presence(node), is: presence.revision)],
-            operations: [.put(key, json: leader, lease: definition.presenceLease)])
+            operations: [.put(key, json: leader, lease: presence.lease)])
     }
 
     private mutating func nodeWrites(
         _ definition: ClusterDefinition, _ events: inout EventWriter, limit: Int, at now: Instant
     ) -> [Transaction] {
         var (parts, unfinished, formerLife) = ([Transaction](), [NodeIdentity](), view.formerLife.value ?? 0)
+        let presenceLease = view.leaseForPresence(in: definition)
         for _ in 0..<Self.maxExamined {
             guard unfinished.count < limit, let node = pending.dequeue() else { break }
             if let record = view.nodes[node]?.record.value, record.isForgotten, record.life > view.formerLife.value ?? 0
             {
                 // Before its keys are deleted: if it returns, its life must be higher.
                 formerLife = max(formerLife, record.life)
-            } else if let part = writes(for: node, definition, &events, at: now) {
+            } else if let part = writes(for: node, presenceLease: presenceLease, &events, at: now) {
                 parts.append(part)
             } else {
                 continue
             }
             unfinished.append(node)
         }
+        if pending.isEmpty { areNeedsKnown = true }
         for node in unfinished { examineSoon(node) }
         guard formerLife > view.formerLife.value ?? 0 else { return parts }
         let raise = Transaction(

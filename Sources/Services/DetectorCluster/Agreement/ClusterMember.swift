@@ -16,11 +16,16 @@ struct ClusterMember: Sendable {
     private(set) var view: ClusterView
     /// Of this detector's keys.
     private(set) var lease: Int64 = 0
-    private(set) var leaseBegan = Instant(nanoseconds: 0)
+    /// When it got its lease, or when the cluster's epoch began, whichever is later.
+    private(set) var joined = Instant(nanoseconds: 0)
     private(set) var registration = Registration()
     private(set) var owners = ShardOwners(among: [], replicas: 0)
-    /// The shards that the detector receives, with the end of the handover for those that it no longer owns. Nil before the first are known.
-    private(set) var watched: [UInt8: Instant?]?
+    var shards = WatchedShards()
+    var hearing = Hearing()
+    private(set) var pauses = PausedNodes()
+    private(set) var tokens: SeenTokens
+    /// Whether `tokens` has changed since this was last set to false.
+    var hasNewTokens = false
     var locals: [NodeIdentity: LocalNode] = [:]
     var pending = PendingNodes()
     var pendingGroups: Set<GroupName> = []
@@ -33,13 +38,18 @@ struct ClusterMember: Sendable {
     var requests: [ClusterLink.Request] = []
     private var notListeningSince: Instant?
     private var nextSweep = Instant(nanoseconds: .min)
+    /// False from a change of owners until each node was examined, and has said whether it needs this detector.
+    var areNeedsKnown = true
 
-    /// How long a former owner goes on voting. In this time the new one starts to listen, and hears most nodes three times.
-    static let handover = Duration.seconds(15)
     /// A busy machine pauses a detector for moments. If that cost its vote, another's false suspicion would decide alone.
     private static let toleratedPause = Duration.seconds(1)
 
-    init(name: String, cluster: String, levels: [String], retention: Duration, joinWithin: Duration) {
+    /// - Parameter tokens: Those that an earlier run saw.
+    init(
+        name: String, cluster: String, levels: [String], retention: Duration, joinWithin: Duration,
+        tokens: SeenTokens = SeenTokens()
+    ) {
+        self.tokens = tokens
         (self.name, self.levels, self.retention, self.joinWithin) = (name, levels, retention, joinWithin)
         view = ClusterView(ClusterKeys(cluster: cluster))
     }
@@ -49,9 +59,20 @@ struct ClusterMember: Sendable {
     /// By another detector, or by an earlier run of this one whose lease has not ended.
     var isNameTaken: Bool { view.detectors[name] != nil && !isRegistered }
 
+    var presenceLevel: Int? { view.definition.value?.presence.flatMap(levels.firstIndex) }
+
     mutating func dequeueRequests() -> [ClusterLink.Request] { exchange(&requests, with: []) }
 
     // MARK: The detector
+
+    mutating func receive(_ report: ClusterLink.Report, at now: Instant) {
+        switch report {
+        case .published(let events): for event in events { receive(event) }
+        case .restored(let events): for event in events() { receive(event) }
+        case .paused(let nodes): for node in nodes where isWatched(node) { pauses.insert(node, at: now) }
+        case .silence(let node, let silence): note(silence, of: node)
+        }
+    }
 
     mutating func receive(_ event: EventMessage) {
         let names = event.topic.names
@@ -65,6 +86,7 @@ struct ClusterMember: Sendable {
             else { return }
             locals[node, default: LocalNode(levels: levels.count)].apply(
                 transition, level: level)
+            if [.learning, .trusted].contains(transition.to) { hearing.noteHeartbeat() }
         case .notice(let notice):
             guard notice.code == Notice.Code.restarted.rawValue else { return }
             locals[node]?.apply(restart: notice)
@@ -74,9 +96,22 @@ struct ClusterMember: Sendable {
         // Without etcd, ever new names would fill the memory.
         if locals[node]?.isForgotten == true, view.nodes[node] == nil {
             locals[node] = nil
+            pauses.remove(node)
+            shards.note(nil, of: node, in: 0)
             return pending.remove(node)
         }
         examineSoon(node, isUrgent: event.kind == .notice)
+    }
+
+    private mutating func note(_ silence: ClusterLink.Silence?, of node: NodeIdentity) {
+        if let arrival = silence?.lastArrival { noteHeartbeat(of: node, at: arrival) }
+        if let silence, locals[node]?.missedGoodbye == .asked {
+            locals[node]?.missedGoodbye = .due(silence.joinWithin.map { silence.at + $0 })
+            examineSoon(node)
+        }
+        // While the detector does not listen, heartbeats may wait in its queues.
+        guard notListeningSince == nil, pauses.note(silence, of: node, level: presenceLevel ?? 0) else { return }
+        examineSoon(node, isUrgent: true)
     }
 
     mutating func noteHeartbeat(of node: NodeIdentity, at arrival: Instant) {
@@ -90,14 +125,23 @@ struct ClusterMember: Sendable {
         notListeningSince = isListening ? nil : notListeningSince ?? now
         if notListeningSince.map({ now - $0 >= Self.toleratedPause }) ?? true { registration.isListening = isListening }
         registration.holds = holds.sorted { $0.description < $1.description }
+        registration.isDeaf = hearing.isDeaf ? true : nil
     }
 
     // MARK: etcd
 
     /// Continues with a new copy of all keys.
     mutating func replace(_ view: ClusterView, lease: Int64, at now: Instant) {
-        if lease != self.lease { leaseBegan = now }
+        let isNewEpoch = view.definition.value?.epoch != self.view.definition.value?.epoch
+        if lease != self.lease || isNewEpoch { joined = now }
+        // Its revisions say nothing about those of another epoch.
+        for node in Array(locals.keys) where isNewEpoch {
+            locals[node]?.heardAtRevision = 0
+            locals[node]?.awaited = nil
+        }
         (self.view, self.lease) = (view, lease)
+        tokens.noteAll(in: view)
+        hasNewTokens = true
         pendingGroups = Set(view.groups.keys)
         followDetectors(at: now)
     }
@@ -108,7 +152,9 @@ struct ClusterMember: Sendable {
             switch view.apply(change) {
             case .detector: detectorsChanged = true
             case .node(let node), .opinion(let node, _): examineSoon(node)
-            case .leader(let group): pendingGroups.insert(group)
+            case .leader(let group):
+                pendingGroups.insert(group)
+                if tokens.note(view.groups[group]?.leader, of: group) { hasNewTokens = true }
             case .presence(let node):
                 examineSoon(node)
                 pendingGroups.insert(GroupName(node.group))
@@ -119,39 +165,45 @@ struct ClusterMember: Sendable {
     }
 
     /// Without etcd, a detector keeps its shards. If it has none yet, it watches all.
-    mutating func goOnAlone() {
-        if watched == nil { watch(Dictionary(uniqueKeysWithValues: (UInt8.min ... .max).map { ($0, nil) })) }
+    mutating func goOnAlone(at now: Instant) {
+        if shards.all == nil { changeShards { $0.own(Set(UInt8.min ... .max), at: now) } }
     }
 
     /// Ends handovers, and finds nodes that are due.
     mutating func advance(to now: Instant) {
-        guard now >= nextSweep, let watched else { return }
+        guard now >= nextSweep else { return }
         nextSweep = now + .seconds(1)
-        watch(watched.filter { $0.value.map { $0 > now } ?? true })
+        if areNeedsKnown { changeShards { $0.followNeeds(at: now) } }
+        hearing.note(isAlone: view.detectors.keys.allSatisfy(view.isDeaf), for: joinWithin, at: now)
+        if presenceLevel != nil { requests += pauses.dequeueDue(at: now).map(ClusterLink.Request.reportSilence) }
         for (node, time) in due where time <= now { examineSoon(node) }
     }
 
     // MARK: Shards
 
-    func isWatched(_ node: NodeIdentity) -> Bool { watched.map { $0[NodeKey(of: node).firstByte] != nil } ?? true }
+    func isWatched(_ node: NodeIdentity) -> Bool { shards.contains(NodeKey(of: node).firstByte) }
 
     private mutating func followDetectors(at now: Instant) {
         owners = ShardOwners(
-            among: Set(view.detectors.keys).union([name]), replicas: view.definition.value?.replicas ?? 1)
-        var shards: [UInt8: Instant?] = (watched ?? [:]).mapValues { $0 ?? now + Self.handover }
-        for shard in owners.shards(of: name) { shards[shard] = .some(nil) }
-        watch(shards)
-        for node in Set(view.nodes.keys).union(locals.keys) { examineSoon(node) }
+            among: Set(view.detectors.keys).union([name]), deaf: Set(view.detectors.keys.filter(view.isDeaf)),
+            replicas: view.definition.value?.replicas ?? 1)
+        let owned = owners.shards(of: name)
+        changeShards { $0.own(owned, at: now) }
+        for node in Set(view.nodes.keys).union(locals.keys).union(shards.needingNodes) { examineSoon(node) }
+        areNeedsKnown = pending.isEmpty
     }
 
-    private mutating func watch(_ shards: [UInt8: Instant?]) {
-        let before = exchange(&watched, with: shards)
-        guard before.map({ Set($0.keys) }) != Set(shards.keys) else { return }
-        requests.append(.watch(Set(shards.keys)))
+    private mutating func changeShards(_ change: (inout WatchedShards) -> Void) {
+        let before = shards.all
+        change(&shards)
+        guard let all = shards.all, all != before else { return }
+        requests.append(.watch(all))
         for node in Array(locals.keys) where !isWatched(node) {
             locals[node] = nil
+            pauses.remove(node)
             examineSoon(node)
         }
+        for node in Set(expected.keys).union(shards.needingNodes) { examineSoon(node) }
     }
 
     mutating func examineSoon(_ node: NodeIdentity, isUrgent: Bool = false) {

@@ -12,12 +12,24 @@ struct ClusterDefinition: Codable, Hashable, Sendable {
     var replicas: Int
     /// The level at which a node must be trusted to be present; nil without presence and leaders.
     var presence: String?
-    /// The one lease of all keys of presence and leaders, which every detector renews.
+    /// The first of the leases of presence and leaders, which every detector renews. The others have the next numbers.
     var presenceLease: Int64
+    /// Added to the revision of an election, it gives the fencing token. Nil until etcd has lost revisions.
+    var tokenOffset: Int64?
 
     private enum CodingKeys: String, CodingKey {
         case id, epoch, levels, replicas, presence
         case presenceLease = "presence_lease"
+        case tokenOffset = "token_offset"
+    }
+
+    /// For an etcd that has lost revisions. Whoever sees the new value reads all keys again.
+    ///
+    /// The time is only a margin: another detector may have seen a higher token than this one.
+    mutating func beginEpoch(after former: UInt64, highestToken: Int64, at time: Timestamp) {
+        let milliseconds = time.unixNanoseconds / 1_000_000
+        epoch = max(UInt64(clamping: milliseconds), min(max(epoch, former), .max - 1) + 1)
+        tokenOffset = max(milliseconds, highestToken, tokenOffset ?? 0)
     }
 
     /// Why a detector with the settings of `own` cannot be a member; nil if it can.
@@ -41,9 +53,14 @@ struct Registration: Codable, Hashable, Sendable {
     var isListening = false
     /// Groups whose suspicions it holds.
     var holds: [GroupName] = []
+    /// Of the layout of keys. Nil for release 0.2.0, which knows one lease of presence, only opinions on leases, and no search.
+    var version: Int? = 2
+    /// See `Hearing`. Nil stands for false.
+    var isDeaf: Bool?
 
     private enum CodingKeys: String, CodingKey {
-        case holds
+        case holds, version
+        case isDeaf = "deaf"
         case isListening = "listening"
     }
 
@@ -63,14 +80,21 @@ struct Opinion: Codable, Hashable, Sendable {
     /// Whether it has had three heartbeats of the node.
     var isHeard: Bool
     var levels: [AtLevel]
+    /// True if only a pause spares the node the suspicion at the level of presence.
+    var isAway: Bool?
+    /// If the key has no lease: that of the detector when it wrote. The opinion counts while the detector has this lease.
+    var lease: Int64?
 
     private enum CodingKeys: String, CodingKey {
-        case incarnation, life, levels
+        case incarnation, life, levels, lease
+        case isAway = "away"
         case isHeard = "heard"
     }
 
     subscript(level: Int) -> AtLevel { levels.indices.contains(level) ? levels[level] : AtLevel() }
     var isForgotten: Bool { self[0].verdict == .forgotten }
+    /// Whether the detector has waited for the node in vain.
+    var isMiss: Bool { !isHeard && (self[0].verdict == .suspected || isAway == true) }
 
     func contradicts(_ record: NodeRecord) -> Bool {
         incarnation != record.incarnation || levels.map(\.verdict) != record.verdicts
@@ -104,6 +128,18 @@ struct LeaderRecord: Codable, Hashable, Sendable {
     /// The revision since which it is present.
     var since: Int64
     var labels: [String: String]
+    /// That of the cluster at the election.
+    var tokenOffset: Int64?
+
+    private enum CodingKeys: String, CodingKey {
+        case node, since, labels
+        case tokenOffset = "token_offset"
+    }
+}
+
+extension Stored<LeaderRecord> {
+    /// The fencing token; nil without a leader.
+    var token: Int64? { value.map { revision.addingSaturated($0.tokenOffset ?? 0) } }
 }
 
 /// A value with the revision of its last write.

@@ -23,8 +23,61 @@ struct ClusterView: Sendable {
     private(set) var holds: [GroupName: Int64] = [:]
     private(set) var nodes: [NodeIdentity: Node] = [:]
     private(set) var groups: [GroupName: Group] = [:]
+    /// How many keys of presence and leaders each lease has.
+    private(set) var leases: [Int64: Int] = [:]
+    private var lastWriter: KeyVersion?
+    private var lastChange: KeyVersion?
+
+    /// For each write with a lease, etcd checks a role's right to all keys of that lease. So each should have few.
+    private static let keysPerLease = 100
+    /// Each costs every detector a request every few seconds.
+    private static let maxLeases = 128
 
     init(_ keys: ClusterKeys) { self.keys = keys }
+
+    /// Whether no detector of release 0.2.0 is registered. Until then, all keep to what that one understands.
+    var isUpgraded: Bool { detectors.values.allSatisfy { $0.value?.version != nil } }
+    func isDeaf(_ detector: String) -> Bool { detectors[detector]?.value?.isDeaf == true }
+
+    /// Whether its detector still has the lease under which it wrote an opinion.
+    func isCurrent(_ opinion: Stored<Opinion>, of detector: String) -> Bool {
+        opinion.lease != 0 || opinion.value?.lease != nil && opinion.value?.lease == detectors[detector]?.lease
+    }
+
+    /// Whether a leader's token is of an earlier epoch.
+    func isOutdated(_ leader: Stored<LeaderRecord>) -> Bool {
+        leader.value.map { $0.tokenOffset != definition.value?.tokenOffset } ?? false
+    }
+
+    // MARK: History
+
+    /// An etcd in which these keys were different at `revision` has another history.
+    var lastChanges: [KeyVersion] { [lastWriter, lastChange].compactMap(\.self) }
+
+    /// Whether this copy, which was read later, has an older record than another one.
+    func isBehind(_ earlier: ClusterView) -> Bool {
+        nodes.contains { $1.record.exists && $1.record.revision < earlier.nodes[$0]?.record.revision ?? 0 }
+    }
+
+    // MARK: Leases
+
+    static func presenceLeases(of definition: ClusterDefinition) -> [Int64] {
+        (0..<Int64(maxLeases)).map { definition.presenceLease &+ $0 }
+    }
+
+    /// The first one that is not full.
+    func leaseForPresence(in definition: ClusterDefinition) -> Int64 {
+        guard isUpgraded else { return definition.presenceLease }
+        let capacity = max(Self.keysPerLease, leases.values.reduce(0, +) / Self.maxLeases + 1)
+        return Self.presenceLeases(of: definition).first { leases[$0] ?? 0 < capacity } ?? definition.presenceLease
+    }
+
+    private mutating func moveKey(from old: Int64?, to version: KeyVersion) {
+        if let old, let count = leases[old] { leases[old] = count > 1 ? count - 1 : nil }
+        if version.value != nil, version.lease != 0 { leases[version.lease, default: 0] += 1 }
+    }
+
+    // MARK: Keys
 
     func presence(of node: NodeIdentity) -> Int64 { groups[GroupName(node.group)]?.present[node]?.revision ?? 0 }
 
@@ -32,6 +85,8 @@ struct ClusterView: Sendable {
     mutating func apply(_ version: KeyVersion) -> ClusterKeys.Meaning? {
         revision = max(revision, version.revision)
         let (meaning, exists) = (keys.meaning(of: version.key), version.value != nil)
+        if version.key == keys.lastWriter { lastWriter = version }
+        if meaning != nil, version.revision >= lastChange?.revision ?? 0 { lastChange = version }
         switch meaning {
         case .definition: definition = Stored(version)
         case .formerLife: formerLife = Stored(version)
@@ -39,8 +94,12 @@ struct ClusterView: Sendable {
         case .hold(let scope): holds[scope] = exists ? version.revision : nil
         case .node(let node): change(node) { $0.record = Stored(version) }
         case .opinion(let node, let name): change(node) { $0.opinions[name] = exists ? Stored(version) : nil }
-        case .leader(let group): change(group) { $0.leader = Stored(version) }
-        case .presence(let node): change(GroupName(node.group)) { $0.present[node] = exists ? Stored(version) : nil }
+        case .leader(let group):
+            moveKey(from: groups[group]?.leader.lease, to: version)
+            change(group) { $0.leader = Stored(version) }
+        case .presence(let node):
+            moveKey(from: groups[GroupName(node.group)]?.present[node]?.lease, to: version)
+            change(GroupName(node.group)) { $0.present[node] = exists ? Stored(version) : nil }
         case nil: break
         }
         return meaning

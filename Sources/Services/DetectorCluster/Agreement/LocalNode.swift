@@ -13,6 +13,15 @@ struct LocalNode: Sendable {
     var heardAtRevision: Int64 = 0
     /// Since when a heartbeat is awaited that is newer than this revision.
     var awaited: (since: Instant, revision: Int64)?
+    /// While the detector suspects a node whose goodbye only others received.
+    var missedGoodbye: MissedGoodbye?
+
+    enum MissedGoodbye: Hashable, Sendable {
+        /// The detector has not said yet whether it expects the node.
+        case asked
+        /// When the node must be back; nil if it need not.
+        case due(Instant?)
+    }
 
     init(levels: Int) { transitions = Array(repeating: nil, count: levels) }
 
@@ -41,6 +50,5 @@ struct LocalNode: Sendable {
     mutating func apply(restart notice: NoticeMessage) {
         guard let new = notice.numbers["new_incarnation"].flatMap(UInt32.init(exactly:)) else { return }
         (incarnation, life, labels) = (new, notice.numbers["life"].flatMap(UInt32.init(exactly:)), notice.labels)
-
     }
 }

@@ -24,6 +24,14 @@ struct ShardOwners: Sendable {
         }
     }
 
+    /// A deaf detector keeps listening to its share, and the others share all shards as if it were not there.
+    init(among detectors: Set<String>, deaf: Set<String>, replicas: Int) {
+        self.init(among: detectors, replicas: replicas)
+        guard !deaf.isEmpty else { return }
+        let hearing = ShardOwners(among: detectors.subtracting(deaf), replicas: replicas)
+        owners = zip(owners, hearing.owners).map { all, hearing in all + hearing.filter { !all.contains($0) } }
+    }
+
     subscript(shard: UInt8) -> [String] { owners[Int(shard)] }
     func shards(of detector: String) -> Set<UInt8> { Set((UInt8.min ... .max).filter { self[$0].contains(detector) }) }
 

@@ -219,9 +219,7 @@ struct RequestHandler {
             fleet.updateExpectations(shards: shards, at: now)
             longRequests.append(BulkChange(action: .release(keeping: shards), selection: NodeSelection(), sink: nil))
         case .expect(let node, let time): fleet.expect(node, within: time, at: now)
-        case .reportHeartbeat(let node):
-            let arrival = fleet.detector.status(of: NodeKey(of: node), at: now)?.lastArrival
-            if let arrival { replies.put(.heard(node, at: arrival)) }
+        case .reportSilence(let node): replies.put(.silence(node, fleet.silence(of: node, at: now)))
         case .expectNoLonger(let node): fleet.expectNoLonger(node, at: now)
         }
     }

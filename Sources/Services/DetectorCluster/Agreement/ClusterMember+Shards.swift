@@ -1,0 +1,68 @@
+import PhiAccrual
+
+// Which nodes need this detector although it does not own them. Registering is no proof that a detector hears nodes: they may not know
+// its address yet.
+
+extension ClusterMember {
+    /// Nil if the node's owners suffice.
+    func need(of node: NodeIdentity, _ stored: ClusterView.Node, owners: [String], at now: Instant)
+        -> WatchedShards.Need?
+    {
+        let opinions = owners.filter { !view.isDeaf($0) }.map { stored.opinions[$0]?.value }
+        let isMissed = opinions.contains { $0?.isMiss == true }
+        let before = shards.need(of: node)
+        if let own = locals[node]?.opinion, own.isEstablished {
+            guard !owners.contains(name), opinions.contains(where: { $0?.isEstablished != true }) else { return nil }
+            let isUp = own[0].verdict == .trusted
+            if isMissed || before != nil && before != .handover {
+                return .missed(byAll: isUp && !opinions.contains { $0?.isEstablished == true })
+            }
+            return isUp ? .handover : nil
+        }
+        guard isMissed, stored.record.value?[0] == .trusted,
+            !stored.opinions.values.contains(where: { $0.value?.isEstablished == true })
+        else { return nil }
+        if case .search = before { return before }
+        return .search(since: now)
+    }
+
+    /// Whether a detector that may hear the node has not said yet that it does not.
+    func isSearchOpen(_ stored: ClusterView.Node) -> Bool {
+        view.detectors.contains { detector, registration in
+            registration.value?.version != nil && !view.isDeaf(detector) && detector != name
+                && stored.opinions[detector] == nil
+        }
+    }
+
+    /// What an operator has to mend; nil if nothing.
+    var warning: String? {
+        if registration.isDeaf == true {
+            return
+                "\(name) hears none of the nodes that other detectors hear, so it has no vote, and they keep its shards: "
+                + "let the nodes send their heartbeats to it, too"
+        }
+        let unreached = shards.unreached
+        guard let example = unreached.min(by: { $0.description < $1.description }) else { return nil }
+        let names = owners[NodeKey(of: example).firstByte].joined(separator: ", ")
+        let others = unreached.count > 1 ? ", and so it is with \(counted(unreached.count - 1, "other node"))" : ""
+        return "\(example) reaches none of its owners (\(names))\(others); \(name) watches in their place: "
+            + "let each node send its heartbeats to all detectors"
+    }
+}
+
+/// Whether nodes reach a detector at all.
+struct Hearing: Sendable {
+    /// It has waited in vain for a node that another detector hears, and has heard no node itself.
+    private(set) var isDeaf = false
+    private var hasHeard = false
+    private var aloneSince: Instant?
+
+    mutating func noteHeartbeat() { (hasHeard, isDeaf) = (true, false) }
+    mutating func noteMissOfHeardNode() { isDeaf = !hasHeard }
+
+    /// Without any detector that hears, dead nodes would stay trusted. So a deaf one gets its vote back after `time`.
+    mutating func note(isAlone: Bool, for time: Duration, at now: Instant) {
+        aloneSince = isAlone ? aloneSince ?? now : nil
+        if let aloneSince, now - aloneSince >= time { isDeaf = false }
+    }
+}

@@ -1,0 +1,216 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Keeps a member's copy of the keys true, renews the leases, and commits what the member proposes.
+///
+/// It never waits, and has no clock or connection but those of its store. So tests run it in virtual time.
+struct ClusterSession<Store: ClusterStore> {
+    var member: ClusterMember
+    private(set) var identity: ClusterIdentity
+    /// Nil before the first, and after its end.
+    private(set) var lease: Int64?
+    /// Whether the last turn wrote, or found nothing to write.
+    private(set) var isWorking = false
+    /// Longer than the lease of an earlier run can last, with a change of etcd's leader. etcd may grant more than it is asked for.
+    private(set) var nameTimeout = Duration.seconds(12)
+    private let etcd: Store
+    private var nextRenewal = Instant(nanoseconds: .min)
+    private var presence = PresenceLeases()
+    private var batch = BatchLimit()
+    private var needsSnapshot = true
+    /// The last epoch of the member's copy.
+    private var epoch: UInt64 = 0
+    /// Whether etcd has lost revisions of that epoch.
+    private var isRolledBack = false
+    /// Then presence must end, because it would go out of date.
+    private var isReadOnly = false
+    /// The next transaction waits until the watch has brought the last one, or for a moment if that had no effect.
+    private var awaited: (revision: Int64?, until: Instant)?
+    /// Transactions in a row that had no effect.
+    private var misses = 0
+    private var nameTakenSince: Instant?
+
+    private static var leaseSeconds: Int { 5 }
+    /// Other detectors do not win so many races. The copy must be wrong.
+    private static var maxMisses: Int { 200 }
+
+    init(_ member: ClusterMember, _ identity: ClusterIdentity, etcd: Store) {
+        (self.member, self.identity, self.etcd) = (member, identity, etcd)
+    }
+
+    /// Call `join` next.
+    mutating func note(_ error: EtcdError) {
+        if error.reason == .compacted { needsSnapshot = true }
+        isReadOnly = error.reason == .full || error.reason == .forbidden
+    }
+
+    // MARK: Joining
+
+    /// Checks the definition and etcd's history, gets a lease, reads all keys if necessary, and begins to watch them.
+    ///
+    /// - Parameter onPage: Called now and then while it reads.
+    /// - Returns: False if it has to begin anew.
+    /// - Throws: `EtcdError` or `ClusterRefusal`.
+    mutating func join(onPage: (inout ClusterMember) -> Void) throws -> Bool {
+        (awaited, nameTakenSince, isWorking) = (nil, nil, false)
+        let (version, present) = try etcd.read(member.keys.definition, at: 0)
+        if !isRolledBack, try !hasSameHistory(upTo: present) { (isRolledBack, needsSnapshot) = (true, true) }
+        let stored = Stored<ClusterDefinition>(version)
+        guard stored.exists else {
+            var definition = identity.newDefinition(at: etcd.civilTime)
+            if isRolledBack || present < member.tokens.highest { beginEpoch(of: &definition) }
+            return try define(definition, inPlaceOf: stored)
+        }
+        var definition = try identity.admit(to: stored.value)
+        nextRenewal = etcd.now
+        if try !renewIfDue() {
+            let granted = try etcd.grantLease(0, seconds: Self.leaseSeconds)
+            (lease, nameTimeout, needsSnapshot) = (granted.id, granted.time * 2 + .seconds(2), true)
+        }
+        if needsSnapshot || member.view.definition.value != definition
+            || member.view.definition.revision != stored.revision
+        {
+            needsSnapshot = true
+            let view = try readAll(definition, onPage)
+            guard let lease, view.definition.revision == stored.revision else { return false }
+            // A later epoch means that another detector has noticed already.
+            if definition.epoch <= epoch && (isRolledBack || view.isBehind(member.view))
+                || member.tokens.areAhead(of: view)
+            {
+                beginEpoch(of: &definition)
+                return try define(definition, inPlaceOf: stored)
+            }
+            (epoch, needsSnapshot, isRolledBack, misses) = (definition.epoch, false, false, 0)
+            presence = PresenceLeases()
+            member.replace(view, lease: lease, at: etcd.now)
+        }
+        etcd.watch(member.keys.state, after: member.view.revision)
+        return true
+    }
+
+    /// After a restore from a snapshot, etcd uses revisions again, and other programs may have used them up to the present one.
+    private mutating func hasSameHistory(upTo present: Int64) throws(EtcdError) -> Bool {
+        guard present >= member.view.revision else { return false }
+        do throws(EtcdError) {
+            for change in member.view.lastChanges {
+                let found = try etcd.read(change.key, at: member.view.revision).version
+                guard found == (change.value == nil ? nil : change) else { return false }
+            }
+        } catch {
+            guard error.reason == .compacted else { throw error }
+            needsSnapshot = true
+        }
+        return true
+    }
+
+    private mutating func readAll(_ definition: ClusterDefinition, _ onPage: (inout ClusterMember) -> Void) throws
+        -> ClusterView
+    {
+        var (view, isLong) = (ClusterView(member.keys), false)
+        let revision = try etcd.read(member.keys.state) { page in
+            for version in page { view.apply(version) }
+            onPage(&member)
+            _ = try renewIfDue()
+            // It does not know yet which leases are in use.
+            if isLong, !isReadOnly, definition.presence != nil {
+                try presence.renew(ClusterView.presenceLeases(of: definition), in: etcd)
+            }
+            isLong = true
+        }
+        view.revision = revision
+        return view
+    }
+
+    private func beginEpoch(of definition: inout ClusterDefinition) {
+        definition.beginEpoch(after: epoch, highestToken: member.tokens.highest, at: etcd.civilTime)
+    }
+
+    /// - Returns: False: this or another detector has written a definition, which is to be read.
+    private func define(_ definition: ClusterDefinition, inPlaceOf stored: Stored<ClusterDefinition>) throws(EtcdError)
+        -> Bool
+    {
+        let key = member.keys.definition
+        _ = try etcd.commit(
+            Transaction(
+                conditions: [.revision(of: key, is: stored.revision)], operations: [.put(key, json: definition)]))
+        return false
+    }
+
+    /// - Returns: False if the detector has no lease.
+    private mutating func renewIfDue() throws(EtcdError) -> Bool {
+        guard etcd.now >= nextRenewal else { return lease != nil }
+        nextRenewal = etcd.now + .seconds(1)
+        if let own = lease, try !etcd.keepAlive(own) { lease = nil }
+        return lease != nil
+    }
+
+    // MARK: Taking part
+
+    /// Renews the leases, and applies the changes that have arrived.
+    /// - Returns: False if it has to join again.
+    mutating func follow() throws(EtcdError) -> Bool {
+        guard try renewIfDue(), let definition = member.view.definition.value else { return false }
+        let revision = member.view.definition.revision
+        member.apply(try etcd.dequeueChanges(), at: etcd.now)
+        guard member.view.definition.revision == revision, !needsSnapshot else {
+            needsSnapshot = true
+            return false
+        }
+        guard !isReadOnly else { return true }
+        let inUse = member.view.leases
+        try presence.renew(ClusterView.presenceLeases(of: definition).filter { inUse[$0] != nil }, in: etcd)
+        return true
+    }
+
+    /// Commits at most one transaction.
+    /// - Returns: How long to wait for changes at most; nil if there is nothing to do without them.
+    /// - Throws: `EtcdError` or `ClusterRefusal`.
+    mutating func act() throws -> Duration? {
+        let now = etcd.now
+        isWorking = false
+        member.advance(to: now)
+        nameTakenSince = member.isNameTaken ? nameTakenSince ?? now : nil
+        if let since = nameTakenSince, now - since > nameTimeout { throw identity.refusal(ofName: member.name) }
+        if let revision = awaited?.revision, member.view.revision >= revision { awaited = nil }
+        if let last = awaited, now >= last.until {
+            guard last.revision == nil else { throw etcd.error(.unreachable("its watch is silent")) }
+            awaited = nil
+        }
+        if awaited == nil { try write(at: now) }
+        if isWorking { isReadOnly = false }
+        return awaited.map { $0.until - now } ?? (member.hasWork ? .zero : nil)
+    }
+
+    private mutating func write(at now: Instant) throws(EtcdError) {
+        guard let transaction = member.nextTransaction(limit: batch.count, at: now, civil: etcd.civilTime) else {
+            if !member.hasWork { (isWorking, misses) = (true, 0) }
+            return
+        }
+        for id in transaction.leases where id != lease && !isReadOnly { try presence.prepare(id, in: etcd) }
+        let start = etcd.now
+        do throws(EtcdError) {
+            let revision = try etcd.commit(transaction)
+            batch.noteSuccess(after: etcd.now - start)
+            (isWorking, misses) = (true, revision == nil ? misses + 1 : 0)
+            if misses >= Self.maxMisses { needsSnapshot = true }
+            awaited = (revision, etcd.now + (revision == nil ? .milliseconds(20) : .seconds(5)))
+        } catch {
+            // A lease may have ended sooner than it should.
+            if case .other = error.reason { presence = PresenceLeases() }
+            guard batch.noteFailure(error.reason, after: etcd.now - start) else { throw error }
+        }
+    }
+}
+
+extension Transaction {
+    /// Those that its writes use.
+    fileprivate var leases: Set<Int64> {
+        operations.reduce(into: []) { leases, operation in
+            switch operation {
+            case .put(_, _, let lease) where lease != 0: leases.insert(lease)
+            case .nested(let transaction): leases.formUnion(transaction.leases)
+            case .put, .delete: break
+            }
+        }
+    }
+}

@@ -1,0 +1,167 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+@testable import DetectorCluster
+
+/// Nodes, detectors, and etcd in virtual time. It knows the truth, and notes where the cluster breaks a promise.
+struct ClusterLife {
+    struct Node {
+        let identity: NodeIdentity
+        let key: NodeKey
+        /// The detectors that it sends to.
+        var knows: Set<String>
+        var isUp = true
+        var incarnation: UInt32 = 1
+        var sequence: UInt32 = 0
+        var pausedUntil: Instant?
+        /// When it was last down, or no working detector could hear it. Then a suspicion is no fault of the cluster.
+        var excused: Instant?
+    }
+    static let keys = ClusterKeys(cluster: "c")
+    static let leaders = keys.prefix + "leader/"
+
+    let server: EtcdServer
+    let replicas: Int
+    var nodes: [Node] = []
+    var detectors: [String: ClusteredDetector] = [:]
+    /// After its pause, a node whose interval a detector has lost gets minutes before its verdict.
+    var hasLostIntervals = false
+    /// What happened, for the message of a failure.
+    private(set) var story: [String] = []
+    private(set) var broken: [String] = []
+    private var names: [String] { detectors.keys.sorted() }
+
+    init(replicas: Int, minLease: Duration) { (server, self.replicas) = (EtcdServer(minLease: minLease), replicas) }
+
+    var now: Instant { server.now }
+    mutating func note(_ what: String) { story.append("\(now.nanoseconds / 1_000_000_000) s: \(what)") }
+    mutating func expect(_ isKept: Bool, _ promise: String) {
+        if !isKept { broken.append("\(now.nanoseconds / 1_000_000_000) s: \(promise)") }
+    }
+
+    mutating func addNode(to group: String, knowing: Set<String>) throws {
+        let identity = try NodeIdentity(group: group, name: "n\(nodes.count)")
+        nodes.append(Node(identity: identity, key: NodeKey(of: identity), knows: knowing))
+    }
+
+    mutating func start(_ name: String, from state: ClusteredDetector.State = .init()) throws {
+        detectors[name] = try ClusteredDetector(name, replicas: replicas, state: state, server: server)
+    }
+
+    var view: ClusterView {
+        var view = ClusterView(Self.keys)
+        for version in server.data.keys.values { view.apply(version) }
+        return view
+    }
+
+    // MARK: Time
+
+    mutating func pass(seconds: Int) {
+        for _ in 0..<seconds where broken.isEmpty {
+            let (end, names) = (now + .seconds(1), names)
+            server.endLeases()
+            for index in nodes.indices { beat(index) }
+            for name in names { detectors[name]?.advance(to: now) }
+            repeat {
+                server.now = now + .milliseconds(25)
+            } while names.filter({ detectors[$0]?.turn() == true }).count > 0 && now < end
+            server.now = end
+            checkWrites()
+        }
+    }
+
+    mutating func beat(_ index: Int, isLeaving: Bool = false) {
+        nodes[index].sequence += 1
+        let node = nodes[index]
+        let heartbeat = Heartbeat(
+            key: node.key, incarnation: node.incarnation, sequence: node.sequence, announcedInterval: 1_000_000_000,
+            isLeaving: isLeaving)
+        var (isHeard, isCut) = (false, false)
+        for (name, detector) in detectors {
+            if let until = node.pausedUntil, until > now { detector.pause(node.identity, until: until, at: now) }
+            guard node.isUp, node.knows.contains(name) else { continue }
+            detector.receive(heartbeat, of: node.identity, at: now)
+            isHeard = isHeard || detector.isJoined && !detector.isCutFromNodes && !detector.session.member.isNameTaken
+            isCut = isCut || detector.isCutFromNodes
+        }
+        // A lone vote decides.
+        let isAtMercy = isCut && (replicas == 1 || !node.knows.isSuperset(of: detectors.keys))
+        if !isHeard || isAtMercy { nodes[index].excused = now }
+    }
+
+    // MARK: Promises
+
+    /// What must hold for each write.
+    private mutating func checkWrites() {
+        for (version, seen) in exchange(&server.written, with: []) {
+            if version.key.hasPrefix(Self.leaders), let token = Stored<LeaderRecord>(version).token {
+                expect(token > seen, "token: a detector gave \(token) after it saw \(seen)")
+            }
+            guard version.key.hasPrefix(Self.keys.feed.start + "suspect/"),
+                case .transition(let change)? = ClusterEvent(version)?.message, change.to == .suspected,
+                let node = nodes.first(where: { $0.identity.name == change.node })
+            else { continue }
+            expect(
+                node.excused.map { now - $0 < .seconds(15) } ?? false,
+                "blame: the living \(node.identity) is suspected. \(change.explanation)")
+        }
+        for (name, detector) in detectors {
+            expect(detector.refusal == nil, "refusal of \(name): \(detector.refusal ?? "")")
+        }
+    }
+
+    /// The promises that are broken at present. Each may be, for a while after a fault.
+    var differences: [String] {
+        let view = view
+        var found: [String] = []
+        for node in nodes {
+            let (name, isPresent) = (node.identity, view.presence(of: node.identity) != 0)
+            let verdicts = view.nodes[name]?.record.value?.verdicts ?? []
+            guard node.isUp else {
+                if isPresent { found.append("dead: \(name) is present") }
+                if verdicts.contains(.trusted),
+                    node.pausedUntil.map({ $0 < now - .seconds(hasLostIntervals ? 660 : 10) }) ?? true
+                {
+                    found.append("dead: \(name) is trusted")
+                }
+                continue
+            }
+            // Otherwise the node itself says that no detector receives it.
+            guard node.knows.contains(where: { detectors[$0]?.shards.contains(node.key.firstByte) == true }) else {
+                if verdicts.first == .trusted { found.append("unwatched: \(name) is trusted") }
+                continue
+            }
+            if !isPresent { found.append("living: \(name) is absent") }
+            let owners = detectors.values.first?.session.member.owners[node.key.firstByte] ?? []
+            if node.knows.isDisjoint(with: owners), detectors.values.allSatisfy({ $0.session.member.warning == nil }) {
+                found.append("unreported: \(name) reaches none of its owners")
+            }
+        }
+        for (name, group) in view.groups {
+            guard let leader = group.leader.value, let token = group.leader.token,
+                group.present.keys.contains(where: { $0.name == leader.node })
+            else {
+                found.append("leader: \(name) has none that is present")
+                continue
+            }
+            let seen = detectors.values.compactMap { $0.etcd.tokens[Self.keys.leader(name)] }.max() ?? 0
+            if token < seen { found.append("token: \(name) has \(token) after \(seen)") }
+        }
+        let leases = Dictionary(grouping: server.data.keys.values.map(\.lease).filter { $0 != 0 }) { $0 }
+        if let most = leases.values.map(\.count).max(), most > 210 { found.append("lease: one has \(most) keys") }
+        if view.nodes.values.contains(where: { !$0.opinions.keys.allSatisfy { detectors[$0] != nil } }) {
+            found.append("garbage: opinions of a detector that is gone")
+        }
+        return found
+    }
+
+    /// Waits until the cluster has kept all promises for some seconds, and has written nothing meanwhile.
+    mutating func expectCalm(within seconds: Int) {
+        for _ in 0..<seconds / 4 where broken.isEmpty {
+            let revision = server.data.revision
+            pass(seconds: 4)
+            if server.data.revision == revision, detectors.values.allSatisfy(\.isJoined), differences.isEmpty { return }
+        }
+        expect(!broken.isEmpty, differences.first ?? "restless: the detectors never stop writing")
+    }
+}

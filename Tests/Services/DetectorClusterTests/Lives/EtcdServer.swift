@@ -1,0 +1,134 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+@testable import DetectorCluster
+
+/// etcd in virtual time: with leases that end, outages, snapshots, and a disk that may be slow.
+final class EtcdServer {
+    var data = SimulatedEtcd()
+    var now = Instant(nanoseconds: 0)
+    private(set) var isUp = true
+    /// Connections do not outlast it.
+    private(set) var run = 0
+    /// etcd grants no shorter lease than its election timeout allows.
+    let minLease: Duration
+    /// The time for each node of a transaction.
+    var timePerPart = Duration.zero
+    /// The changes that were not checked yet, with the highest token that their detector had seen for that key.
+    var written: [(version: KeyVersion, seen: Int64)] = []
+    private var leaseTimes: [Int64: Duration] = [:]
+    private var leaseEnds: [Int64: Instant] = [:]
+    private var lastLease: Int64 = 1 << 60
+
+    init(minLease: Duration) { self.minLease = minLease }
+
+    func stop() { (isUp, run) = (false, run + 1) }
+
+    /// All leases begin anew, also those of a snapshot.
+    func start() {
+        isUp = true
+        for lease in data.leases { _ = keepAlive(lease) }
+    }
+
+    func endLeases() {
+        for lease in data.leases.sorted() where isUp && leaseEnds[lease] ?? now <= now { data.end(lease: lease) }
+    }
+
+    func grant(_ id: Int64, for time: Duration) -> (id: Int64, time: Duration) {
+        lastLease += 1
+        let granted = (id: id == 0 ? lastLease : id, time: max(time, minLease))
+        data.leases.insert(granted.id)
+        leaseTimes[granted.id] = granted.time
+        _ = keepAlive(granted.id)
+        return granted
+    }
+
+    func keepAlive(_ lease: Int64) -> Bool {
+        guard data.leases.contains(lease), let time = leaseTimes[lease] else { return false }
+        leaseEnds[lease] = now + time
+        return true
+    }
+}
+
+/// One detector's connection to the server.
+final class EtcdConnection: ClusterStore {
+    var isCut = false
+    /// The highest fencing token of each group that it has passed on.
+    var tokens: [String: Int64] = [:]
+    private let server: EtcdServer
+    /// Until when a slow request blocks the detector's thread.
+    private var busyUntil = Instant(nanoseconds: 0)
+    private var watch: (range: KeyRange, after: Int64, run: Int)?
+
+    private static let timeout = Duration.seconds(2)
+
+    init(to server: EtcdServer) { self.server = server }
+
+    var now: Instant { max(server.now, busyUntil) }
+    var isBusy: Bool { busyUntil > server.now }
+    var civilTime: Timestamp { Timestamp(unixNanoseconds: 1_800_000_000_000_000_000 + now.nanoseconds) }
+    func error(_ reason: EtcdError.Reason) -> EtcdError { EtcdError(endpoint: "etcd", reason: reason) }
+
+    private func connect() throws(EtcdError) {
+        guard server.isUp, !isCut, watch?.run ?? server.run == server.run else {
+            watch = nil
+            throw error(.unreachable("no connection"))
+        }
+    }
+
+    private func pass(_ versions: [KeyVersion]) -> [KeyVersion] {
+        for version in versions where version.key.hasPrefix(ClusterLife.leaders) {
+            tokens[version.key] = max(tokens[version.key] ?? 0, Stored<LeaderRecord>(version).token ?? 0)
+        }
+        return versions
+    }
+
+    func read(_ key: String, at revision: Int64) throws(EtcdError) -> (version: KeyVersion?, revision: Int64) {
+        try connect()
+        guard revision <= server.data.revision else { throw error(.other("required revision is a future revision")) }
+        let version =
+            revision == 0
+            ? server.data.keys[key] : server.data.history.last { $0.revision <= revision && $0.key == key }
+        return (version?.value == nil ? nil : version, server.data.revision)
+    }
+
+    func read(_ range: KeyRange, inPages receive: ([KeyVersion]) throws -> Void) throws -> Int64 {
+        try connect()
+        try receive(pass(server.data.keys.values.filter { range.contains($0.key) }.sorted { $0.key < $1.key }))
+        return server.data.revision
+    }
+
+    func commit(_ transaction: Transaction) throws(EtcdError) -> Int64? {
+        try connect()
+        let time = server.timePerPart * transaction.operations.count
+        busyUntil = now + min(time, Self.timeout)
+        guard time < Self.timeout else { throw error(.unreachable("timeout")) }
+        guard let changes = server.data.commit(transaction) else { throw error(.other("requested lease not found")) }
+        server.written += changes.map { ($0, tokens[$0.key] ?? 0) }
+        return changes.contains { !$0.key.hasSuffix("/last-writer") } ? server.data.revision : nil
+    }
+
+    func grantLease(_ id: Int64, seconds: Int) throws(EtcdError) -> (id: Int64, time: Duration) {
+        try connect()
+        return server.grant(id, for: .seconds(seconds))
+    }
+
+    func keepAlive(_ lease: Int64) throws(EtcdError) -> Bool {
+        try connect()
+        return server.keepAlive(lease)
+    }
+
+    func watch(_ range: KeyRange, after revision: Int64) { watch = (range, revision, server.run) }
+
+    func dequeueChanges() throws(EtcdError) -> [KeyVersion] {
+        try connect()
+        guard let (range, after, _) = watch, server.data.revision > after else { return [] }
+        watch?.after = server.data.revision
+        let changes = server.data.history.reversed().prefix { $0.revision > after }.reversed()
+        return pass(changes.filter { range.contains($0.key) })
+    }
+}
+
+extension KeyRange {
+    fileprivate func contains(_ key: String) -> Bool { key >= start && key < end }
+}

@@ -1,0 +1,17 @@
+import PhiAccrual
+import Platform
+import Testing
+
+@testable import DetectorCluster
+
+/// `PHI_CLUSTER_LIVES` sets the number of seeds.
+private let seeds = 0..<(environmentValue("PHI_CLUSTER_LIVES").flatMap { UInt64($0) } ?? 12)
+
+@Suite struct `A cluster in a random life` {
+    @Test(arguments: seeds) func `keeps its promises`(seed: UInt64) throws {
+        var life = try RandomClusterLife(seed: seed)
+        try life.run()
+        #expect(
+            life.world.broken.isEmpty, "\(life.world.broken.first ?? "")\n\(life.world.story.joined(separator: "\n"))")
+    }
+}
