@@ -21,7 +21,7 @@ package struct Phi: AsyncParsableCommand {
                 subcommands: [
                     BeatCommand.self, ProbeCommand.self, SwarmCommand.self,
                     // Hidden. Outside a group, they would cost the help its last line, which names 'phi help'.
-                    SuperviseCommand.self, GuardGroupCommand.self,
+                    SuperviseCommand.self, GuardGroupCommand.self, GuardJobCommand.self,
                 ]),
             CommandGroup(name: "Detector", subcommands: [DetectCommand.self, GossipCommand.self, RelayCommand.self]),
             CommandGroup(

@@ -16,17 +16,21 @@ package struct ClusterFeed: ~Copyable {
         case rolledBack(to: UInt64, epoch: UInt64)
         /// Why nothing can be read at present.
         case problem(String)
+        /// The last detector has gone, or one is back.
+        case note(String)
     }
-    /// If set, it gets the number of detectors that are registered, about once a second while the feed is live.
+    /// If set, it gets the number of detectors that are registered, at least once a second while the feed is live.
     package var onDetectors: (@Sendable (Int) -> Void)?
     /// If set, it gets the levels of the cluster before their events.
     package var onLevels: (@Sendable ([String]) -> Void)?
-    private var reader: ClusterReader
+    private let reader: ClusterReader
     private let start: PhiEvents.Start
     /// Nil if that of the position is not known.
     private var epoch: UInt64?
     /// The sequence up to which everything was delivered; nil before the start.
     private var position: UInt64?
+    /// The newest event that was read. If etcd no longer has it, it was restored.
+    private var newest: KeyVersion?
 
     /// - Parameter cursor: Where an earlier reader ended. If the cluster has that epoch, `start` does not apply.
     package init(
@@ -42,44 +46,52 @@ package struct ClusterFeed: ~Copyable {
         let reader = reader
         var (isCompacted, needsState) = (false, position == nil && start == .snapshot)
         try reader.repeatSessions { definition, revision in
-            if let old = position,
-                epoch ?? definition.epoch != definition.epoch || old > ClusterEvent.lastSequence(of: revision)
-            {
-                deliver(.rolledBack(to: min(old, ClusterEvent.lastSequence(of: revision)), epoch: definition.epoch))
-                (position, isCompacted, needsState) = (nil, false, true)
+            let end = ClusterEvent.lastSequence(of: revision)
+            // After a restore, other programs may have moved the revision past the position.
+            if let old = position, try epoch ?? definition.epoch != definition.epoch || old > end || isNewestLost() {
+                deliver(.rolledBack(to: min(old, end), epoch: definition.epoch))
+                (position, newest, isCompacted, needsState) = (nil, nil, false, true)
             }
             epoch = definition.epoch
             onLevels?(definition.levels)
             if isCompacted, let position { deliver(.compacted(after: Int64(position / ClusterEvent.perRevision))) }
-            if isCompacted || needsState { try readState(deliver) }
+            if isCompacted || needsState { try readState(definition, deliver) }
             (isCompacted, needsState) = (false, false)
             do {
-                try follow(
-                    definition, from: position ?? (start == .now ? ClusterEvent.lastSequence(of: revision) : 0),
-                    revision, deliver)
+                try follow(definition, from: position ?? (start == .now ? end : 0), revision, deliver)
             } catch let error as EtcdError where error.reason == .compacted {
                 isCompacted = true
             }
-        } onFailure: { problem in
-            if let problem { deliver(.problem(problem)) }
+        } onProblem: {
+            deliver(.problem($0))
+        }
+    }
+
+    private func isNewestLost() throws(EtcdError) -> Bool {
+        guard let newest else { return false }
+        do {
+            return try reader.etcd.read(newest.key, at: newest.revision).version != newest
+        } catch {
+            guard error.reason == .compacted else { throw error }
+            return newest.isLost(whereKeyIs: try reader.etcd.read(newest.key).version)
         }
     }
 
     /// Delivers the last event of each key that is later than the position. Without one, notices and forgotten nodes are of no interest.
-    private mutating func readState(_ deliver: (Item) -> Void) throws {
+    private mutating func readState(_ definition: ClusterDefinition, _ deliver: (Item) -> Void) throws {
         var events: [ClusterEvent] = []
+        var newest: KeyVersion?
         let known = position
         let revision = try reader.etcd.read(reader.keys.feed) { page in
+            for version in page where version.revision > newest?.revision ?? 0 { newest = version }
             events += page.compactMap(ClusterEvent.init).filter { event in
                 if let known { return event.message.place.sequence > known }
                 guard case .transition(let transition) = event.message else { return false }
                 return transition.to != .forgotten
             }
         }
-        for event in events.sorted(by: { $0.message.place.sequence < $1.message.place.sequence }) {
-            deliver(.event(event))
-        }
-        position = ClusterEvent.lastSequence(of: revision)
+        for event in events.inOrder(epoch: definition.epoch) { deliver(.event(event)) }
+        (position, self.newest) = (ClusterEvent.lastSequence(of: revision), newest)
     }
 
     private mutating func follow(
@@ -90,23 +102,15 @@ package struct ClusterFeed: ~Copyable {
         position = last
         /// etcd does not say when a watch has caught up, so a silent second stands for that. Nil afterwards.
         var lastChange: Instant? = MonotonicClock.now
-        var nextCount = MonotonicClock.now
-        try reader.watch(reader.keys.feed, after: whole, in: definition) { [onDetectors] changes in
-            if let onDetectors, lastChange == nil, MonotonicClock.now >= nextCount {
-                var count = 0
-                // The watch reports why etcd does not answer.
-                _ = try? reader.etcd.read(reader.keys.detectors) { count += $0.count }
-                onDetectors(count)
-                nextCount = MonotonicClock.now + .seconds(1)
-            }
-            for event in changes.compactMap(ClusterEvent.init).sorted(by: {
-                $0.message.place.sequence < $1.message.place.sequence
-            })
+        try reader.watch(reader.keys.feed, after: whole, in: definition) { [onDetectors] changes, news in
+            if let news { deliver(.note(news)) }
+            if lastChange == nil, let count = reader.detectors { onDetectors?(count) }
+            for event in changes.compactMap(ClusterEvent.init).inOrder(epoch: definition.epoch)
             where event.message.place.sequence > last {
                 deliver(.event(event))
             }
             if let change = changes.last { last = max(last, ClusterEvent.lastSequence(of: change.revision)) }
-            position = last
+            (position, newest) = (last, changes.last { $0.value != nil } ?? newest)
             if !changes.isEmpty, lastChange != nil { lastChange = MonotonicClock.now }
             guard let since = lastChange,
                 last >= ClusterEvent.lastSequence(of: present) || MonotonicClock.now - since >= .seconds(1)
@@ -114,5 +118,23 @@ package struct ClusterFeed: ~Copyable {
             lastChange = nil
             deliver(.live(epoch: definition.epoch, sequence: last))
         }
+    }
+}
+
+extension [ClusterEvent] {
+    /// Events that outlast a restore of etcd were stored with the epoch before it.
+    fileprivate func inOrder(epoch: UInt64) -> Self {
+        var events = sorted { $0.message.place.sequence < $1.message.place.sequence }
+        for index in events.indices { events[index].message.place.epoch = epoch }
+        return events
+    }
+}
+
+extension KeyVersion {
+    /// Whether the present state of its key shows that this event was undone. A later write may hide that.
+    func isLost(whereKeyIs present: KeyVersion?) -> Bool {
+        if let present { return present.revision <= revision && present != self }
+        guard case .transition(let transition) = ClusterEvent(self)?.message else { return true }
+        return transition.to != .forgotten
     }
 }

@@ -2,13 +2,16 @@ import EventLoop
 import PhiAccrual
 import PhiConfiguration
 
-/// What readers of a cluster share: they find a member of etcd that works, and notice when it no longer does.
-struct ClusterReader {
+/// What readers of a cluster share: they find a member of etcd that works, and notice when it no longer does, or when all detectors are gone.
+final class ClusterReader {
     let etcd: EtcdClient
     let keys: ClusterKeys
+    /// How many are registered. Nil until the present watch has counted them.
+    private(set) var detectors: Int?
+    private var hasDetectors = true
     private let cluster: String
 
-    /// A silent watch looks like a calm cluster, so a request checks the member this often.
+    /// A silent watch looks like a calm cluster, so requests check the member and the detectors this often.
     private static let checkInterval = Duration.seconds(1)
 
     init(cluster: String, etcd: EtcdAccess, stop: WakeUp) {
@@ -16,8 +19,8 @@ struct ClusterReader {
     }
 
     /// Runs `session` with the cluster's definition and the present revision, again and again until the reader is stopped.
-    /// - Parameter onFailure: Called after each attempt that fails, with the reason unless another member may still work.
-    func repeatSessions(_ session: (ClusterDefinition, Int64) throws -> Void, onFailure: (String?) -> Void) throws {
+    /// - Parameter onProblem: Called after each attempt that fails, unless another member may still work.
+    func repeatSessions(_ session: (ClusterDefinition, Int64) throws -> Void, onProblem: (String) -> Void) throws {
         while !etcd.isStopped {
             do {
                 try etcd.logIn()
@@ -25,34 +28,46 @@ struct ClusterReader {
                 if let definition = Stored<ClusterDefinition>(version).value {
                     try session(definition, revision)
                 } else {
-                    onFailure(
+                    onProblem(
                         "etcd has no cluster \(cluster): check the name, or start 'phi detect --cluster \(cluster)'")
                     etcd.pause(.milliseconds(300))
                 }
             } catch let error as EtcdError {
-                onFailure(etcd.failOver() && !etcd.isStopped ? "\(error)" : nil)
+                if etcd.failOver(), !etcd.isStopped { onProblem("\(error)") }
             }
         }
     }
 
     /// Passes on changes until the reader is stopped or the cluster is no longer the same.
-    /// - Parameter receive: Also called without changes, about once a second while etcd answers.
+    /// - Parameter receive: Also called without changes, once a second while etcd answers. It gets a sentence when the last detector
+    ///   has gone, and when one is back.
     func watch(
-        _ range: KeyRange, after revision: Int64, in definition: ClusterDefinition, receive: ([KeyVersion]) -> Void
+        _ range: KeyRange, after revision: Int64, in definition: ClusterDefinition,
+        receive: ([KeyVersion], _ news: String?) throws -> Void
     ) throws {
         etcd.watch(range, after: revision)
+        detectors = nil
         var nextCheck = MonotonicClock.now + Self.checkInterval
         while !etcd.isStopped {
-            etcd.wait(for: Self.checkInterval)
+            etcd.wait(for: nextCheck - MonotonicClock.now)
             let changes = try etcd.dequeueChanges()
+            var news: String?
             if MonotonicClock.now >= nextCheck {
-                guard Stored(try etcd.read(keys.definition).version).value == definition else {
-                    return
-                }
+                guard Stored(try etcd.read(keys.definition).version).value == definition else { return }
+                news = try countDetectors()
                 etcd.noteSuccess()
                 nextCheck = MonotonicClock.now + Self.checkInterval
             }
-            receive(changes)
+            try receive(changes, news)
         }
+    }
+
+    private func countDetectors() throws(EtcdError) -> String? {
+        let count = try etcd.count(keys.detectors)
+        defer { (detectors, hasDetectors) = (count, count > 0) }
+        guard hasDetectors != (count > 0) else { return nil }
+        guard count == 0 else { return "the cluster \(cluster) has a detector again" }
+        return "the cluster \(cluster) has no detector, so no node is watched: "
+            + "check that 'phi detect --cluster \(cluster)' runs and reaches etcd"
     }
 }

@@ -2,59 +2,71 @@ import EventLoop
 import PhiAccrual
 import PhiConfiguration
 
-/// The leader of a group.
-package struct Leader: Hashable, Sendable {
-    package var node: String
-    /// The revision of its election. A later leader has a higher one.
-    package var token: Int64
-    package var labels: [String: String]
-}
-
-/// Follows who leads a group.
+/// Asks etcd who leads a group: once a second, and at each change.
 package struct LeaderFeed: ~Copyable {
     package enum Item: Sendable {
-        /// Nil if no node of the group is present.
-        case leader(Leader?)
-        /// etcd has not answered for about five seconds, so the leader may have changed.
-        case unknown
+        /// Nil if no node of the group is present. The instant is one of `BootClock`.
+        case answer(Leader?, asked: Instant)
         case problem(String)
+        /// The last detector has gone, or one is back.
+        case note(String)
     }
     private let reader: ClusterReader
-    private let key: String
-
-    /// It is checked when a request has failed, which may take two seconds.
-    private static let maxSilence = Duration.seconds(4)
+    private let group: String
+    private let members: Int
+    private var key: String { reader.keys.leader(GroupName(group)) }
 
     package init(group: String, cluster: String, etcd: EtcdAccess, stop: WakeUp) {
         reader = ClusterReader(cluster: cluster, etcd: etcd, stop: stop)
-        key = reader.keys.leader(GroupName(group))
+        (self.group, members) = (group, etcd.endpoints.count)
     }
 
     /// Returns when `stop` is signalled.
     /// - Throws: If the cluster has no leaders.
     package func run(_ deliver: (Item) -> Void) throws {
-        /// Nil while the leader is unknown.
-        var known: (leader: Leader?, at: Instant)?
-        func note(_ version: KeyVersion?) {
-            let stored = Stored<LeaderRecord>(version)
-            let leader = stored.value.map { Leader(node: $0.node, token: stored.revision, labels: $0.labels) }
-            if known.map({ $0.leader != leader }) ?? true { deliver(.leader(leader)) }
-            known = (leader, MonotonicClock.now)
+        @discardableResult func ask() throws(EtcdError) -> Int64 {
+            let asked = BootClock.now
+            let (version, revision) = try reader.etcd.read(key)
+            deliver(.answer(Leader(Stored(version)), asked: asked))
+            return revision
         }
         try reader.repeatSessions { definition, _ in
             guard definition.presence != nil else { throw NoPresence() }
-            let (version, revision) = try reader.etcd.read(key)
-            note(version)
-            try reader.watch(.only(key), after: revision, in: definition) { changes in
-                for change in changes { note(change) }
-                known?.at = MonotonicClock.now
+            // A watch may be behind by any time, so it only says when to ask.
+            try reader.watch(.only(key), after: try ask(), in: definition) { _, news in
+                if let news { deliver(.note(news)) }
+                try ask()
             }
-        } onFailure: { problem in
-            if let problem { deliver(.problem(problem)) }
-            guard let last = known?.at, MonotonicClock.now - last > Self.maxSilence else { return }
-            known = nil
-            deliver(.unknown)
+        } onProblem: {
+            deliver(.problem($0))
         }
+    }
+
+    /// Ends the presence of a node that still leads. The detectors make it present again, and so it becomes last in line.
+    package func resign(_ leader: Leader) throws(EtcdError) {
+        guard let node = try? NodeIdentity(group: group, name: leader.node) else { return }
+        for attempt in 1... {
+            do {
+                try reader.etcd.logIn()
+                let stored = Stored<LeaderRecord>(try reader.etcd.read(key).version)
+                guard Leader(stored) == leader else { return }
+                _ = try reader.etcd.commit(
+                    Transaction(
+                        conditions: [.revision(of: key, is: stored.revision)],
+                        operations: [.delete(reader.keys.presence(node))]))
+                return
+            } catch {
+                guard attempt < members, error.reason != .forbidden else { throw error }
+                _ = reader.etcd.failOver()
+            }
+        }
+    }
+}
+
+extension Leader {
+    fileprivate init?(_ stored: Stored<LeaderRecord>) {
+        guard let record = stored.value, let token = stored.token else { return nil }
+        self.init(node: record.node, token: token, labels: record.labels)
     }
 }
 

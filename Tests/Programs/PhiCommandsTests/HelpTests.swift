@@ -23,7 +23,7 @@ import Testing
     @Test func `has each command in one group, except the hidden ones`() {
         let listed = groups.flatMap { $0 }
         let all = Phi.configuration.subcommands.compactMap { $0.configuration.commandName }
-        #expect(all.filter { !listed.contains($0) } == ["supervise", "guard-group"])
-        #expect(listed.count == all.count - 2)
+        #expect(all.filter { !listed.contains($0) } == ["supervise", "guard-group", "guard-job"])
+        #expect(listed.count == all.count - 3)
     }
 }

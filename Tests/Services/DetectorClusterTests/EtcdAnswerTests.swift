@@ -11,6 +11,12 @@ import Testing
             #"{"header":{"revision":"9223372036854775807"}}"#,
             .foreign(#"{"header":{"revision":"9223372036854775807"}}"#)
         ),
+        (#"{"message":"etcdserver: authentication is not enabled"}"#, .needlessLogin),
+        (#"{"message":"etcdserver: leader changed"}"#, .leaderChanged),
+        (
+            "CommonName of client sending a request against gateway will be ignored and not used as expected\n",
+            .namedCertificate
+        ),
         ("{}", .foreign("{}")), ("", .foreign("")),
     ])
     func `may be an error`(text: String, reason: EtcdError.Reason) {

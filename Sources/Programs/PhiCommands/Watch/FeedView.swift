@@ -55,7 +55,11 @@ final class FeedView: Sendable {
         case .live(let epoch, let sequence):
             state.withLock { $0.problems = ReportedProblems() }
             show(FeedSubscriber.Item.live(epoch: epoch, sequence: sequence))
-        case .rolledBack(let sequence, let epoch): show(FeedSubscriber.Item.rolledBack(to: sequence, epoch: epoch))
+        case .rolledBack(let sequence, let epoch):
+            guard admit(.rolledBack(to: sequence, epoch: epoch)) else { return }
+            Console.note("etcd was restored or has lost its data; the current state follows")
+            hooks?.commands.forgetEvents()
+        case .note(let sentence): Console.note(sentence)
         case .compacted(let revision):
             Console.note(
                 "etcd has compacted the events after revision \(revision); the last change of each node since then follows, unless it was forgotten"
@@ -70,17 +74,23 @@ final class FeedView: Sendable {
         }
     }
 
-    func show(_ item: FeedSubscriber.Item) {
+    /// Notes what an item interrupts. Returns whether the watcher goes on.
+    private func admit(_ item: FeedSubscriber.Item) -> Bool {
         if let problem = problem(with: item) {
             state.withLock { $0.isOver = true }
             hooks?.commands.noteGap()
             onError(problem)
         }
-        guard state.withLock({ !$0.isOver }) else { return }
+        guard state.withLock({ !$0.isOver }) else { return false }
         switch item {
         case .feedSilent, .controlSilent, .gap, .rolledBack: state.withLock { $0.liveEpoch = nil }
         default: break
         }
+        return true
+    }
+
+    func show(_ item: FeedSubscriber.Item) {
+        guard admit(item) else { return }
         switch item {
         case .event(let message, let json):
             let selected =

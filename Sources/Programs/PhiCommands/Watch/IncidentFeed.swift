@@ -92,7 +92,7 @@ final class IncidentFeed: Sendable {
             case .event(let event): incidents.receive(event.message, at: now)
             case .live(let epoch, _): incidents.noteLive(epoch: epoch, at: now)
             case .rolledBack: incidents.noteGap()
-            case .compacted: break
+            case .compacted, .note: break
             case .problem(let problem): incidents.note(trouble: "\(source.name) cannot be read: \(problem)")
             }
         }

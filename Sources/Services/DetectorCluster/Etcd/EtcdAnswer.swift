@@ -47,6 +47,7 @@ struct EtcdAnswer: Decodable {
     var header: Header?
     var kvs: [Pair]?
     var more: Bool?
+    var count: String?
     var succeeded: Bool?
     var responses: [Response]?
     var events: [Event]?
@@ -59,7 +60,7 @@ struct EtcdAnswer: Decodable {
     var version: String?
 
     private enum CodingKeys: String, CodingKey {
-        case header, kvs, more, succeeded, responses, events, canceled, token
+        case header, kvs, more, count, succeeded, responses, events, canceled, token
         case cancelReason = "cancel_reason"
         case compactRevision = "compact_revision"
         case leaseID = "ID"
@@ -85,6 +86,9 @@ struct EtcdAnswer: Decodable {
         }
         let failure =
             (try? WireJSON.decode(Line.self, from: bytes))?.error ?? (try? WireJSON.decode(Failure.self, from: bytes))
-        throw failure.map { .init(message: $0.message) } ?? .foreign(String(decoding: bytes.prefix(100), as: UTF8.self))
+        if let failure { throw .init(message: failure.message) }
+        let start = String(decoding: bytes.prefix(100), as: UTF8.self)
+        // The gateway writes this one refusal as plain text.
+        throw start.hasPrefix("CommonName of client") ? .namedCertificate : .foreign(start)
     }
 }

@@ -65,7 +65,12 @@ final class EtcdClient {
             throw error(.unreadablePassword(path: path, reason: lastErrorText))
         }
         let login = ["name": user, "password": String(password.prefix { !$0.isNewline })]
-        token = try call("auth/authenticate", login).token?.escapingControls
+        do {
+            token = try call("auth/authenticate", login).token?.escapingControls
+        } catch {
+            // As etcd's own client does. When authentication is enabled, the next request fails, and a login follows.
+            guard error.reason == .needlessLogin else { throw error }
+        }
     }
 
     // MARK: Requests
@@ -99,8 +104,7 @@ final class EtcdClient {
     func read(_ range: KeyRange, inPages receive: ([KeyVersion]) throws -> Void) throws -> Int64 {
         var (rest, revision) = (range, Int64(0))
         while true {
-            let answer = try call(
-                "kv/range", rest.fields.merging(["limit": "\(Self.pageSize)", "revision": "\(revision)"]) { $1 })
+            let answer = try query(RangeRequest(rest, limit: Self.pageSize, revision: revision))
             let page = (answer.kvs ?? []).map { $0.version() }
             try receive(page)
             if revision == 0 { revision = answer.revision }
@@ -110,19 +114,33 @@ final class EtcdClient {
         }
     }
 
+    /// - Parameter revision: 0 is the present one.
     /// - Returns: The key, if it exists, and the present revision.
-    func read(_ key: String) throws(EtcdError) -> (version: KeyVersion?, revision: Int64) {
-        let answer = try call("kv/range", KeyRange.only(key).fields)
+    func read(_ key: String, at revision: Int64 = 0) throws(EtcdError) -> (version: KeyVersion?, revision: Int64) {
+        let answer = try query(RangeRequest(.only(key), revision: revision))
         return (answer.kvs?.first?.version(), answer.revision)
+    }
+
+    func count(_ range: KeyRange) throws(EtcdError) -> Int {
+        try query(RangeRequest(range, isCountOnly: true)).count.flatMap { Int($0) } ?? 0
+    }
+
+    private func query(_ request: RangeRequest) throws(EtcdError) -> EtcdAnswer {
+        do { return try call("kv/range", request) } catch {
+            // This member works, and the next one may be the former leader, which hangs.
+            guard error.reason == .leaderChanged else { throw error }
+            return try call("kv/range", request)
+        }
     }
 
     // MARK: Leases
 
     /// - Parameter id: 0 lets etcd choose.
-    func grant(_ id: Int64 = 0, seconds: Int) throws(EtcdError) -> Int64 {
+    /// - Returns: With the time that was granted: etcd raises it to 1.5 of its election timeouts.
+    func grantLease(_ id: Int64 = 0, seconds: Int) throws(EtcdError) -> (id: Int64, time: Duration) {
         let answer = try call("lease/grant", ["ID": "\(id)", "TTL": "\(seconds)"])
         guard let granted = answer.leaseID.flatMap({ Int64($0) }) else { throw error(.other("no lease was granted")) }
-        return granted
+        return (granted, .seconds(max(seconds, answer.timeToLive.flatMap { UInt16($0) }.map(Int.init) ?? 0)))
     }
 
     /// - Returns: False if the lease has ended.

@@ -11,6 +11,12 @@ package struct EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
         case foreign(String)
         case unauthenticated(String)
         case forbidden, full, compacted
+        /// A login, while etcd has not enabled authentication.
+        case needlessLogin
+        /// A client certificate with a common name, while etcd has enabled authentication.
+        case namedCertificate
+        /// Between the request and the answer, etcd has elected another leader.
+        case leaderChanged
         /// With the option of etcd that sets the limit.
         case tooLarge(limit: String)
         case other(String)
@@ -22,6 +28,7 @@ package struct EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
                 ("too many operations", .tooLarge(limit: "--max-txn-ops")),
                 ("too large", .tooLarge(limit: "--max-request-bytes")),
                 ("larger than max", .tooLarge(limit: "--max-request-bytes")),
+                ("authentication is not enabled", .needlessLogin), ("leader changed", .leaderChanged),
                 ("auth", .unauthenticated(message)), ("user name is empty", .unauthenticated(message)),
             ]
             self = known.first { message.contains($0.0) }?.1 ?? .other(message)
@@ -42,6 +49,11 @@ package struct EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
                 "\(endpoint) does not answer as etcd does (\"\(start)\"): use a client URL of etcd, with its JSON gateway enabled"
             case .unauthenticated(let message):
                 "etcd at \(endpoint) refused the login (\(message)): check --etcd-user and --etcd-password-file"
+            case .needlessLogin: "etcd at \(endpoint) has not enabled authentication"
+            case .namedCertificate:
+                "etcd at \(endpoint) refuses a client certificate with a common name (CN) at its JSON gateway: "
+                    + "use a certificate without one, and log in with --etcd-user and --etcd-password-file"
+            case .leaderChanged: "etcd at \(endpoint) changed its leader during a request"
             case .forbidden:
                 "etcd at \(endpoint) denied permission: give the user a role for the prefix of the cluster, with readwrite for a detector"
             case .full:

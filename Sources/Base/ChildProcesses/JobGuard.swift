@@ -1,0 +1,89 @@
+import Basics
+import Platform
+
+/// The parent process of a `GuardedJob`. It reads deadlines from standard input, and stops the job when the last one has passed or
+/// the input ends. It writes nothing, so a stalled log cannot delay it.
+package struct JobGuard {
+    /// The guard ends by this signal if it has stopped the job, since every exit status could be the job's own.
+    static let stoppedSignal = SIGALRM
+    /// The timeout of `poll` stands still while the machine is suspended, and no signal says that a group is empty.
+    private static let pollMilliseconds: Int32 = 50
+
+    private var deadline = Instant(nanoseconds: 0)
+    /// Nil once it is empty, because its number may be used again.
+    private var group: ProcessGroup?
+    /// Of the first process.
+    private var status: ExitStatus?
+    private var now: Instant { Instant(nanoseconds: SystemClock.boot) }
+
+    /// Runs the job, and ends this process with its status when all its processes are gone.
+    package static func run(_ line: String, stopTimeout: Duration) throws(CannotRun) -> Never {
+        // Service managers send these to every process. Unlike an ignored signal, a handler is not inherited.
+        for number in [SIGTERM, SIGINT, SIGHUP, SIGQUIT] where !isIgnored(signal: number) { signal(number) { _ in } }
+        becomeSubreaper()
+        var jobGuard = JobGuard()
+        if let status = try jobGuard.supervise(line, stopTimeout: stopTimeout) { _exit(status.code) }
+        signal(stoppedSignal, SIG_DFL)
+        unblockSignalsOfCurrentThread()
+        raise(stoppedSignal)
+        _exit(128 + stoppedSignal)
+    }
+
+    /// - Returns: Nil if the job did not end by itself.
+    private mutating func supervise(_ line: String, stopTimeout: Duration) throws(CannotRun) -> ExitStatus? {
+        guard awaitDeadlines() else { return nil }
+        let nothing = open("/dev/null", O_RDONLY | O_CLOEXEC)
+        group = ProcessGroup(leader: try startGroupLeader(["/bin/sh", "-c", line], input: nothing))
+        // A command that has succeeded may leave the work to others. After a failure, they must not go on.
+        while reapAndContinue(), status?.code ?? 0 == 0 {
+            guard awaitDeadlines() else {
+                stop(until: deadline + stopTimeout)
+                return nil
+            }
+        }
+        stop(until: min(now, deadline) + stopTimeout)
+        // At a shutdown, the job may get its signal a moment before the program that would stop it.
+        if status?.isCaused(by: [SIGTERM, SIGINT]) == true { usleep(100_000) }
+        return status
+    }
+
+    /// Waits a moment for input, and reads all of it. Returns whether the job may go on.
+    private mutating func awaitDeadlines() -> Bool {
+        var input = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
+        var timeout = Self.pollMilliseconds
+        while poll(&input, 1, timeout) > 0 {
+            var nanoseconds: Int64 = 0
+            guard read(STDIN_FILENO, &nanoseconds, MemoryLayout<Int64>.size) == MemoryLayout<Int64>.size else {
+                deadline = min(deadline, now)
+                return false
+            }
+            (deadline, timeout) = (Instant(nanoseconds: nanoseconds), 0)
+        }
+        return now < deadline
+    }
+
+    /// Returns whether a process of the job is left.
+    private mutating func reapAndContinue() -> Bool {
+        var (ended, waitStatus): (pid_t, Int32) = (0, 0)
+        repeat {
+            ended = waitpid(-1, &waitStatus, WNOHANG)
+            if ended == group?.leader { status = ExitStatus(waitStatus: waitStatus) }
+        } while ended > 0
+        if status != nil, group?.isEmpty == true { group = nil }
+        return ended == 0 || group != nil
+    }
+
+    private mutating func stop(until end: Instant) {
+        guard reapAndContinue() else { return }
+        let strays = ProcessTree.descendants().filter { $0.group != group?.leader }
+        group?.stop(with: SIGTERM)
+        for stray in strays { for number in [SIGTERM, SIGCONT] { kill(stray.process, number) } }
+        while now < end {
+            usleep(10_000)
+            guard reapAndContinue() else { return }
+        }
+        group?.signal(SIGKILL)
+        ProcessTree.killDescendants()
+        _ = reapAndContinue()
+    }
+}

@@ -1,0 +1,72 @@
+import Foundation
+import PhiAccrual
+import Testing
+
+@testable import DetectorCluster
+
+@Suite struct `The job of a leader` {
+    private let a = Leader(node: "a", token: 10, labels: [:])
+    private let b = Leader(node: "b", token: 20, labels: [:])
+    /// `PHI_LIVES` asks for more.
+    private static let seeds = 0..<(ProcessInfo.processInfo.environment["PHI_LIVES"].flatMap { UInt64($0) } ?? 40)
+
+    private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(seconds * 1e9)) }
+
+    /// With an answer each second, and without the extensions.
+    private func hear(_ leader: Leader?, in seconds: ClosedRange<Int>, by leadership: inout Leadership)
+        -> [Leadership.Action]
+    {
+        seconds.flatMap { leadership.receive(leader, asked: at(Double($0)), at: at(Double($0))) }
+            .filter { if case .extend = $0 { false } else { true } }
+    }
+
+    @Test func `never overlaps with another, and tokens rise, in random lives`() {
+        for seed in Self.seeds {
+            let life = LeadershipLife(seed: seed)
+            #expect(life.faults.isEmpty && life.startedJobs >= 3, "seed \(seed): \(life.faults)")
+        }
+    }
+
+    @Test func `overlaps with another in those lives if it starts too soon`() {
+        #expect((0..<40).contains { LeadershipLife(seed: $0, startDelay: .seconds(5)).faults == ["two jobs overlap"] })
+    }
+
+    @Test func `starts after the delay, and stops five seconds after the last request that was answered`() {
+        var leadership = Leadership(hasJob: true, node: "a")
+        #expect(hear(a, in: 0...7, by: &leadership) == [.announce(a), .wait(.seconds(8))])
+        #expect(leadership.advance(to: at(8)) == [.start(a, until: at(12))])
+        #expect(leadership.receive(a, asked: at(9), at: at(11)) == [.extend(until: at(14))])
+        #expect(leadership.advance(to: at(13.9)) == [])
+        #expect(leadership.advance(to: at(14)) == [.stop, .announceUnknown])
+        #expect(leadership.receive(a, asked: at(10), at: at(15)) == [])
+    }
+
+    @Test func `does not start on answers from before the former leader's have expired`() {
+        var leadership = Leadership(hasJob: true, node: "a")
+        _ = hear(a, in: 0...4, by: &leadership)
+        #expect(leadership.advance(to: at(8)) == [])
+    }
+
+    @Test func `without a node follows each leader as soon as the former job is gone`() {
+        var leadership = Leadership(hasJob: true, node: nil)
+        #expect(hear(a, in: 0...1, by: &leadership) == [.announce(a), .start(a, until: at(5))])
+        #expect(hear(b, in: 2...3, by: &leadership) == [.stop, .announce(b)])
+        #expect(leadership.noteEndOfJob(wasStopped: false) == false)
+        #expect(leadership.advance(to: at(3)) == [.start(b, until: at(8))])
+    }
+
+    @Test(arguments: [false, true]) func `starts again in its term only if its guard stopped it`(wasStopped: Bool) {
+        var leadership = Leadership(hasJob: true, node: "a", startDelay: .zero)
+        _ = hear(a, in: 0...0, by: &leadership)
+        #expect(leadership.noteEndOfJob(wasStopped: wasStopped) == !wasStopped)
+        #expect(hear(a, in: 1...3, by: &leadership) == (wasStopped ? [.start(a, until: at(6))] : []))
+    }
+
+    @Test func `does not start with a token from a snapshot`() {
+        var leadership = Leadership(hasJob: true, node: "a")
+        _ = hear(b, in: 0...1, by: &leadership)
+        #expect(hear(a, in: 2...20, by: &leadership) == [.refuse(a, highest: 20)])
+        let again = Leader(node: "a", token: 21, labels: [:])
+        #expect(hear(again, in: 21...29, by: &leadership).last == .start(again, until: at(34)))
+    }
+}
