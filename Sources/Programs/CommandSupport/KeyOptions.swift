@@ -16,9 +16,9 @@ package struct KeyOptions: ParsableArguments {
 
     package init() {}
 
-    package var keyFile: String? { (key ?? environmentValue("PHI_KEY")).flatMap { $0 == "none" ? nil : $0 } }
+    package var keyFile: String? { (key ?? environmentValue("PHI_KEY")).flatMap(Parsing.optionalPath) }
     package var isInsecure: Bool { Self.isInsecure(flag: insecure) }
-    package static func isInsecure(flag: Bool) -> Bool { flag || environmentValue("PHI_INSECURE") == "true" }
+    package static func isInsecure(flag: Bool) -> Bool { flag || environmentValue("PHI_INSECURE")?.asFlag == true }
 
     /// The endpoints with the security that the options ask for.
     package func secured(_ endpoints: [Endpoint]) throws -> [Endpoint] {
@@ -44,6 +44,12 @@ package struct ServerKeyOption: ParsableArguments {
     package init() {}
 
     package func secured(_ endpoints: [Endpoint], key: CurveSecretKey?, isInsecure: Bool) throws -> [Endpoint] {
+        if let list = endpoints.first(where: {
+            $0.address.addressesInList.count > 1 || $0.address.hasPrefix("tcp:") && $0.address.contains(",")
+        }) {
+            throw ValidationError(
+                "\"\(list.address)\" is not one endpoint: name each with its transport, in an option of its own")
+        }
         let names = serverKey.isEmpty ? environmentValue("PHI_SERVER_KEY").map { [$0] } ?? [] : serverKey
         guard let key else {
             guard serverKey.isEmpty else {
@@ -59,7 +65,7 @@ package struct ServerKeyOption: ParsableArguments {
                     : "found \(names.count) server keys for \(counted(endpoints.count, "endpoint")): give one for all, or one for each"
             )
         }
-        let servers = try names.map { name in
+        let servers = try names.map(\.trimmedSetting.expandingHome).map { name in
             let isFile = FileStatus(of: name) != nil || name.utf8.count != 40 || name.hasSuffix(".pub")
             return try isFile ? CurvePublicKey(contentsOfFile: name) : CurvePublicKey(name)
         }

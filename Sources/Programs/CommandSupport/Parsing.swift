@@ -1,5 +1,6 @@
 import ArgumentParser
 import Basics
+import Platform
 import ZeroMQ
 
 /// Option values parse themselves and describe their own errors. The argument parser only passes these on.
@@ -22,6 +23,11 @@ package enum Parsing {
         return Label(name: String(text[..<equals]), value: String(text[text.index(after: equals)...]))
     }
 
+    /// A path, in which `~` is a home folder; nil for a word for no.
+    package static func optionalPath(_ text: String) -> String? {
+        text.asSwitch == false ? nil : text.trimmedSetting.expandingHome
+    }
+
     /// Turns a library's error into a validation error, which ends the command with exit status 64.
     package static func explained<Value>(_ body: () throws -> Value) throws -> Value {
         do { return try body() } catch { throw ValidationError("\(error)") }
@@ -34,8 +40,19 @@ package struct Label: Sendable {
 }
 
 extension Endpoint: ExpressibleByArgument {
-    public init?(argument: String) { self.init(argument) }
+    public init?(argument: String) { self.init(argument.trimmedSetting) }
 }
+
+/// One value of a repeatable option: an endpoint, or several with commas.
+package struct EndpointList: ExpressibleByArgument, Sendable {
+    package let endpoints: [Endpoint]
+
+    package init?(argument: String) {
+        endpoints = argument.addressesInList.map { Endpoint($0) }
+        if endpoints.isEmpty { return nil }
+    }
+}
+
 extension Sequence<Endpoint> {
     package func joined(separator: String = "") -> String { map(\.address).joined(separator: separator) }
 }

@@ -100,16 +100,16 @@ import Testing
             #"phi.yaml:1: limits must be a mapping with the keys nodes, events, history, history_size, memory, new_nodes, connections, subscriptions, replies, groups, and node_metrics, found "5""#
         ),
         Mistake(
-            "hold: yes",
-            #"phi.yaml:1: hold must be off, a share such as 0.5, or a mapping with the keys share, min_excess, max_duration, and reconnection_time, found "yes""#
+            "hold: often",
+            #"phi.yaml:1: hold must be off, a share such as 0.5, or a mapping with the keys share, min_excess, max_duration, and reconnection_time, found "often""#
         ),
         Mistake(
             "hold: [a]",
             "phi.yaml:1: hold must be off, a share such as 0.5, or a mapping with the keys share, min_excess, max_duration, and reconnection_time, found a list"
         ),
         Mistake(
-            "damping: on",
-            #"phi.yaml:1: damping must be off or a mapping with the keys flaps, within, and quiet_period, found "on""#),
+            "damping: 3",
+            #"phi.yaml:1: damping must be off or a mapping with the keys flaps, within, and quiet_period, found "3""#),
         Mistake(
             "record: [a]",
             "phi.yaml:1: record must be off, a folder, or a mapping with the keys folder, file_size, and total_size, found a list"
@@ -250,9 +250,9 @@ import Testing
         ),
         Mistake(
             "log: json\n---\nlog: json",
-            "phi.yaml:2: invalid YAML: but found another document (expected a single document in the stream)"),
+            "phi.yaml:3: a second YAML document begins here: remove the '---' above it"),
         Mistake("log: j\nstate: \u{1}", "phi.yaml:2: invalid YAML: control characters are not allowed"),
-        Mistake("a: *b", "phi.yaml:1: invalid YAML: found undefined alias"),
+        Mistake("a: *b", "phi.yaml:1: anchors (&) and aliases (*) are not supported: repeat the value instead"),
         Mistake(
             "log: json\nb: &b c", "phi.yaml:2: anchors (&) and aliases (*) are not supported: repeat the value instead"),
     ]) func `is reported with its line and a valid alternative`(mistake: Mistake) {
@@ -330,10 +330,6 @@ import Testing
             problems("state: \"\\u001b[31m\"\nlog: \"\\u001b\"") == [
                 #"phi.yaml:2: log must be logfmt or json, found "\u{1b}""#
             ])
-        let notText = ConfigurationSources(file: ("phi.yaml", [0x61, 0xFF, 0x62]))
-        #expect { try notText.read { throw NoProfile(name: $0) } } throws: {
-            "\($0)" == "phi.yaml:1: the file is not valid UTF-8"
-        }
     }
 
     @Test func `is reported if too many groups and nodes have their own policies`() {

@@ -11,7 +11,7 @@ import Testing
         #expect(try ByteCount.parse(ByteCount.notation(bytes)) == bytes)
     }
 
-    @Test(arguments: ["", "64", "MB", "64 MB", "-1MB", "0MB", "1e3MB", "9999999999TB", "nanB", "infB", "64mb"])
+    @Test(arguments: ["", "64", "MB", "-1MB", "0MB", "1e3MB", "9999999999TB", "nanB", "infB", "64iB"])
     func `that is malformed is an error`(text: String) {
         #expect(throws: InvalidByteCount.self) { try ByteCount.parse(text) }
     }

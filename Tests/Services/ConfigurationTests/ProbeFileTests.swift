@@ -4,7 +4,7 @@ import Probes
 import Testing
 
 struct `A file with probes` {
-    private func plan(_ text: String) throws -> ProbePlan { try ProbeFile.plan(parsing: text, file: "f") }
+    private func plan(_ text: String) throws -> ProbePlan { try ProbeFile(parsing: Array(text.utf8), named: "f").plan }
     private func problems(_ text: String) -> [String] {
         do {
             _ = try plan(text)
@@ -55,7 +55,7 @@ struct `A file with probes` {
                       readinessProbe: {tcpSocket: {port: http}, successThreshold: 2}
                       startupProbe: {exec: {command: [cat, /ready]}, failureThreshold: 30}
             """
-        let plan = try ProbeFile.plan(parsingManifest: "---\n" + pod, file: "f", host: "h", group: nil)
+        let plan = try ProbeFile(parsingManifest: Array("---\n\(pod)".utf8), named: "f", host: "h", group: nil).plan
         #expect(plan.targets.map(\.identity.description) == ["shop/web", "shop/web.ready"])
         #expect(plan.targets.allSatisfy { $0.startup?.failureThreshold == 30 && $0.host == "h" })
         #expect(plan.targets.last?.probe.check.port == 80 && plan.targets.last?.isReadiness == true)
@@ -68,7 +68,11 @@ struct `A file with probes` {
             "f:2: successThreshold of a livenessProbe must be 1"
         ),
         ("livenessProbe: {httpGet: {port: 80}, tcpSocket: {port: 80}}", "f:2: livenessProbe has httpGet and tcpSocket"),
-        ("livenessProbe: {grpc: {port: 80}}", "f:2: grpc is not built in"),
+        ("{host: null, livenessProbe: {grpc: {port: 80}}}", "f:2: \"host\" must be a name or an address"),
+        (
+            "{dns: 'u:p@h', livenessProbe: {grpc: {port: 80}}}",
+            "f:2: \"dns\" must be a name or an address, found \"***@h"
+        ),
         (
             "livenessProbe: {httpget: {port: 80}}",
             "f:2: unknown key \"httpget\" in livenessProbe: did you mean \"httpGet\"?"

@@ -34,15 +34,19 @@ struct RecordCommand: AsyncParsableCommand {
         }
     }
     @Option(
+        name: .customLong("heartbeats"),
         help: ArgumentHelp(
             """
             Endpoint to bind; nodes connect to it and send heartbeats (repeatable; default tcp://127.0.0.1:7710).
             """, valueName: "endpoint"))
-    var heartbeats: [Endpoint] = []
+    var heartbeatsLists: [EndpointList] = []
+    var heartbeats: [Endpoint] { heartbeatsLists.flatMap(\.endpoints) }
     @Option(
+        name: .customLong("connect"),
         help: ArgumentHelp(
             "Endpoint to connect to; a node binds it with 'phi beat --bind' (repeatable).", valueName: "endpoint"))
-    var connect: [Endpoint] = []
+    var connectLists: [EndpointList] = []
+    var connect: [Endpoint] { connectLists.flatMap(\.endpoints) }
     @Option(
         name: .customLong("for"), help: ArgumentHelp("Stop after this time.", valueName: "duration"),
         transform: Parsing.duration)

@@ -5,15 +5,19 @@ import PhiClient
 /// Options of the commands that read from one detector, or from several that watch the same nodes.
 struct DetectorOptions: ParsableArguments {
     @Option(
+        name: .customLong("from"),
         help: ArgumentHelp(
             "Endpoint at which a detector publishes events (repeatable; default tcp://127.0.0.1:7711).",
             valueName: "endpoint"))
-    var from: [Endpoint] = []
+    var fromLists: [EndpointList] = []
+    var from: [Endpoint] { fromLists.flatMap(\.endpoints) }
     @Option(
+        name: .customLong("control"),
         help: ArgumentHelp(
             "Endpoint at which the detector accepts requests (one for each --from; default tcp://127.0.0.1:7712, or with a quorum the port after that of --from).",
             valueName: "endpoint"))
-    var control: [Endpoint] = []
+    var controlLists: [EndpointList] = []
+    var control: [Endpoint] { controlLists.flatMap(\.endpoints) }
     @Option(
         help: ArgumentHelp("How many detectors must agree on a verdict (default: a majority).", valueName: "number"))
     var quorum: Int?

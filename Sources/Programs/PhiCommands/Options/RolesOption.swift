@@ -19,7 +19,9 @@ struct RolesOption: ParsableArguments {
     /// - Parameter endpoints: Where heartbeats are received.
     func access(with keys: KeyOptions, at endpoints: [Endpoint], logger: Logger) async throws -> AccessControl {
         var settings = SecuritySettings()
-        (settings.key, settings.roles) = (keys.keyFile, roles ?? environmentValue("PHI_ROLES"))
+        (settings.key, settings.roles) = (
+            keys.keyFile, (roles ?? environmentValue("PHI_ROLES")).flatMap(Parsing.optionalPath)
+        )
         settings.isInsecure = keys.isInsecure && settings.key == nil
         try endpoints.requireLocal(unless: settings.key != nil || settings.isInsecure)
         let access = try AccessControl(settings, logger: logger)

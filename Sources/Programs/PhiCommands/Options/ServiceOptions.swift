@@ -5,6 +5,7 @@ import Foundation
 import NetworkProfiles
 import PhiAccrual
 import PhiConfiguration
+import Platform
 
 /// The settings of `phi detect`. Options override the environment, and both override the configuration file.
 ///
@@ -43,7 +44,7 @@ struct ServiceOptions: ParsableArguments {
     func validate() throws {
         try validateSettings()
         if let profile = try profile.map(ProfileOption.init(parsing:)), let detector {
-            try profile.validate(for: DetectorSpec(parsing: detector))
+            try profile.validate(for: DetectorSpec(written: detector))
         }
     }
 
@@ -52,7 +53,8 @@ struct ServiceOptions: ParsableArguments {
     /// - Throws: `InvalidConfiguration`, or the error that occurred when the file was read.
     func read(adding more: [OptionSetting] = [], secretsMayBeHidden: Bool = false) throws -> EffectiveConfiguration {
         let environment = ProcessInfo.processInfo.environment
-        let path = config ?? environment[ConfigurationSources.fileVariable].flatMap { $0.isEmpty ? nil : $0 }
+        let path = (config ?? environment[ConfigurationSources.fileVariable].flatMap { $0.isEmpty ? nil : $0 }).map(
+            \.trimmedSetting.expandingHome)
         let file = try path.map {
             (name: $0, contents: try InputFile.contents(ofFile: $0, upTo: ConfigurationSources.maxFileSize))
         }

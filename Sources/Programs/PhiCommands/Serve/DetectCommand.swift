@@ -42,9 +42,9 @@ struct DetectCommand: AsyncParsableCommand {
         }
         let effective = try InvalidConfiguration.reported(read)
         if testNotify { return try effective.configuration.notify.sendTests() }
-        let plan = try InvalidConfiguration.reported { try effective.configuration.probe.map(ProbeFile.read) }
+        let targets = try InvalidConfiguration.reported { try effective.configuration.probe.map(ProbeFile.read) }
         if checkConfig {
-            for warning in effective.warnings { Console.note("phi: \(warning)") }
+            for warning in effective.warnings + (targets?.warnings ?? []) { Console.note("phi: \(warning)") }
             for line in effective.yaml { Console.print(line) }
             let configuration = effective.configuration
             for sentence in configuration.timeoutForecast + configuration.timeoutTable {
@@ -59,7 +59,7 @@ struct DetectCommand: AsyncParsableCommand {
             // In a task of its own, because it is slow in debug builds.
             Task.detached { for sentence in effective.configuration.timeoutForecast { logger.info("\(sentence)") } }
         }
-        let probes = try plan.map { try Prober.local($0, logger: process.logger) }
+        let probes = try targets.map { try Prober.local($0, logger: process.logger) }
         // What the prober says after the detector has ended is not heard.
         try await process.run(with: probes?.source, endingLast: probes?.prober)
     }

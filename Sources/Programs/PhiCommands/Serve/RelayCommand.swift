@@ -24,14 +24,18 @@ struct RelayCommand: AsyncParsableCommand {
             """)
 
     @Option(
+        name: .customLong("from"),
         help: ArgumentHelp(
             "Endpoint to bind; nodes or further relays connect to it (repeatable).", valueName: "endpoint"))
-    var from: [Endpoint]
+    var fromLists: [EndpointList]
+    var from: [Endpoint] { fromLists.flatMap(\.endpoints) }
     @Option(
+        name: .customLong("to"),
         help: ArgumentHelp(
             "Endpoint of a detector, or of a further relay, to forward heartbeats to (repeatable).",
             valueName: "endpoint"))
-    var to: [Endpoint]
+    var toLists: [EndpointList]
+    var to: [Endpoint] { toLists.flatMap(\.endpoints) }
     @Option(
         help: ArgumentHelp(
             """
@@ -74,7 +78,9 @@ struct RelayCommand: AsyncParsableCommand {
     }
 }
 
-extension LogFormat: ExpressibleByArgument {}
+extension LogFormat: ExpressibleByArgument {
+    package init?(argument: String) { self.init(rawValue: argument.lowercased()) }
+}
 
 extension RelayCounts {
     fileprivate var metadata: Logger.Metadata {

@@ -41,7 +41,7 @@ extension ConfigurationKey {
             ],
             meaning: "Endpoints to connect to. Nodes bind them with `phi beat --bind`.", default: "none"),
         .init(
-            "probe", .optionalText(\.probe, expected: "a file or none"),
+            "probe", .path(\.probe, expected: "a file or none"),
             options: [
                 .text(
                     "--probe",
@@ -108,7 +108,7 @@ extension ConfigurationKey {
         .init(
             "detector",
             .text(
-                \.model, expected: "a detector such as adaptive", parse: { try DetectorSpec(parsing: $0) },
+                \.model, expected: "a detector such as adaptive", parse: { try DetectorSpec(written: $0) },
                 notation: \.description),
             options: [
                 .text(
@@ -124,7 +124,7 @@ extension ConfigurationKey {
                 """),
         .init(
             "profile",
-            .optionalText(\.profile, expected: "a profile such as wifi, a file from 'phi fit', or none").checking {
+            .path(\.profile, expected: "a profile such as wifi, a file from 'phi fit', or none").checking {
                 builder, path, lateness in
                 builder.finishProfile(at: builder.locations[path], lateness)
             },
@@ -205,7 +205,7 @@ extension ConfigurationKey {
         .text(
             \.interval, expected: "a duration such as 10s, or unknown",
             parse: { text in
-                text == "unknown" ? nil : try ValueCodec.positiveDuration(text)
+                text.lowercased() == "unknown" || text.asSwitch == false ? nil : try ValueCodec.positiveDuration(text)
             }, notation: { $0?.notation ?? "unknown" }),
         reload: .applied(\.interval) { new, _ in "interval is now \(new?.notation ?? "unknown")" },
         meaning: """
@@ -223,10 +223,7 @@ extension ConfigurationKey {
                         "hold.share",
                         .text(
                             \.suspicion.hold[or: HoldRule()].share, expected: "a number above 0 and at most 1",
-                            parse: { text in
-                                guard let share = Double(text), share > 0, share <= 1 else { throw Unexpected() }
-                                return share
-                            }, notation: \.description),
+                            parse: { try WrittenValue.share($0) }, notation: \.description),
                         meaning:
                             """
                             Share of the sampled nodes that must be overdue, that is, silent for unusually long: \
@@ -305,7 +302,7 @@ extension ConfigurationKey {
 
     private static let storage: [ConfigurationKey] = [
         .init(
-            "state", .optionalText(\.state, expected: "a folder or none"),
+            "state", .path(\.state, expected: "a folder or none"),
             options: [
                 .text(
                     "--state",
@@ -327,7 +324,8 @@ extension ConfigurationKey {
                     .init(
                         "record.folder",
                         .text(
-                            \.record[or: RecordingBounds(folder: "")].folder, expected: "a folder", parse: { $0 },
+                            \.record[or: RecordingBounds(folder: "")].folder, expected: "a folder",
+                            parse: WrittenValue.path,
                             notation: { $0 }),
                         meaning: "Folder of the recordings.", default: ""),
                     .init(
@@ -362,24 +360,16 @@ extension ConfigurationKey {
         http, cluster, security, insecure,
         .init(
             "log",
-            .text(
-                \.log.format, expected: "logfmt or json",
-                parse: { text in
-                    guard let format = LogFormat(rawValue: text) else { throw Unexpected() }
-                    return format
-                }, notation: \.rawValue),
+            .word(\.log.format, expected: "logfmt or json"),
             options: [
                 .text("--log", help: "Format of the log on standard error: logfmt (default) or json.", example: "json")
             ],
             meaning: "Format of the log: `logfmt` or `json`."),
         .init(
             "log_level",
-            .text(
+            .word(
                 \.log.level, expected: LogLevel.allCases.map(\.rawValue).joined(separator: ", "),
-                parse: { text in
-                    guard let level = LogLevel(rawValue: text) else { throw Unexpected() }
-                    return level
-                }, notation: \.rawValue),
+                synonyms: ["warn": .warning]),
             options: [
                 .text(
                     "--log-level",

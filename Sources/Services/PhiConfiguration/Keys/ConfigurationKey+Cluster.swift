@@ -10,10 +10,7 @@ extension ConfigurationKey {
     private static let membership = [
         ConfigurationKey(
             "cluster.name",
-            .text(
-                \.cluster.name, expected: "a name or none",
-                parse: { $0 == "none" ? nil : try ClusterSettings.validName($0, of: "cluster") },
-                notation: { $0 ?? "none" }),
+            .name(\.cluster.name) { try ClusterSettings.validName($0, of: "cluster") },
             options: [.text("--cluster", help: "Name of a cluster of detectors on etcd.", example: "shop")],
             meaning: "Name of the cluster, or `none`. Its keys in etcd begin with `/phi/NAME/`."),
         ConfigurationKey(
@@ -37,7 +34,9 @@ extension ConfigurationKey {
             meaning: "Number of detectors that watch each node: 1 to 9. The same in all detectors."),
         ConfigurationKey(
             "cluster.presence",
-            .automatic(\.cluster.presence, expected: "a level, off, or auto", parse: { $0 }, notation: { $0 }),
+            .automatic(
+                \.cluster.presence, expected: "a level, off, or auto",
+                parse: { WrittenValue.isNoName($0) ? "off" : $0 }, notation: { $0 }),
             options: [
                 .text(
                     "--presence", "LEVEL|off",
@@ -66,7 +65,7 @@ extension ConfigurationKey {
 
     private static let etcd = ConfigurationKey(
         "cluster.etcd",
-        .list(\.cluster.etcd.endpoints, expected: "a URL or a list of URLs", parse: { try EtcdURL.list($0) }),
+        .urls(\.cluster.etcd.endpoints, expected: "a URL or a list of URLs", parse: { try EtcdURL.list($0) }),
         options: [
             .list("--etcd", help: "Client URL of a member of etcd (repeatable).", example: "http://127.0.0.1:2379")
         ],
@@ -76,17 +75,17 @@ extension ConfigurationKey {
 
     private static let etcdCredentials = [
         ConfigurationKey(
-            "cluster.user", .optionalText(\.cluster.etcd.user, expected: "a name or none"),
+            "cluster.user", .name(\.cluster.etcd.user),
             options: [.text("--etcd-user", help: "User in etcd.", example: "none")],
             meaning: "User in etcd, or `none`."),
         ConfigurationKey(
-            "cluster.password_file", .optionalText(\.cluster.etcd.passwordFile, expected: "a file or none"),
+            "cluster.password_file", .path(\.cluster.etcd.passwordFile, expected: "a file or none"),
             options: [
                 .text("--etcd-password-file", help: "File with the password of the user in etcd.", example: "none")
             ],
             meaning: "File with the password of the user in etcd, or `none`."),
         ConfigurationKey(
-            "cluster.ca_file", .optionalText(\.cluster.etcd.caFile, expected: "a file or none"),
+            "cluster.ca_file", .path(\.cluster.etcd.caFile, expected: "a file or none"),
             options: [
                 .text(
                     "--etcd-ca-file", help: "File with the CA certificates for etcd.",
@@ -94,11 +93,11 @@ extension ConfigurationKey {
             ],
             meaning: "File with the CA certificates for etcd, or `none`."),
         ConfigurationKey(
-            "cluster.cert_file", .optionalText(\.cluster.etcd.certFile, expected: "a file or none"),
+            "cluster.cert_file", .path(\.cluster.etcd.certFile, expected: "a file or none"),
             options: [.text("--etcd-cert-file", help: "File with a client certificate for etcd.", example: "none")],
             meaning: "File with a client certificate for etcd, or `none`."),
         ConfigurationKey(
-            "cluster.key_file", .optionalText(\.cluster.etcd.keyFile, expected: "a file or none"),
+            "cluster.key_file", .path(\.cluster.etcd.keyFile, expected: "a file or none"),
             options: [.text("--etcd-key-file", help: "File with the client's TLS private key.", example: "none")],
             meaning: "File with the client's TLS private key, or `none`."),
     ]
@@ -109,7 +108,9 @@ extension ConfigurationBuilder {
         let (cluster, levels) = (configuration.cluster, configuration.levels.map(\.name))
         guard let location = locations["cluster.name"], cluster.name != nil else {
             // `none` switches a configured cluster off.
-            if let location = locations["cluster.etcd"], locations["cluster.name"] == nil {
+            if let location = locations["cluster.etcd"], locations["cluster.name"] == nil,
+                !cluster.etcd.endpoints.isEmpty
+            {
                 report(location, "etcd is used only by a cluster: add --cluster with its name")
             }
             return

@@ -17,7 +17,7 @@ extension ConfigurationKey {
                 "--group-level", "GROUP/NAME=POLICY", key: "levels",
                 help: "GROUP/LEVEL=POLICY: policy for the nodes of one group (repeatable).",
                 example: "edge/suspect=mistakes=1/7d"),
-            .itemOfGroup(
+            .namesOfGroup(
                 "--expect", "GROUP/NODE", key: "expect",
                 help: "GROUP/NODE: a node that must send heartbeats, and is suspected if it never does (repeatable).",
                 example: "edge/edge-1"),

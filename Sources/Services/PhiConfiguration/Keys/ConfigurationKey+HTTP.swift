@@ -1,3 +1,4 @@
+import PhiAccrual
 import Roles
 
 extension ConfigurationKey {
@@ -6,8 +7,8 @@ extension ConfigurationKey {
         .text(
             \.http, expected: "an address such as 127.0.0.1:7780, or 'off'",
             parse: { text in
-                if text == "off" { return nil }
-                guard let address = HTTPAddress(text) else { throw Unexpected() }
+                if let isOn = text.asSwitch { return isOn ? .standard : nil }
+                guard let address = HTTPAddress(text.lowercased()) else { throw Unexpected() }
                 return address
             }, notation: { $0?.description ?? "off" }
         ).checking { builder, path, _ in

@@ -33,7 +33,7 @@ extension ConfigurationKey {
 extension ValueCodec {
     fileprivate static let domains = ValueCodec(
         parse: { builder, value, path in
-            if case .text("auto") = value.content {
+            if let text = value.string, WrittenValue.isAuto(text.trimmedSetting) {
                 return builder.set(path, \.incidents.domains, nil, at: value.location)
             }
             guard let items = builder.items(of: value, path, expected: "auto, or a list of label names") else { return }
@@ -71,9 +71,11 @@ extension ConfigurationBuilder {
     mutating func parseMinTrusted(_ value: RawValue, _ path: String, group: String) {
         let expected = "a whole number from 0 to \(Int32.max)"
         guard let text = text(of: value, path, expected: expected) else { return }
-        guard let count = Int32(text), count >= 0 else { return report(value, path, expected: expected) }
+        guard let count = try? WrittenValue.wholeNumber(text, in: 0...Int(Int32.max)) else {
+            return report(value, path, expected: expected)
+        }
         refusePattern(group, at: value.location)
-        configuration.incidents.minTrusted[group] = count > 0 ? Int(count) : nil
+        configuration.incidents.minTrusted[group] = count > 0 ? count : nil
         minTrusted[group] = count > 0 ? value.location : nil
     }
 

@@ -73,10 +73,7 @@ extension ConfigurationKey {
                 "limits.connections",
                 .automatic(
                     \.limits.connections, expected: "auto, or a whole number from 1 on",
-                    parse: { text in
-                        guard let number = Int(text), number > 0 else { throw Unexpected() }
-                        return number
-                    }, notation: \.description),
+                    parse: { try WrittenValue.wholeNumber($0, in: 1...Int.max) }, notation: \.description),
                 meaning: """
                     Maximum number of TCP connections. At the limit, peers cannot connect, and connections that never carried a \
                     heartbeat are closed. `auto`: the system's limit on open files minus 256, or minus a quarter of it if that \

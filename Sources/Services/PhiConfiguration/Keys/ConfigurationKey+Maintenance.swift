@@ -21,7 +21,7 @@ extension ConfigurationKey {
 
 extension ConfigurationBuilder {
     fileprivate mutating func parseMaintenance(_ value: RawValue) {
-        guard case .list(let items) = value.content else {
+        guard let items = value.string?.asSwitch == false ? [] : value.items else {
             return report(
                 value, "maintenance", expected: "a list of windows, such as [{group: db, cron: '0 3 * * 0', for: 1h}]")
         }

@@ -51,7 +51,8 @@ extension ServiceConfiguration {
 extension TimeoutBound {
     /// Reads the value of `on_close`.
     fileprivate init(onClose text: String) throws {
-        guard let bound = text == "off" ? .never : TimeoutBound(parsing: text) else { throw Unexpected() }
+        let word = text.asSwitch.map { $0 ? ServiceConfiguration().suspicion.onClose : .never }
+        guard let bound = word ?? TimeoutBound(parsing: text) else { throw Unexpected() }
         self = bound
     }
     fileprivate var onCloseNotation: String { self == .never ? "off" : description }

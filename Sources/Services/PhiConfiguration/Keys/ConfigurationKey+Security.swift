@@ -15,7 +15,7 @@ extension ConfigurationKey {
     static let sharedVariables = ["PHI_KEY": key, "PHI_ROLES": roles]
 
     private static let key = ConfigurationKey(
-        "security.key", .optionalText(\.security.key, expected: "a file or none"),
+        "security.key", .path(\.security.key, expected: "a file or none"),
         options: [
             .text(
                 "--key", help: "File with the secret CURVE key, from 'phi keygen'.", example: "detector.key")
@@ -23,7 +23,7 @@ extension ConfigurationKey {
         meaning: "File with the detector's secret CURVE key, or `none`.", default: "`PHI_KEY`, or none")
 
     private static let roles = ConfigurationKey(
-        "security.roles", .optionalText(\.security.roles, expected: "a folder or none"),
+        "security.roles", .path(\.security.roles, expected: "a folder or none"),
         options: [
             .text(
                 "--roles", help: "Folder with the permissions of CURVE keys and HTTP tokens.", example: "roles")
@@ -33,7 +33,7 @@ extension ConfigurationKey {
 
     private static let rotation = [
         ConfigurationKey(
-            "security.previous_key", .optionalText(\.security.previousKey, expected: "a file or none"),
+            "security.previous_key", .path(\.security.previousKey, expected: "a file or none"),
             meaning: "File with the old secret key, while peers change to the new one, or `none`."),
         ConfigurationKey(
             "security.previous_endpoints", .endpoints(\.security.previousEndpoints),
@@ -46,7 +46,7 @@ extension ConfigurationKey {
         .text(
             \.security.ipcMode, expected: "permissions such as 0660",
             parse: { text in
-                guard let mode = UInt16(text, radix: 8), mode <= 0o777 else { throw Unexpected() }
+                guard let mode = UInt16(text.trimmingPrefix("0o"), radix: 8), mode <= 0o777 else { throw Unexpected() }
                 return mode
             }, notation: { "0" + String($0, radix: 8) }),
         meaning: "Permissions of `ipc://` sockets, in octal. Users who may write one can connect.")
@@ -56,7 +56,7 @@ extension ConfigurationKey {
         .text(
             \.security.isInsecure, expected: "true or false",
             parse: { text in
-                guard let isInsecure = Bool(text) else { throw Unexpected() }
+                guard let isInsecure = text.asFlag else { throw Unexpected() }
                 return isInsecure
             }, notation: \.description),
         options: [.text("--insecure", help: "Let other machines connect without keys and tokens.", example: "true")],
@@ -78,7 +78,7 @@ extension ConfigurationBuilder {
                 report(location, endpoint.missingKeysSentence)
             }
         }
-        let used = configuration.heartbeats + configuration.connect + configuration.events + configuration.control
+        let used = Set(configuration.heartbeats + configuration.connect + configuration.events + configuration.control)
         for (endpoint, location) in endpoints["security.previous_endpoints"] ?? [] where !used.contains(endpoint) {
             report(
                 location,

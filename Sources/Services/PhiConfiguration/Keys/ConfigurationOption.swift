@@ -9,6 +9,8 @@ package struct ConfigurationOption: Sendable {
         case list
         /// Repeatable; `GROUP/ITEM` is an item of a list in that group's settings.
         case itemOfGroup(key: String)
+        /// The same for names, of which a value may have several: `edge/a,b,core/c`.
+        case namesOfGroup(key: String)
     }
     /// As the user writes it: `--max-nodes`.
     package let name: String
@@ -34,6 +36,9 @@ package struct ConfigurationOption: Sendable {
     static func itemOfGroup(_ name: String, _ values: String, key: String, help: String, example: String) -> Self {
         .init(name, values, .itemOfGroup(key: key), help: help, example: example)
     }
+    static func namesOfGroup(_ name: String, _ values: String, key: String, help: String, example: String) -> Self {
+        .init(name, values, .namesOfGroup(key: key), help: help, example: example)
+    }
 
     /// All options that set a key.
     package static let all = ConfigurationKey.all.flatMap(\.family).flatMap(\.options)
@@ -50,15 +55,19 @@ package struct ConfigurationOption: Sendable {
         switch shape {
         case .text: return values.map { OptionSetting(name, path, text: $0) }
         case .list: return values.isEmpty ? [] : [OptionSetting(name, path, list: values)]
-        case .itemOfGroup(let key):
+        case .itemOfGroup(let key), .namesOfGroup(let key):
+            let takesNames = if case .namesOfGroup = shape { true } else { false }
             var settings: [OptionSetting] = []
             for value in values {
-                // No name contains a slash.
-                guard let slash = value.firstIndex(of: "/") else {
-                    throw OptionWithoutGroup(option: name, text: value, example: example)
+                var group: String?
+                for part in takesNames && value.contains(",") ? WrittenValue.names(value) : [value] {
+                    // No name contains a slash.
+                    let slash = part.firstIndex(of: "/")
+                    if let slash { group = String(part[..<slash]) }
+                    guard let group else { throw OptionWithoutGroup(option: name, text: value, example: example) }
+                    let item = slash.map { String(part[$0...].dropFirst()) } ?? part
+                    settings.append(OptionSetting(name, path + [group, key], list: [item]))
                 }
-                let item = String(value[value.index(after: slash)...])
-                settings.append(OptionSetting(name, path + [String(value[..<slash]), key], list: [item]))
             }
             return settings
         }

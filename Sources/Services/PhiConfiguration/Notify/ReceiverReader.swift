@@ -29,6 +29,7 @@ struct ReceiverReader {
         case .list(let list): items = list
         case .mapping: items = [value]
         case .nothing: items = []
+        case .text(let text) where text.asSwitch == false: items = []
         case .text:
             report(value.location, "notify must be a list of receivers, such as [\(Self.example)]")
             return []
@@ -111,7 +112,7 @@ struct ReceiverReader {
         case "timeout": receiver.timeout = try duration(text, key, upTo: .seconds(600))
         case "ca_file":
             _ = try contents(of: text, key, isWhole: false)
-            receiver.caFile = text
+            receiver.caFile = text.expandingHome
         case "secret_file":
             let secret = try contents(of: text, key)
             receiver.secret = receiver.kind == .webhook ? try signingKey(secret) : try token(secret, key)
@@ -128,14 +129,14 @@ struct ReceiverReader {
         text.hasPrefix("file:") ? try contents(of: String(text.dropFirst(5)), key) : text
     }
 
-    /// Without the white space around them, and without the mark of byte order that some editors write.
+    /// Without the white space around them.
     private static func contents(of path: String, _ key: String, isWhole: Bool = true) throws -> String {
-        guard let text = readText(of: path, size: maxFileSize) else {
+        guard let text = readText(of: path.expandingHome, size: maxFileSize) else {
             var mistake = Mistake("cannot read the file of \(key): \(lastErrorText)")
             mistake.isUnreadableFile = true
             throw mistake
         }
-        let trimmed = text.trimmingCharacters(in: .whitespacesAndNewlines.union(["\u{FEFF}"]))
+        let trimmed = text.trimmedSetting
         guard !trimmed.isEmpty else { throw Mistake("the file of \(key) is empty") }
         guard !isWhole || text.utf8.count < maxFileSize else { throw Mistake("the file of \(key) is too large") }
         return trimmed

@@ -1,68 +1,94 @@
+import PhiAccrual
+import PlainText
 import Probes
 
-/// What a prober does, as written in a file: a list of targets, or a manifest of Kubernetes.
-package enum ProbeFile {
-    /// Reads a file with the keys `targets` and `name_servers`.
+/// What a prober does, as people write it: a list of targets, a manifest of Kubernetes, or URLs.
+package struct ProbeFile: Sendable {
+    package var plan = ProbePlan()
+    /// What is skipped or renamed, one sentence each.
+    package private(set) var warnings: [String] = []
+
+    /// Maximum size of a file in bytes.
+    package static let maxSize = 10_000_000
+
+    /// Reads a file with the keys `targets`, `name_servers`, and `fixed`.
     /// - Parameter name: The file's name in messages.
-    /// - Throws: `InvalidConfiguration` with all mistakes.
-    package static func plan(parsing text: String, file name: String) throws(InvalidConfiguration) -> ProbePlan {
-        var reader = ProbeReader()
-        let plan = reader.documents(in: text, file: name).reduce(into: ProbePlan()) { plan, root in
-            reader.read(root, into: &plan)
+    /// - Throws: All mistakes.
+    package init(parsing contents: [UInt8], named name: String) throws(InvalidConfiguration) {
+        var reader = TargetReader()
+        for root in try Self.documents(in: contents, as: .probes, named: name) { reader.read(root) }
+        guard reader.problems.isEmpty else { throw InvalidConfiguration(reader.problems) }
+        guard !reader.plan.targets.isEmpty || !reader.plan.discoveries.isEmpty else {
+            throw InvalidConfiguration([
+                .init(.line(1, of: name), "there is nothing to probe: add targets with a livenessProbe")
+            ])
         }
-        return try reader.checked(plan, file: name)
+        (plan, warnings) = (reader.plan, reader.warnings.map(\.description))
     }
 
-    /// Reads the probes of the containers in a manifest: of a pod, or of what has a template for pods.
+    /// Reads the probes of all containers in a manifest. A probe that cannot be used gives a warning.
     /// - Parameters:
-    ///   - host: The address of the pod, for probes that name no host.
-    ///   - group: Nil: the name of the pod.
-    package static func plan(
-        parsingManifest text: String, file name: String, host: String, group: String?
-    ) throws(InvalidConfiguration) -> ProbePlan {
-        var reader = ProbeReader()
-        let plan = reader.documents(in: text, file: name).reduce(into: ProbePlan()) { plan, root in
-            plan.targets += reader.containers(of: root, host: host, group: group)
+    ///   - host: The address of the pods. Nil: that of each pod in a list, or else 127.0.0.1.
+    ///   - group: Nil: the name of each pod or workload.
+    /// - Throws: If the file is not YAML, or no probe can be used.
+    package init(
+        parsingManifest contents: [UInt8], named name: String, host: String?, group: String?
+    ) throws(InvalidConfiguration) {
+        var reader = ManifestReader(host: host, group: group)
+        reader.read(try Self.documents(in: contents, as: .manifest, named: name))
+        guard !reader.targets.isEmpty else {
+            let sentence =
+                "there is nothing to probe: no container has a livenessProbe or readinessProbe that Phi can use"
+            throw InvalidConfiguration([.init(.line(1, of: name), sentence)] + reader.warnings)
         }
-        return try reader.checked(plan, file: name)
+        (plan.targets, warnings) = (reader.targets, reader.warnings.map(\.description))
+    }
+
+    /// Gives each target of a URL its own name: the path tells those with one host and port apart.
+    package init(ofURLs targets: [ProbeTarget]) {
+        var names = TargetNames()
+        var known: Set<ProbeTarget> = []
+        for var target in targets {
+            let (wanted, summary) = (target.identity, target.description(of: target.probe.check))
+            guard known.insert(target).inserted else {
+                warnings.append("\(summary) is given twice, and is probed once")
+                continue
+            }
+            let detail = target.probe.check.distinction
+            let name = names.claim([wanted.name, "\(wanted.name).\(detail)"], in: wanted.group)
+            if name != wanted.name, let identity = try? NodeIdentity(group: wanted.group, name: name) {
+                target.identity = identity
+                warnings.append("\(summary) is called \(identity), because another target is called \(wanted)")
+            }
+            plan.targets.append(target)
+        }
+    }
+
+    private static func documents(
+        in contents: [UInt8], as dialect: YAMLReader.Dialect, named name: String
+    ) throws(InvalidConfiguration) -> [RawValue] {
+        let text = String(fileBytes: contents)
+        do throws(UnreadableYAML) {
+            return try YAMLReader.documents(in: text, as: dialect) { .line($0, of: name) }.filter { !$0.isNothing }
+        } catch {
+            let isTemplate = dialect == .manifest && text.contains("{{")
+            let advice = isTemplate ? "; if this is a template, render it first, as with 'helm template'" : ""
+            throw InvalidConfiguration([.init(error.problem.location, error.problem.sentence + advice)])
+        }
     }
 }
 
-extension ProbeReader {
-    fileprivate mutating func documents(in text: String, file: String) -> [RawValue] {
-        var documents: [RawValue] = []
-        var (line, first) = (0, 0)
-        var part = ""
-        func parse(_ problems: inout [ConfigurationProblem]) {
-            do throws(UnreadableYAML) {
-                let first = first
-                let root = try RawValue(yaml: part) { .line($0 + first, of: file) }
-                if case .nothing = root.content { return }
-                documents.append(root)
-            } catch { problems.append(error.problem) }
-        }
-        for text in text.split(separator: "\n", omittingEmptySubsequences: false) {
-            line += 1
-            if text.hasPrefix("---") {
-                parse(&problems)
-                (part, first) = ("", line)
-            } else {
-                part += text + "\n"
+extension Probe.Check {
+    /// Tells checks of one host and port apart, as a part of a name. It omits the query, which may hold a password.
+    fileprivate var distinction: String {
+        let (kind, detail) =
+            switch self {
+            case .http(let check): (check.isSecure ? "https" : "http", check.path.prefix { $0 != "?" && $0 != "#" })
+            case .tcp: ("tcp", "")
+            case .grpc(let check): ("grpc", check.service[...])
+            case .exec: ("exec", "")
             }
-        }
-        parse(&problems)
-        return documents
-    }
-
-    fileprivate mutating func checked(_ plan: ProbePlan, file: String) throws(InvalidConfiguration) -> ProbePlan {
-        if problems.isEmpty, plan.targets.isEmpty, plan.discoveries.isEmpty {
-            report(.line(1, of: file), "there is nothing to probe: add targets with a livenessProbe")
-        }
-        var seen: Set<String> = []
-        for target in plan.targets where !seen.insert("\(target.identity)").inserted {
-            report(.line(1, of: file), "two targets are called \(target.identity): give each its own name with 'node'")
-        }
-        guard problems.isEmpty else { throw InvalidConfiguration(problems) }
-        return plan
+        let words = detail.split { !$0.isLetter && !$0.isNumber && $0 != "-" && $0 != "_" }
+        return words.isEmpty ? kind : words.joined(separator: ".")
     }
 }

@@ -13,14 +13,14 @@ extension ConfigurationBuilder {
     /// Two sockets cannot bind the same endpoint.
     mutating func checkEndpoints() {
         var users: [String: String] = [:]
+        let stated = endpoints.mapValues { Dictionary($0) { first, _ in first } }
         for (path, bound) in [
             ("heartbeats", configuration.heartbeats), ("events", configuration.events),
             ("control", configuration.control),
         ] {
             for endpoint in bound where !endpoint.address.hasSuffix(":*") {
                 guard let user = users.updateValue(path, forKey: endpoint.address) else { continue }
-                let stated = (endpoints[path] ?? []) + (endpoints[user] ?? [])
-                guard let location = stated.first(where: { $0.endpoint == endpoint })?.location else { continue }
+                guard let location = stated[path]?[endpoint] ?? stated[user]?[endpoint] else { continue }
                 let purpose = user == path ? "twice in \(path)" : "in both \(user) and \(path)"
                 report(
                     location, "\(endpoint.address.escapingControls) is \(purpose): each needs an endpoint of its own")
@@ -60,7 +60,10 @@ extension ConfigurationBuilder {
                 by: policySettings.location.source)
         }
         var policies = PolicyTable(levels: policySettings ?? Level.standard(for: configuration.model))
-        for policySettings in overrides {
+        // In the order of the table, so that no entry moves the others.
+        let ordered = overrides.map { (key: $0.scope.sortKey, setting: $0) }
+            .sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        for (_, policySettings) in ordered {
             guard let level = policies.level(named: policySettings.level) else {
                 let suggestion = policySettings.level.suggestion(from: policies.levels.map(\.name))
                 report(
@@ -145,7 +148,23 @@ extension ConfigurationBuilder {
     }
 }
 
+extension PolicyScope {
+    fileprivate var sortKey: [UInt8] {
+        switch self {
+        case .everyone: []
+        case .group(let name): [1] + name.utf8
+        case .node(let node): [2] + Array(node.group.utf8) + [0] + Array(node.name.utf8)
+        }
+    }
+}
+
 extension DetectorSpec {
+    /// Also reads capitals, and spaces beside commas.
+    package init(written text: String) throws {
+        let parts = text.lowercased().split(separator: ",", omittingEmptySubsequences: false)
+        try self.init(parsing: parts.map(\.trimmedSetting).joined(separator: ","))
+    }
+
     /// Why this detector cannot follow a policy; nil if it can.
     func refusal(of policy: Policy) -> String? {
         struct CapabilityCheck: ModelVisitor {

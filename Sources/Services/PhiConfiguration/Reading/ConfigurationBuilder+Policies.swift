@@ -17,6 +17,7 @@ extension ConfigurationBuilder {
     }
 
     mutating func parseGroups(_ value: RawValue) {
+        if value.string?.asSwitch == false { return }
         for (entry, name) in names(of: value, "groups", expected: "a mapping from group names to settings") {
             if let reason = NodeIdentity.invalidity(ofName: name) {
                 report(entry.location, "\(InvalidName(part: "group", text: name, reason: reason))")
@@ -41,6 +42,7 @@ extension ConfigurationBuilder {
     }
 
     mutating func parseNodes(_ value: RawValue) {
+        if value.string?.asSwitch == false { return }
         for (entry, name) in names(of: value, "nodes", expected: "a mapping from nodes (group/name) to settings") {
             let parts = name.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
             guard parts.count == 2 else {
@@ -88,36 +90,46 @@ extension ConfigurationBuilder {
 
     /// Policies by level name: a mapping, or texts such as `suspect=mistakes=1/1d`.
     private mutating func policies(of value: RawValue, _ path: String, for scope: PolicyScope) -> [PolicySetting] {
-        var policySettings: [PolicySetting] = []
-        func policy(_ builder: inout ConfigurationBuilder, _ name: String, _ text: String, _ location: SourceLocation) {
+        var known: Set<String> = []
+        return writtenLevels(of: value, path).compactMap { name, text, location in
             do {
                 let level = try Level(name: name, policy: try Policy(parsing: text))
-                if policySettings.contains(where: { $0.level == name }) {
-                    builder.report(location, "level \"\(name.escapingControls)\" is defined twice: keep one definition")
-                } else {
-                    policySettings.append(.init(level: name, policy: level.policy, scope: scope, location: location))
+                if known.insert(name).inserted {
+                    return PolicySetting(level: name, policy: level.policy, scope: scope, location: location)
                 }
-            } catch {
-                builder.report(location, "\(error)")
-            }
+                report(location, "level \"\(name.escapingControls)\" is defined twice: keep one definition")
+            } catch { report(location, "\(error)") }
+            return nil
         }
-        if case .mapping(let entries) = value.content {
-            for entry in entries {
-                let expected = "a policy such as mistakes=1/1d"
-                guard let text = text(of: entry.value, "\(path).\(entry.key)", expected: expected) else { continue }
-                policy(&self, entry.key, text, entry.location)
+    }
+
+    private mutating func writtenLevels(
+        of value: RawValue, _ path: String
+    ) -> [(name: String, policy: String, location: SourceLocation)] {
+        var levels: [(name: String, policy: String, location: SourceLocation)] = []
+        func continueLast(with text: String) -> Bool {
+            guard !levels.isEmpty, WrittenValue.continuesPolicy(text) else { return false }
+            levels[levels.count - 1].policy += ",\(text)"
+            return true
+        }
+        if let entries = value.entries {
+            for entry in entries where !(entry.value.isNothing && continueLast(with: entry.key)) {
+                let text = text(of: entry.value, "\(path).\(entry.key)", expected: "a policy such as mistakes=1/1d")
+                if let text { levels.append((entry.key, text, entry.location)) }
             }
-        } else {
-            for (item, location) in items(of: value, path, expected: "a mapping from levels to policies") ?? [] {
+            return levels
+        }
+        for (text, location) in texts(of: value, path, expected: "a mapping from levels to policies") ?? [] {
+            for item in WrittenValue.levels(text) where !continueLast(with: item) {
                 guard let equals = item.firstIndex(of: "=") else {
                     report(
                         location,
                         "level \"\(item.escapingControls)\" has no policy: write, for example, 'suspect=mistakes=1/1d'")
                     continue
                 }
-                policy(&self, String(item[..<equals]), String(item[item.index(after: equals)...]), location)
+                levels.append((String(item[..<equals]), String(item[item.index(after: equals)...]), location))
             }
         }
-        return policySettings
+        return levels
     }
 }

@@ -38,25 +38,34 @@ extension ConfigurationBuilder {
     }
 
     mutating func text(of value: RawValue, _ path: String, expected: String) -> String? {
-        if case .text(let text) = value.content { return text }
+        if case .text(let text) = value.content { return text.trimmedSetting }
         report(value, path, expected: expected)
         return nil
     }
 
-    /// The items of a list, or the words of one text.
-    mutating func items(of value: RawValue, _ path: String, expected: String) -> [(
-        text: String, location: SourceLocation
-    )]? {
-        switch value.content {
-        case .text(let text): return text.split(whereSeparator: \.isWhitespace).map { (String($0), value.location) }
-        case .list(let list):
-            let items = list.compactMap { item in
-                text(of: item, "each item of \(path)", expected: "text").map { ($0, item.location) }
-            }
-            return items.count == list.count ? items : nil
-        case .nothing, .mapping:
-            report(value, path, expected: expected)
-            return nil
+    typealias Item = (text: String, location: SourceLocation)
+
+    /// The names in a list, or in one text.
+    mutating func items(of value: RawValue, _ path: String, expected: String) -> [Item]? {
+        guard let text = value.string else { return texts(of: value, path, expected: expected) }
+        return WrittenValue.names(text).map { ($0, value.location) }
+    }
+
+    /// The endpoints or URLs in a list, or in one text; none for a word for no. An item may have several.
+    mutating func addresses(of value: RawValue, _ path: String, expected: String) -> [Item]? {
+        guard let texts = texts(of: value, path, expected: expected) else { return nil }
+        if texts.count == 1, texts[0].text.asSwitch == false { return [] }
+        return texts.flatMap { text, location in text.addressesInList.map { ($0, location) } }
+    }
+
+    /// The items of a list, or one text.
+    mutating func texts(of value: RawValue, _ path: String, expected: String) -> [Item]? {
+        guard let list = value.items else {
+            return text(of: value, path, expected: expected).map { [($0, value.location)] }
         }
+        let items = list.compactMap { item in
+            text(of: item, "each item of \(path)", expected: "text").map { ($0, item.location) }
+        }
+        return items.count == list.count ? items : nil
     }
 }

@@ -1,5 +1,6 @@
 import HeartbeatProtocol
 import PhiAccrual
+import PlainText
 
 /// The sources of a configuration: a file, environment variables, and options. Each overrides the ones before it.
 package struct ConfigurationSources: Sendable {
@@ -37,7 +38,7 @@ package struct ConfigurationSources: Sendable {
         var builder = ConfigurationBuilder()
         builder.secretsMayBeHidden = secretsMayBeHidden
         for (name, key) in ConfigurationKey.sharedVariables {
-            guard let text = environment[name], !text.isEmpty else { continue }
+            guard let text = environment[name]?.trimmedSetting, !text.isEmpty else { continue }
             key.codec.parse(&builder, RawValue(content: .text(text), location: .variable(name)), key.path)
         }
         if let file { builder.parse(file.contents, named: file.name) }
@@ -66,11 +67,8 @@ extension ConfigurationBuilder {
         guard contents.count <= ConfigurationSources.maxFileSize else {
             return report(first, "the file is larger than the maximum of \(ConfigurationSources.maxFileSize) bytes")
         }
-        guard let text = String(validating: contents, as: UTF8.self) else {
-            return report(first, "the file is not valid UTF-8")
-        }
         do throws(UnreadableYAML) {
-            parse(try RawValue(yaml: text) { .line($0, of: name) })
+            parse(try RawValue(yaml: String(fileBytes: contents)) { .line($0, of: name) })
         } catch { problems.append(error.problem) }
     }
 
@@ -89,7 +87,7 @@ extension ConfigurationBuilder {
             guard let present else { continue }
             if let key = keys[present] {
                 do throws(UnreadableYAML) {
-                    let value = try RawValue(yaml: text) { _ in .variable(name) }
+                    let value = try RawValue(variable: name, text)
                     if case .nothing = value.content { continue }
                     key.codec.parse(&self, value, key.path)
                 } catch { problems.append(error.problem) }

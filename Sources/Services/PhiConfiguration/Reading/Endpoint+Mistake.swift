@@ -18,6 +18,9 @@ extension Endpoint {
         }
         guard !place.isEmpty else { return mistake("nothing follows '://'") }
         guard transport == "tcp" else { return nil }
+        guard !place.contains(where: { $0 == "," || $0.isWhitespace }) else {
+            return mistake("in a list, each endpoint begins with its transport")
+        }
         guard let colon = place.lastIndex(of: ":"), colon > place.startIndex else {
             return mistake("host and port are missing")
         }

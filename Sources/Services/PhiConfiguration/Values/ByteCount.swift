@@ -1,6 +1,7 @@
 import PhiAccrual
 
 /// A size with a unit, such as `64MB`. `KB`, `MB`, `GB`, `TB` are powers of 1000; `KiB`, `MiB`, `GiB`, `TiB` of 1024.
+/// Letter case does not matter, and the `B` may be missing, as in the `512Mi` and `1G` of Kubernetes.
 enum ByteCount {
     private static let units: [(name: String, bytes: Double)] = [
         ("TiB", 0x1p40), ("TB", 1e12), ("GiB", 0x1p30), ("GB", 1e9), ("MiB", 0x1p20), ("MB", 1e6), ("KiB", 0x1p10),
@@ -9,8 +10,10 @@ enum ByteCount {
 
     /// - Throws: For any other text, and for sizes below 1 byte or above `Int.max`.
     static func parse(_ text: String) throws(InvalidByteCount) -> Int {
-        let unit = text.drop(while: { $0.isASCII && ($0.isNumber || $0 == ".") })
-        guard let size = units.first(where: { $0.name == unit }), let number = Double(text.dropLast(unit.count)),
+        let digits = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
+        let unit = text[digits.endIndex...].trimmedSetting.lowercased()
+        guard !unit.isEmpty, let size = units.first(where: { [unit, unit + "b"].contains($0.name.lowercased()) }),
+            let number = Double(digits),
             let bytes = Int(exactly: (number * size.bytes).rounded()), bytes > 0
         else { throw InvalidByteCount(text: text) }
         return bytes

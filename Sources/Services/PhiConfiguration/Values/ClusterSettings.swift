@@ -47,7 +47,8 @@ package struct EtcdAccess: Hashable, Sendable {
     /// What contradicts itself or is unsafe; nil if nothing does.
     package func mistake(isInsecure: Bool) -> String? {
         if endpoints.isEmpty { return "a cluster needs etcd: add --etcd with the client URL of each member" }
-        if let twice = endpoints.first(where: { url in endpoints.count { $0 == url } > 1 }) {
+        var known: Set<EtcdURL> = []
+        if let twice = endpoints.first(where: { !known.insert($0).inserted }) {
             return "the member \(twice) of etcd is named twice: name each once"
         }
         if (user == nil) != (passwordFile == nil) {

@@ -62,10 +62,10 @@ extension ServiceConfiguration {
 
 extension ConfigurationKey {
     /// The keys that a group may have beside `levels` and `expect`.
-    static var ofGroups: [ConfigurationKey] {
+    static let ofGroups: [ConfigurationKey] = {
         let names = ["retention", "join_within", "interval", "hold", "on_close", "trust_again_after"]
         return all.filter { names.contains($0.name) }
-    }
+    }()
 }
 
 extension ConfigurationBuilder {
@@ -84,13 +84,17 @@ extension ConfigurationBuilder {
     }
 
     mutating func finishGroups() {
+        // Not in `configuration`: the copy of the builder shares it, so each change would copy all groups.
+        var (groups, found): ([String: GroupSettings], [ConfigurationProblem]) = ([:], [])
         for (group, settings) in groupSettings.sorted(by: { $0.key < $1.key }) {
             if let first = settings.first { refusePattern(group, at: first.value.location) }
             let own = applying(settings)
-            problems += own.problems
+            found += own.problems
             formerNames = own.formerNames
-            configuration.groups[group] = GroupSettings(settings.map(\.key.name), of: own.configuration)
+            groups[group] = GroupSettings(settings.map(\.key.name), of: own.configuration)
         }
+        configuration.groups = groups
+        problems += found
     }
 
     /// The lines of a group's settings.

@@ -57,11 +57,37 @@ extension ValueCodec {
             standard: notation(ServiceConfiguration()[keyPath: part]))
     }
 
-    /// A text, or `none`.
-    static func optionalText(
+    /// A path, or a word for no.
+    static func path(
         _ part: WritableKeyPath<ServiceConfiguration, String?> & Sendable, expected: String
     ) -> ValueCodec {
-        text(part, expected: expected, parse: { $0 == "none" ? nil : $0 }, notation: { $0 ?? "none" })
+        text(
+            part, expected: expected, parse: { $0.asSwitch == false ? nil : try WrittenValue.path($0) },
+            notation: { $0 ?? "none" })
+    }
+
+    /// A name, or `none`.
+    static func name(
+        _ part: WritableKeyPath<ServiceConfiguration, String?> & Sendable,
+        parse: @escaping @Sendable (String) throws -> String = { $0 }
+    ) -> ValueCodec {
+        text(
+            part, expected: "a name or none", parse: { WrittenValue.isNoName($0) ? nil : try parse($0) },
+            notation: { $0 ?? "none" })
+    }
+
+    /// One of some words, in any letter case.
+    static func word<Word: RawRepresentable<String> & Equatable & Sendable>(
+        _ part: WritableKeyPath<ServiceConfiguration, Word> & Sendable, expected: String, synonyms: [String: Word] = [:]
+    ) -> ValueCodec {
+        text(
+            part, expected: expected,
+            parse: { text in
+                guard let word = Word(rawValue: text.lowercased()) ?? synonyms[text.lowercased()] else {
+                    throw Unexpected()
+                }
+                return word
+            }, notation: { $0.rawValue })
     }
 
     /// A value, or `auto`.
@@ -70,7 +96,7 @@ extension ValueCodec {
         parse: @escaping @Sendable (String) throws -> Value, notation: @escaping @Sendable (Value) -> String
     ) -> ValueCodec {
         text(
-            part, expected: expected, parse: { $0 == "auto" ? nil : try parse($0) },
+            part, expected: expected, parse: { WrittenValue.isAuto($0) ? nil : try parse($0) },
             notation: { $0.map(notation) ?? "auto" })
     }
 
@@ -102,10 +128,7 @@ extension ValueCodec {
     ) -> ValueCodec {
         text(
             part, expected: "a whole number from \(range.lowerBound) to \(range.upperBound)",
-            parse: { text throws(Unexpected) in
-                guard let number = Int(text), range.contains(number) else { throw Unexpected() }
-                return number
-            }, notation: \.description)
+            parse: { try WrittenValue.wholeNumber($0, in: range) }, notation: \.description)
     }
 
     static func size(
@@ -117,13 +140,13 @@ extension ValueCodec {
     }
 
     /// - Parameter parse: One item may stand for several.
-    static func list<Item: Equatable & CustomStringConvertible & SendableMetatype>(
+    static func urls<Item: Equatable & CustomStringConvertible & SendableMetatype>(
         _ part: WritableKeyPath<ServiceConfiguration, [Item]> & Sendable, expected: String,
         parse: @escaping @Sendable (String) throws -> [Item]
     ) -> ValueCodec {
         ValueCodec(
             parse: { builder, value, path in
-                guard let items = builder.items(of: value, path, expected: expected) else { return }
+                guard let items = builder.addresses(of: value, path, expected: expected) else { return }
                 do { builder.set(path, part, try items.map(\.text).flatMap(parse), at: value.location) } catch {
                     builder.report(value.location, "\(error)")
                 }
@@ -135,7 +158,8 @@ extension ValueCodec {
     static func endpoints(_ part: WritableKeyPath<ServiceConfiguration, [Endpoint]> & Sendable) -> ValueCodec {
         ValueCodec(
             parse: { builder, value, path in
-                guard let items = builder.items(of: value, path, expected: "an endpoint or a list of endpoints") else {
+                guard let items = builder.addresses(of: value, path, expected: "an endpoint or a list of endpoints")
+                else {
                     return
                 }
                 let endpoints = items.map { (endpoint: Endpoint($0.text), location: $0.location) }
@@ -166,7 +190,7 @@ extension ValueCodec {
             isEqual: { new, old in parts.allSatisfy { $0.codec.isEqual(new, old) } }, parts: parts)
     }
 
-    /// A mapping that `off` turns off. A text can stand for the first of its nested keys, described by `shorthand`.
+    /// A mapping that a word for no turns off, and one for yes on. A text can stand for the first of its nested keys, described by `shorthand`.
     /// - Parameter standard: The value when the mapping is turned on.
     static func optional<Value: Hashable & Sendable>(
         _ part: WritableKeyPath<ServiceConfiguration, Value?> & Sendable, _ standard: Value, shorthand: String?,
@@ -175,13 +199,21 @@ extension ValueCodec {
         let expected = shorthand.map { "off, \($0), or \(mapping(with: parts))" } ?? "off or \(mapping(with: parts))"
         var codec = ValueCodec(
             parse: { builder, value, path in
-                if case .text(let text) = value.content {
-                    if text == "off" { return builder.set(path, part, nil, at: value.location) }
-                    var changed = builder
-                    if shorthand != nil, let first = parts.first {
-                        first.codec.parse(&changed, value, first.path)
-                        if changed.problems.count == builder.problems.count { return builder = changed }
+                if let isOn = value.string?.asSwitch {
+                    guard !isOn || builder.configuration[keyPath: part] == nil else { return }
+                    return builder.set(path, part, isOn ? standard : nil, at: value.location)
+                }
+                if value.string != nil {
+                    guard shorthand != nil, let first = parts.first else {
+                        return builder.report(value, path, expected: expected)
                     }
+                    let count = builder.problems.count
+                    first.codec.parse(&builder, value, first.path)
+                    // The writer chose no nested key, so the message names all forms.
+                    guard builder.problems.dropFirst(count).first?.sentence.hasPrefix(first.path) == true else {
+                        return
+                    }
+                    builder.problems.removeLast()
                     return builder.report(value, path, expected: expected)
                 }
                 if case .mapping = value.content, builder.configuration[keyPath: part] == nil {

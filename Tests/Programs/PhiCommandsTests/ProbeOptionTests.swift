@@ -1,0 +1,22 @@
+import ArgumentParser
+import PhiConfiguration
+import Testing
+
+@testable import PhiCommands
+
+struct `The options of a prober` {
+    @Test func `list the targets without a password`() throws {
+        let command = try ProbeCommand.parse(["--check", "http://u:secret@h/a?key=secret", "tcp://h:80"])
+        #expect(
+            try command.targets.read().plan.table == [
+                "NODE             PROBE          EVERY  TIMEOUT  FAILURES  STARTUP",
+                "probes/h:80      http://h:80/a  1s     1s       3         -",
+                "probes/h:80.tcp  tcp://h:80     1s     1s       3         -",
+            ])
+    }
+
+    @Test func `take several endpoints with commas`() throws {
+        let command = try ProbeCommand.parse(["tcp://h:1", "--to", "ipc://a,b, ipc://c", "--to", "ipc://d"])
+        #expect(command.to.map(\.address) == ["ipc://a,b", "ipc://c", "ipc://d"])
+    }
+}
