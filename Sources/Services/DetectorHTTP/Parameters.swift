@@ -59,7 +59,10 @@ struct Parameters {
     }
 
     mutating func time(_ name: String) throws(ControlError) -> Timestamp? {
-        try value(name, "a time in UTC from 1678 to 2261, such as 2026-01-31T23:59:59Z") { Timestamp($0) }
+        // The plus of an offset that is not escaped arrives as a space.
+        try value(name, "a time from 1678 to 2261, such as 2026-01-31T23:59:59Z") {
+            Timestamp($0.replacing(" ", with: "+"))
+        }
     }
 
     private mutating func value<Value>(_ name: String, _ expected: String, _ parse: (String) -> Value?)

@@ -21,22 +21,35 @@ extension Timestamp: LosslessStringConvertible, Codable {
             + ":\(padded(seconds / 60 % 60, 2)):\(padded(seconds % 60, 2)).\(padded(inDay % 1_000_000_000, 9))Z"
     }
 
-    /// Parses what `description` writes, with up to nine decimals or none; nil for anything else. A leap second counts
-    /// as the second after it.
+    /// Parses what `description` writes, with up to nine decimals or none, and with `Z` or an offset such as `+01:00`; nil for
+    /// anything else. A leap second counts as the second after it.
     public init?(_ text: String) {
-        let bytes = Array(text.utf8)  // yyyy-mm-ddThh:mm:ss, decimals, Z
-        guard bytes.count >= 20, bytes.last == UInt8(ascii: "Z"),
+        var bytes = Array(text.utf8)  // yyyy-mm-ddThh:mm:ss, decimals, offset
+        guard let offset = Self.removeOffset(from: &bytes), bytes.count >= 19,
             zip([4, 7, 10, 13, 16], "--T::".utf8).allSatisfy({ bytes[$0] == $1 }),
             let year = Self.number(bytes[0..<4]), let month = Self.number(bytes[5..<7]),
             let day = Self.number(bytes[8..<10]), let hour = Self.number(bytes[11..<13]),
             let minute = Self.number(bytes[14..<16]), let second = Self.number(bytes[17..<19]),
-            let nanosecond = Self.nanoseconds(decimals: bytes[19..<(bytes.count - 1)])
+            let nanosecond = Self.nanoseconds(decimals: bytes[19...])
         else { return nil }
         guard hour < 24, minute < 60, second <= 60, let date = CivilDay(year: year, month: month, day: day)
         else { return nil }
-        let seconds = ((date.daysSince1970 * 24 + hour) * 60 + minute) * 60 + second
+        let seconds = ((date.daysSince1970 * 24 + hour) * 60 + minute - offset) * 60 + second
         guard let nanoseconds = Int64(exactly: Int128(seconds) * 1_000_000_000 + Int128(nanosecond)) else { return nil }
         unixNanoseconds = nanoseconds
+    }
+    /// - Returns: Minutes ahead of UTC.
+    private static func removeOffset(from bytes: inout [UInt8]) -> Int64? {
+        if bytes.last == UInt8(ascii: "Z") {
+            bytes.removeLast()
+            return 0
+        }
+        let end = Array(bytes.suffix(6))
+        guard end.count == 6, "+-".utf8.contains(end[0]), end[3] == UInt8(ascii: ":"), let hours = number(end[1..<3]),
+            let minutes = number(end[4...]), hours < 24, minutes < 60
+        else { return nil }
+        bytes.removeLast(6)
+        return (hours * 60 + minutes) * (end[0] == UInt8(ascii: "-") ? -1 : 1)
     }
     private static func number(_ digits: ArraySlice<UInt8>) -> Int64? {
         guard digits.allSatisfy({ (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }) else { return nil }
@@ -54,7 +67,7 @@ extension Timestamp: LosslessStringConvertible, Codable {
         let text = try container.decode(String.self)
         guard let value = Timestamp(text) else {
             throw DecodingError.dataCorruptedError(
-                in: container, debugDescription: "invalid RFC 3339 time in UTC: \(text)")
+                in: container, debugDescription: "invalid RFC 3339 time: \(text)")
         }
         self = value
     }

@@ -12,9 +12,10 @@ package struct DetectorSpec: Sendable {
 
     /// Reads the notation used in options and files: a name of the registry, then parameters.
     package init(parsing text: String) throws(InvalidDetectorSpec) {
-        let parts = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        let parts = text.split(separator: ",", omittingEmptySubsequences: false).map(\.trimmedSetting)
         let pairs = parts.dropFirst().map { part in
-            let pair = part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+            let pair = part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(
+                \.trimmedSetting)
             return (name: pair.first ?? "", value: pair.count == 2 ? pair[1] : "")
         }
         let name = parts.first ?? ""

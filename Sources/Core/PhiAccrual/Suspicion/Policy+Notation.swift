@@ -34,9 +34,9 @@ private struct Parts {
     init(_ text: String) throws(Unreadable) {
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
             guard let equals = part.firstIndex(of: "=") else { throw Unreadable(reason: "'\(part)' has no '='") }
-            let name = String(part[..<equals])
+            let name = part[..<equals].trimmedSetting
             names.append(name)
-            guard values.updateValue(String(part[part.index(after: equals)...]), forKey: name) == nil else {
+            guard values.updateValue(part[part.index(after: equals)...].trimmedSetting, forKey: name) == nil else {
                 throw Unreadable(reason: "'\(name)' is given twice")
             }
         }
@@ -103,20 +103,25 @@ private struct Parts {
 
     /// Reads a rate such as `1/30d` or `1/10000hb`.
     private func rate(_ name: String, or alternative: String = "") throws(Unreadable) -> MistakeBudget.Rate {
-        let parts = (values[name] ?? "").split(separator: "/", omittingEmptySubsequences: false)
+        let parts = (values[name] ?? "").split(separator: "/", omittingEmptySubsequences: false).map(
+            \.trimmedSetting)
         guard parts.count == 2, let count = Double(parts[0]), count > 0, count.isFinite else {
             throw Unreadable(
                 reason: "\(name) must be a number of mistakes per time or per heartbeats, such as 1/30d or 1/10000hb"
                     + alternative)
         }
         if parts[1].hasSuffix("hb") {
-            guard let heartbeats = Double(parts[1].dropLast(2)), heartbeats.isFinite, heartbeats >= count else {
+            guard let heartbeats = Double(parts[1].dropLast(2).trimmedSetting), heartbeats.isFinite,
+                heartbeats >= count
+            else {
                 throw Unreadable(
                     reason: "\(name) cannot exceed one mistake per heartbeat; a valid rate is for example 1/10000hb")
             }
             return .perHeartbeat(count / heartbeats)
         }
-        guard let time = try? Duration(parsing: String(parts[1])), time > .zero else {
+        // `1/day` is `1/1day`.
+        guard let time = try? Duration(parsing: (parts[1].first?.isLetter == true ? "1" : "") + parts[1]), time > .zero
+        else {
             throw Unreadable(
                 reason:
                     "'\(parts[1])' is neither a duration above 0, such as 30d, nor a number of heartbeats, such as 10000hb"

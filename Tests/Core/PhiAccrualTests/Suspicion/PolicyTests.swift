@@ -30,7 +30,11 @@ private let bound =
             #expect(try Policy(parsing: text).description == text)
         }
     }
-    @Test(arguments: ["phi=0", "phi=-1", "phi=nan", "phi=inf", "phi=1000001", "phi=", "phi= 8", "phi=8x", "phi=8=8"])
+    @Test(arguments: ["mistakes=1/1d, within=90s", " mistakes = 1 / day , within = 1m 30s "])
+    func `may have spaces`(text: String) throws {
+        #expect(try Policy(parsing: text) == Policy(parsing: "mistakes=1/1d,within=90s"))
+    }
+    @Test(arguments: ["phi=0", "phi=-1", "phi=nan", "phi=inf", "phi=1000001", "phi=", "phi=8 8", "phi=8x", "phi=8=8"])
     func `with an invalid number is refused`(text: String) {
         let error = #expect(throws: InvalidPolicy.self) { try Policy(parsing: text) }
         #expect(
