@@ -1,4 +1,5 @@
 import ArgumentParser
+import CivilTime
 import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
@@ -13,7 +14,7 @@ struct HistoryCommand: ParsableCommand {
             With 'phi detect --state DIR', the detector keeps a history of 30 days, or as long as 'limits.history' in its \
             configuration says. Without a state folder, it has only its last events. First heartbeats of new nodes are summarised in one line per group and second.
 
-            A time is a time of day (22:00), a date (2026-12-19, or '2026-12-19 22:00'), or a duration before now (2h). A time of \
+            A time is a time of day (22:00), a date (2026-12-19, '2026-12-19 22:00', 'yesterday 22:00'), or a duration before now (2h). A time of \
             day that is still to come means yesterday.
 
             Example: phi history --since 22:00 --until 06:00 --group db
@@ -37,9 +38,9 @@ struct HistoryCommand: ParsableCommand {
     func validate() throws { _ = try request(at: .now) }
 
     func request(at now: Timestamp) throws -> HistoryRequest {
-        let from = try time(since, "--since") { time throws(InvalidTime) in try time.before(now, in: times.zone) }
+        let from = try time(since, "--since", now) { time throws(InvalidTime) in try time.before(now, in: times.zone) }
         let to = try until.map {
-            try time($0, "--until") { time throws(InvalidTime) in try time.after(from, at: now, in: times.zone) }
+            try time($0, "--until", now) { time throws(InvalidTime) in try time.after(from, at: now, in: times.zone) }
         }
         // Two dates beyond the range of timestamps are equal.
         if let to, to < from || to == from && to != .earliest && to != .latest {
@@ -54,9 +55,9 @@ struct HistoryCommand: ParsableCommand {
     }
 
     private func time(
-        _ text: String, _ option: String, resolve: (WrittenTime) throws(InvalidTime) -> Timestamp
+        _ text: String, _ option: String, _ now: Timestamp, resolve: (TimeArgument) throws(InvalidTime) -> Timestamp
     ) throws -> Timestamp {
-        do throws(InvalidTime) { return try resolve(WrittenTime(text, in: times.zone)) } catch {
+        do throws(InvalidTime) { return try resolve(TimeArgument(text, at: now, in: times.zone)) } catch {
             throw ValidationError(
                 error.sentence(about: text, of: option, examples: "22:00, '2026-12-19 22:00', or 2h (ago)"))
         }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CivilTime
 import CommandSupport
 import Foundation
 import HeartbeatProtocol
@@ -71,7 +72,7 @@ struct PauseCommand: ParsableCommand {
         let examples = "06:00 or '2026-12-19 06:00'"
         let end: Timestamp
         do throws(InvalidTime) {
-            end = try WrittenTime(until, in: times.zone).after(now, at: now, in: times.zone)
+            end = try TimeArgument(until, at: now, in: times.zone).after(now, at: now, in: times.zone)
         } catch {
             throw ValidationError(error.sentence(about: until, of: "--until", examples: examples))
         }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CivilTime
 import HeartbeatProtocol
 import Testing
 
@@ -11,41 +12,51 @@ private func utc(_ text: String) throws -> Timestamp {
 
 extension CivilZone {
     /// Clocks go from 02:00 to 03:00 on 2027-03-28, and from 03:00 to 02:00 on 2027-10-31.
-    fileprivate static let berlin = CivilZone { (1_806_195_600..<1_824_944_400).contains($0) ? 7200 : 3600 }
+    fileprivate static let berlin = CivilZone(name: "") { (1_806_195_600..<1_824_944_400).contains($0) ? 7200 : 3600 }
     /// Clocks go from 00:00 to 01:00 on 2027-03-14.
-    fileprivate static let havana = CivilZone { $0 < 1_805_000_400 ? -18_000 : -14_400 }
+    fileprivate static let havana = CivilZone(name: "") { $0 < 1_805_000_400 ? -18_000 : -14_400 }
 }
 
-@Suite struct `A written time` {
+extension TimeArgument {
+    /// Typed on 2026-12-19 at 23:30 UTC.
+    fileprivate init(_ text: String, in zone: CivilZone) throws(InvalidTime) {
+        try self.init(text, at: Timestamp(unixNanoseconds: 1_797_723_000_000_000_000), in: zone)
+    }
+}
+
+@Suite struct `A typed time` {
     @Test(arguments: [
         ("2026-12-19", "2026-12-18 23:00"), ("2026-12-19 22:00", "2026-12-19 21:00"),
         ("2027-7-1T22:00:00", "2027-07-01 20:00"), ("2028-02-29", "2028-02-28 23:00"),
         ("1969-12-31", "1969-12-30 23:00"), ("2026-12-19T22:00:00Z", "2026-12-19 22:00"),
         ("2027-10-31 02:30", "2027-10-31 00:30"), ("2027-03-28 03:00", "2027-03-28 01:00"),
+        ("2026-12-19T22:00:00-05:00", "2026-12-20 03:00"), ("2027-07-01 22:00:00 CEST", "2027-07-01 20:00"),
+        ("03.04.2027 6:00", "2027-04-03 04:00"), ("12/24/2026 6pm", "2026-12-24 17:00"), ("now", "2026-12-19 23:30"),
+        ("today", "2026-12-19 23:00"), ("yesterday 22:00", "2026-12-19 21:00"),
     ]) func `with a date is the first instant at which local clocks show it`(text: String, instant: String) throws {
-        #expect(try WrittenTime(text, in: .berlin) == .instant(utc(instant)))
+        #expect(try TimeArgument(text, in: .berlin) == .instant(utc(instant)))
     }
 
     @Test func `without a time of day is the beginning of the day, also if clocks skip midnight`() throws {
-        #expect(try WrittenTime("2027-03-14", in: .havana) == .instant(utc("2027-03-14 05:00")))
+        #expect(try TimeArgument("2027-03-14", in: .havana) == .instant(utc("2027-03-14 05:00")))
     }
 
     @Test(arguments: [
         ("2027-02-31", InvalidTime.noSuchDay), ("2027-02-29 10:00", .noSuchDay), ("2027-13-01", .noSuchDay),
-        ("2027-04-00", .noSuchDay), ("2027-02-31T00:00:00Z", .noSuchDay), ("2027-2147483647-1", .noSuchDay),
+        ("2027-04-00", .noSuchDay), ("2027-02-31T00:00:00Z", .noSuchDay), ("2027-2147483647-1", .unknownNotation),
         ("25:00", .noSuchTimeOfDay), ("24:00", .noSuchTimeOfDay), ("2027-01-01 10:60", .noSuchTimeOfDay),
         ("+1:+2", .unknownNotation), ("2027--01-01", .unknownNotation), ("2027-+1-+1", .unknownNotation),
-        ("", .unknownNotation), ("Z", .unknownNotation), ("26-12-19", .unknownNotation), ("6:00", .unknownNotation),
+        ("", .unknownNotation), ("Z", .unknownNotation), ("26-12-19", .ambiguousDate), ("03/04/2027", .ambiguousDate),
         ("0s", .unknownNotation), ("99999999999d", .unknownNotation), ("99999999999-01-01", .unknownNotation),
         ("2027-01-01 noon", .unknownNotation), ("2027-01-01T10:00:00.xZ", .unknownNotation),
     ]) func `that is impossible is refused with the cause`(text: String, cause: InvalidTime) {
-        #expect(throws: cause) { try WrittenTime(text, in: .berlin) }
+        #expect(throws: cause) { try TimeArgument(text, in: .berlin) }
     }
 
     @Test func `that clocks skip is refused with the day`() throws {
-        let (time, night) = (try WrittenTime("02:30", in: .berlin), try utc("2027-03-27 23:30"))
+        let (time, night) = (try TimeArgument("02:30", in: .berlin), try utc("2027-03-27 23:30"))
         let errors = [
-            #expect(throws: InvalidTime.self) { try WrittenTime("2027-03-28 02:30", in: .berlin) },
+            #expect(throws: InvalidTime.self) { try TimeArgument("2027-03-28 02:30", in: .berlin) },
             #expect(throws: InvalidTime.self) { try time.after(night, at: night, in: .berlin) },
             #expect(throws: InvalidTime.self) { try time.before(utc("2027-03-28 01:00"), in: .berlin) },
         ]
@@ -58,18 +69,21 @@ extension CivilZone {
 
     @Test(arguments: [
         ("22:00", "2026-12-19 12:00", "2026-12-18 21:00", "2026-12-19 21:00"),
+        ("6:00", "2026-12-19 12:00", "2026-12-19 05:00", "2026-12-20 05:00"),
+        ("6:00 UTC", "2026-12-19 12:00", "2026-12-19 06:00", "2026-12-20 06:00"),
         ("13:00", "2026-12-19 12:00", "2026-12-19 12:00", "2026-12-20 12:00"),
         ("00:15", "2026-12-31 23:30", "2026-12-31 23:15", "2027-01-01 23:15"),
         ("06:00", "2027-03-27 12:00", "2027-03-27 05:00", "2027-03-28 04:00"),
         ("02:30", "2027-10-31 01:00", "2027-10-31 00:30", "2027-10-31 01:30"),
     ]) func `of day is the nearest one before or after`(text: String, now: String, last: String, next: String) throws {
-        let (time, now) = (try WrittenTime(text, in: .berlin), try utc(now))
+        let (time, now) = (try TimeArgument(text, in: .berlin), try utc(now))
         #expect(try time.before(now, in: .berlin) == utc(last))
         #expect(try time.after(now, at: now, in: .berlin) == utc(next))
     }
 
-    @Test func `that is a duration counts back from now`() throws {
-        let (time, now) = (try WrittenTime("2h", in: .berlin), try utc("2026-12-19 12:00"))
+    @Test(arguments: ["2h", "1h60m", "2 hours ago"]) func `that is a duration counts back from now`(text: String) throws
+    {
+        let (time, now) = (try TimeArgument(text, in: .berlin), try utc("2026-12-19 12:00"))
         #expect(try time.before(now, in: .berlin) == utc("2026-12-19 10:00"))
         #expect(try time.after(.earliest, at: now, in: .berlin) == utc("2026-12-19 10:00"))
     }
@@ -77,11 +91,11 @@ extension CivilZone {
     @Test func `beyond the range of timestamps is the end of that range`() throws {
         for zone in [CivilZone.utc, .local, .berlin, .havana] {
             for text in ["2300-01-01", "9999-12-31 23:59:59", "9999-12-31T23:59:59.999Z"] {
-                #expect(try WrittenTime(text, in: zone) == .instant(.latest))
+                #expect(try TimeArgument(text, in: zone) == .instant(.latest))
             }
-            #expect(try WrittenTime("0000-01-01", in: zone) == .instant(.earliest))
-            #expect(try WrittenTime("06:00", in: zone).after(.latest, at: .latest, in: zone) == .latest)
-            #expect(try WrittenTime("06:00", in: zone).before(.earliest, in: zone) == .earliest)
+            #expect(try TimeArgument("0000-01-01", in: zone) == .instant(.earliest))
+            #expect(try TimeArgument("06:00", in: zone).after(.latest, at: .latest, in: zone) == .latest)
+            #expect(try TimeArgument("06:00", in: zone).before(.earliest, in: zone) == .earliest)
         }
     }
 }
