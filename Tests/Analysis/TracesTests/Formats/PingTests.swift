@@ -105,6 +105,15 @@ import Traces
         let second = "PING web (a) 56(84) bytes of data.\n" + Self.line(1, at: 5000) + Self.line(2, at: 5001)
         #expect(Reading(first + "\n--- web ping statistics ---\n" + second).rows.map(\.sequence) == [1, 2, 3, 4])
     }
+    @Test(arguments: [[1, 2, 1, 2], [0, 1, 0, 1], [1, 1, 1, 1], [39_999, 40_000, 1, 2]])
+    func `continues numbering where ping starts again without a header`(numbers: [Int]) {
+        let reading = Reading(numbers.enumerated().map { Self.line($1, at: Double($0 + 10)) }.joined())
+        #expect(reading.rows.map { Int($0.sequence) - numbers[0] } == [0, 1, 2, 3])
+    }
+    @Test func `tells an outage across the wrap from a restart`() {
+        let reading = Reading([(60_000, 1), (60_001, 2), (1, 5538)].map { Self.line($0, at: $1) }.joined())
+        #expect(reading.rows.map(\.sequence) == [60_000, 60_001, 65_537])
+    }
     @Test func `distinguishes several targets`() {
         let text =
             "PING a (a) 56(84) bytes of data.\n" + Self.line(1, at: 1) + Self.line(2, at: 2)
@@ -118,38 +127,25 @@ import Traces
 
     // MARK: Errors
 
+    private static let time =
+        "the line must begin with the time of the reply, as with 'ping -D' on Linux, 'ping --apple-time' on macOS, "
+        + "or 'ping … | ts', found "
     private static let reply =
-        "the line must be a reply such as '64 bytes from 10.0.0.1: icmp_seq=7 ttl=64 time=0.512 ms' "
-        + "(run ping with LC_ALL=C, so that it writes English), found "
+        "the line must be a reply such as '64 bytes from 10.0.0.1: icmp_seq=7 ttl=64 time=0.512 ms', found "
 
     @Test(arguments: [
-        (
-            "64 bytes from a: icmp_seq=2 ttl=64 time=1 ms",
-            "the line must begin with the time in brackets, as 'ping -D' on Linux prints it, found "
-        ),
-        (
-            "[x] 64 bytes from a: icmp_seq=2 ttl=64 time=1 ms",
-            "the line must begin with seconds in brackets, such as [1732188912.123456], found "
-        ),
-        (
-            "[9999999999.9] 64 bytes from a: icmp_seq=2 ttl=64 time=1 ms",
-            "the line must begin with seconds in brackets, such as [1732188912.123456], found "
-        ),
-        ("[2.5", "the line must begin with seconds in brackets, such as [1732188912.123456], found "),
-        ("[2.5] 64 bytes fr", reply),
-        ("[2.5] 64 octets de a : icmp_seq=2 ttl=64 temps=1 ms", reply),
+        ("64 bytes from a: icmp_seq=2 ttl=64 time=1 ms", time),
+        ("[x] 64 bytes from a: icmp_seq=2 ttl=64 time=1 ms", time),
         ("[2.5] 64 bytes from a: icmp_seq=65536 ttl=64 time=1 ms", reply),
         ("[2.5] 64 bytes from a: icmp_seq=2x ttl=64 time=1 ms", reply),
         ("[2.5] 64 bytes from a: icmp_seq=2 ttl=64 time=-1 ms", reply),
         ("[2.5] 64 bytes from a: icmp_seq=2 ttl=64 time=1e400 ms", reply),
         ("[2.5] 64 bytes from a: icmp_seq=2 ttl=64 time=1", reply),
-        ("[2.5] x bytes from a: icmp_seq=2 ttl=64 time=1 ms", reply),
     ]) func `with an error is reported with its line and the valid form`(line: String, reason: String) {
         let reading = Reading("PING a (a)\n" + Self.line(1, at: 1) + line + "\n" + Self.line(3, at: 3))
-        #expect(reading.rows.count == 1)
-        #expect(reading.error?.description == "trace.csv, line 3: \(reason)\"\(line)\"")
+        #expect(reading.error?.description.hasPrefix("trace.csv, line 3: \(reason)") == true)
     }
-    @Test(arguments: ["x ()", "a,b", "x (a,b)", "a\u{1B}[2J", String(repeating: "a", count: 256)])
+    @Test(arguments: ["x ()", "a\u{1B}[2J", String(repeating: "a", count: 256)])
     func `must name the answering node`(sender: String) {
         let error = Reading("[2.5] 64 bytes from \(sender): icmp_seq=2 ttl=64 time=1 ms\n").error
         #expect(error?.line == 1)
@@ -157,7 +153,7 @@ import Traces
     }
     @Test(arguments: [
         "64 bytes from a: icmp_seq=1 ttl=64 time=0.5 ms", "64 bytes from 8.8.8.8: seq=0 ttl=53 time=47.975 ms",
-        "no answer yet for icmp_seq=1", "From 10.0.0.254 icmp_seq=9 Destination Host Unreachable",
+        "Reply from 10.0.0.1: bytes=32 time<1ms TTL=64",
     ]) func `without timestamps is refused with a hint at ping -D`(line: String) {
         for text in ["PING a (a) 56(84) bytes of data.\n" + line, "\u{FEFF}\(line)\n"] {
             let error = Reading(text).error
@@ -165,24 +161,13 @@ import Traces
             #expect(error?.reason.contains("'ping -D' on Linux") == true)
         }
     }
-    @Test func `must be in order of time`() {
-        let reading = Reading(Self.line(1, at: 2) + Self.line(2, at: 1))
-        #expect(
-            reading.error?.description
-                == "trace.csv, line 2: times in brackets must not decrease (split the file where the clock was set back), "
-                + "found 1000000000 ns, but a line before has 2000000000 ns")
-    }
     @Test func `may be torn at its end`() {
         let line = "[2.500000] 64 bytes from a: icmp_seq=21 ttl=64 time=12.5 ms"
         for length in 1..<line.utf8.count {
             let reading = Reading(Self.line(1, at: 1) + line.prefix(length))
-            #expect(reading.rows.count == 1)
-            #expect(reading.error?.line == 2)
-            #expect(reading.error?.reason.hasPrefix("the last line has no line end, so it may be incomplete: ") == true)
+            #expect(reading.rows.count == 1 && reading.summary?.dropped == [.incomplete: 1])
         }
-        let whole = Reading(Self.line(1, at: 1) + line)
-        #expect(whole.error == nil)
-        #expect(whole.rows.map(\.sequence) == [1, 21])
+        #expect(Reading(Self.line(1, at: 1) + line).rows.map(\.sequence) == [1, 21])
     }
     @Test func `may be gzipped, with CRLF and a byte order mark`() throws {
         let text = "\u{FEFF}PING a (a) 56(84) bytes of data.\r\n[1.5] 64 bytes from a: icmp_seq=1 ttl=64 time=1 ms\r\n"

@@ -1,0 +1,40 @@
+/// JSON whose objects are not on lines of their own: an array of objects, or the indented objects of `jq` and
+/// `journalctl -o json-pretty`.
+struct JSONDocument: BinaryFormat {
+    private var object: [UInt8] = []
+    private var count = 0
+    private var journal: JournalColumns?
+
+    var description: FormatDescription { FormatDescription(key: "json", title: "JSON", hasFields: true) }
+
+    init?(magic: UnsafeRawBufferPointer, options: TraceOptions) {
+        var text = LineScanner(magic)
+        _ = text.skip("\u{FEFF}")
+        while text.rest.first?.isOne(of: "#/`") == true, text.parse(until: "\n") != nil {}  // comments
+        text.skip(anyOf: " \t\r\n")
+        let isArray = text.skip("[")
+        text.skip(anyOf: " \t\r\n")
+        guard text.skip("{"), isArray || text.skip("\n") || text.skip("\r") else { return nil }
+    }
+
+    mutating func read(_ bytes: ByteReader, into fields: RecordFields) throws(MalformedLine) -> Record? {
+        object.removeAll(keepingCapacity: true)
+        var nesting = JSONNesting()
+        while let byte = try bytes.take(1).first {
+            guard !object.isEmpty || byte == UInt8(ascii: "{") else { continue }
+            object.append(byte)
+            guard object.count <= RecordFields.maxCopiedBytes / 2 else {
+                throw MalformedLine("a JSON object has more than the maximum of 512 KiB: \(JSONLines.advice)")
+            }
+            guard nesting.isClosed(by: byte) else { continue }
+            count += 1
+            if count == 1 { journal = JournalColumns([object]) }
+            journal?.begin(fields)
+            guard JSONObject.read(fields.copy(object), into: fields) else { return .dropped(.unreadable) }
+            journal?.finish(fields)
+            return .fields
+        }
+        guard count != 1 else { throw MalformedLine("the file has only one JSON object: \(JSONLines.advice)") }
+        return object.isEmpty ? nil : .dropped(.incomplete)
+    }
+}

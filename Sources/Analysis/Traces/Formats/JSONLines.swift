@@ -1,0 +1,94 @@
+/// One JSON object on each line, as from `journalctl -o json`, Docker, or a structured log.
+struct JSONLines: LineFormat {
+    private var journal: JournalColumns?
+
+    var description: FormatDescription { FormatDescription(key: "json_lines", title: "JSON Lines", hasFields: true) }
+
+    static let advice = "write one object for each arrival on a line of its own, for example with jq -c '.items[]' FILE"
+
+    init?(head: TraceHead, options: TraceOptions) throws(MalformedLine) {
+        let fields = RecordFields()
+        let lines = head.meanings { line in
+            fields.clear()
+            let text = Self.stripped(line)
+            let opens = text.starts(with: "{") || text.spells("[") || text.starts(with: "[{")
+            let isList = text.starts(with: "[") && text.last == UInt8(ascii: "]") && text.has(",")
+            return (
+                isObject: JSONObject.read(text, into: fields), opens: opens, hasList: isList || opens && text.has("[")
+            )
+        }
+        let count = lines.count(where: \.isObject)
+        if lines.count == 1 ? lines[0].hasList : lines.first?.opens == true && count * 2 < lines.count {
+            throw MalformedLine("the file is JSON, but not JSON Lines: \(Self.advice)")
+        }
+        guard count > 0, count * 2 >= lines.count else { return nil }
+        journal = JournalColumns(head.lines)
+    }
+
+    /// `journalctl -o json-seq` puts a record separator before each object.
+    static func stripped(_ line: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer { line.stripped(of: " \t\u{1E}") }
+
+    func read(_ line: Line, into fields: RecordFields) -> Record {
+        let text = Self.stripped(line.bytes)
+        guard text.starts(with: "{") else { return text.stripped(of: "[],").isRemark ? .nothing : .dropped(.otherKind) }
+        journal?.begin(fields)
+        guard JSONObject.read(text, into: fields) else {
+            return .dropped(line.ending == .endOfFile ? .incomplete : .unreadable)
+        }
+        journal?.finish(fields)
+        return .fields
+    }
+}
+
+/// What the fields of systemd's journal mean.
+///
+/// The node is the first of host, unit, program, and message that has several values, all of which repeat.
+///
+/// Source: systemd.journal-fields(7).
+struct JournalColumns {
+    private let node: String
+
+    private static let time = "__REALTIME_TIMESTAMP"
+    /// They number the entries of the whole journal, or use other clocks.
+    private static let misleading = [
+        "__SEQNUM", "__MONOTONIC_TIMESTAMP", "_SOURCE_REALTIME_TIMESTAMP", "_SOURCE_MONOTONIC_TIMESTAMP",
+        "_SOURCE_BOOTTIME_TIMESTAMP",
+    ]
+
+    /// - Parameter objects: The first ones of a file.
+    /// - Returns: Nil if they are no entries of the journal.
+    init?(_ objects: [[UInt8]]) {
+        let (fields, names) = (
+            RecordFields(), [Self.time, "_HOSTNAME", "_SYSTEMD_UNIT", "SYSLOG_IDENTIFIER", "MESSAGE"]
+        )
+        Self.add(names, to: fields)
+        let rows: [[[UInt8]]] = objects.compactMap { object in
+            object.withUnsafeBytes {
+                fields.clear()
+                let isEntry = JSONObject.read(JSONLines.stripped($0), into: fields) && !fields[0].isEmpty
+                return isEntry ? names.indices.map { Array(fields[$0]) } : nil
+            }
+        }
+        guard !rows.isEmpty else { return nil }
+        let column = names.indices.dropFirst().first { column in
+            let values = Set(rows.map { $0[column] }).subtracting([[]])
+            return values.count > 1 && (column == 1 || values.count * 3 <= rows.count)
+        }
+        node = names[column ?? 1]
+    }
+
+    private static func add(_ names: [String], to fields: RecordFields) {
+        for var name in names { name.withUTF8 { _ = fields.column(named: UnsafeRawBufferPointer($0)) } }
+    }
+
+    /// Before an entry is read.
+    func begin(_ fields: RecordFields) {
+        guard fields.names.isEmpty else { return }
+        Self.add([Self.time, node] + Self.misleading, to: fields)
+        fields.assign(.time, to: 0, unit: .microseconds)
+        fields.assign(.node, to: 1)
+    }
+
+    /// After it was read.
+    func finish(_ fields: RecordFields) { for index in Self.misleading.indices { fields[2 + index] = .empty } }
+}

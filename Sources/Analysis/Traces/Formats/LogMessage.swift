@@ -1,0 +1,158 @@
+/// Divides the message of a log into columns.
+///
+/// The words after the time are the columns `2`, `3`, and so on. A pair (`node=a`, `node 7`), or a member of a JSON object, is the
+/// column of its key. The column `result` says whether the message reports a failure. Its level is no column.
+struct LogMessage {
+    /// Empty if lines have no time of their own, and only pairs.
+    private var columns: [String] = []
+    /// Whether each connection has a new port, so that only addresses repeat.
+    private var dropsPorts = false
+
+    private static let maxWords = 15
+    private static let keys: [StaticString] = ["NODE", "HOST", "DEVICE", "SENSOR", "CLIENT", "PEER", "ID", "SEQ"]
+    private static let failures: [StaticString] = [
+        "FAIL", "FAILED", "FAILURE", "TIMEOUT", "TIMED", "UNREACHABLE", "DOWN", "OFFLINE", "LOST", "MISSED", "REFUSED",
+    ]
+    /// They report a failure after `no` or `not`.
+    private static let answers: [StaticString] = [
+        "ANSWER", "REPLY", "RESPONSE", "HEARTBEAT", "RESPONDING", "REACHABLE", "RECEIVED", "OK",
+    ]
+
+    init() {}
+
+    /// - Parameter messages: The first ones of a file.
+    init(after messages: [[UInt8]]) {
+        let words = messages.map { $0.split(whereSeparator: \.isPadding) }
+        let hasTopics = words.allSatisfy {
+            $0.first?.contains(UInt8(ascii: "/")) == true && $0.first?.contains(0x3A) == false
+        }
+        let count = min(words.map(\.count).max() ?? 0, Self.maxWords)
+        columns = ["time"] + (0..<count).map { $0 == 0 && hasTopics ? "topic" : "\($0 + 2)" }
+        let sockets = words.joined().filter { $0.withUnsafeBytes { Self.address(of: Self.bare($0)) != nil } }
+        dropsPorts = Set(sockets).count * 3 > sockets.count
+    }
+
+    /// Before a line is read.
+    func begin(_ fields: RecordFields) {
+        guard fields.names.isEmpty else { return }
+        if !columns.isEmpty { fields.begin(with: columns) }
+        fields.addColumn("result")
+    }
+
+    func read(_ message: UnsafeRawBufferPointer, isFailure: Bool, into fields: RecordFields) {
+        var (text, position, isFailure) = (LineScanner(message), 0, isFailure)
+        var before = UnsafeRawBufferPointer.empty
+        defer { fields[columns.count] = (isFailure ? "failed" : "ok" as StaticString).bytes }
+        while true {
+            text.skip(anyOf: " \t")
+            if text.rest.isEmpty { return }
+            if text.rest.starts(with: "{") {
+                _ = JSONObject.read(text.rest, into: fields)
+                return
+            }
+            position += 1
+            if let (key, value) = text.parsePair() {
+                let isLevel = key.spells("level") || key.spells("lvl")
+                if isLevel ? LogLevel(value, ignoringCase: true) == .error : value.isAny(of: Self.failures) {
+                    isFailure = true
+                }
+                if !isLevel, let column = fields.column(named: key) { fields[column] = value }
+                continue
+            }
+            var word = Self.bare(text.parse(upTo: " \t"))
+            defer { before = word }
+            if position <= 4, let level = LogLevel(word) {
+                if level == .error { isFailure = true }
+                continue
+            }
+            if Self.isFailure(word, after: before, followedBy: text.rest) { isFailure = true }
+            if dropsPorts { word = Self.address(of: word) ?? word }
+            if position < columns.count { fields[position] = word }
+            if before.isAny(of: Self.keys), word.contains(where: \.isDecimalDigit),
+                let column = fields.column(named: before)
+            {
+                fields[column] = word
+            }
+        }
+    }
+
+    /// `timeout 5s` and `0 lost` report none.
+    private static func isFailure(
+        _ word: UnsafeRawBufferPointer, after before: UnsafeRawBufferPointer, followedBy rest: UnsafeRawBufferPointer
+    ) -> Bool {
+        if before.isIgnoringCase("NO") || before.isIgnoringCase("NOT") { return word.isAny(of: answers) }
+        guard word.isAny(of: failures), !before.spells("0"), !before.spells("0%") else { return false }
+        var rest = LineScanner(rest)
+        return rest.parseWord().map { !$0[0].isDecimalDigit || $0.count { $0 == UInt8(ascii: ".") } > 1 } ?? true
+    }
+
+    /// Without the signs around a word, and without the process id of `sshd[812]:`.
+    static func bare(_ word: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        var text = word
+        while let last = text.last, last.isOne(of: ":,;.!") { text = text.part(..<(text.count - 1)) }
+        if text.last == UInt8(ascii: "]"), let open = text.lastIndex(of: UInt8(ascii: "[")), open > 0,
+            wholeNumber(text.part((open + 1)..<(text.count - 1))) != nil
+        {
+            return text.part(..<open)
+        }
+        let bare = text.stripped(of: "[]()<>\"'|")
+        return bare.spells("-") ? .empty : bare
+    }
+
+    /// The address of `192.0.2.1:5000`, or of tcpdump's `192.0.2.1.5000`.
+    private static func address(of socket: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
+        var text = LineScanner(socket)
+        for _ in 0..<3 { guard !text.parseDigits().isEmpty, text.skip(".") else { return nil } }
+        guard !text.parseDigits().isEmpty else { return nil }
+        let address = socket.part(..<(socket.count - text.rest.count))
+        return (text.skip(":") || text.skip(".")) && wholeNumber(text.rest) != nil ? address : nil
+    }
+}
+
+enum LogLevel {
+    case ordinary, error
+
+    private static let errors: [StaticString] = ["ERROR", "ERR", "CRITICAL", "CRIT", "FATAL", "SEVERE"]
+    private static let others: [StaticString] = [
+        "INFO", "INF", "DEBUG", "DBG", "TRACE", "NOTICE", "WARN", "WARNING", "WRN",
+    ]
+
+    init?(_ word: UnsafeRawBufferPointer, ignoringCase: Bool = false) {
+        guard ignoringCase || word.last.map({ $0 <= UInt8(ascii: "Z") }) == true else { return nil }
+        guard word.isAny(of: Self.errors) || word.isAny(of: Self.others) else { return nil }
+        self = word.isAny(of: Self.errors) ? .error : .ordinary
+    }
+
+    /// Removes the level with which a text begins, if it does.
+    init?(skippedIn text: inout UnsafeRawBufferPointer) {
+        var rest = LineScanner(text)
+        guard text.first?.isDecimalDigit == false, let word = rest.parseWord() else { return nil }
+        self.init(LogMessage.bare(word))
+        text = rest.rest
+    }
+}
+
+extension LineScanner {
+    /// `key=value` or `key="a value"`; nil for another word.
+    mutating func parsePair() -> (key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer)? {
+        var text = self
+        let key = text.parse(upTo: " \t=,;/?\"")
+        guard !key.isEmpty, text.skip("=") else { return nil }
+        let value = text.parseQuoted() ?? text.parse(upTo: " \t").stripped(of: ",;')]")
+        self = text
+        return (key.stripped(of: "(["), value)
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    /// - Parameter word: In capitals.
+    fileprivate func isIgnoringCase(_ word: StaticString) -> Bool {
+        count == word.utf8CodeUnitCount && indices.allSatisfy { self[$0] & 0xDF == word.utf8Start[$0] }
+    }
+
+    fileprivate func isAny(of words: [StaticString]) -> Bool { words.contains(where: isIgnoringCase) }
+}
+
+extension StaticString {
+    fileprivate var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: utf8Start, count: utf8CodeUnitCount) }
+}
