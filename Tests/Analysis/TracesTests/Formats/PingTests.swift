@@ -80,8 +80,8 @@ import Traces
         #expect(pings([65534, 65535, 0, 1]).rows.map(\.sequence) == [65534, 65535, 65536, 65537])
         // A late reply from before the wrap.
         #expect(pings([65534, 0, 65535, 1]).rows.map(\.sequence) == [65534, 65536, 65535, 65537])
-        let long = pings((1...70_000).map { $0 % 65536 })
-        #expect(long.rows.map(\.sequence) == Array(1...70_000))
+        let numbers = Array(stride(from: 1, to: 140_000, by: 200))
+        #expect(pings(numbers.map { $0 % 65536 }).rows.map { Int($0.sequence) } == numbers)
     }
     @Test func `continues numbering after an outage of more than 32,768 requests`() {
         // At one request per second, 40,000 unanswered requests take 11 hours. The number alone would look late.
