@@ -12,12 +12,14 @@ package enum Soak: String, CaseIterable, Sendable {
     case faults  // simulates random mixtures of all faults: the same 2,000 each time, or 20,000 new ones
     case fleet  // kills, cuts, and stops etcd and three detectors that share 300 nodes, or 10,000 in ten rounds
     case frames  // sends mutated frames to all ports: 100,000 or ten million
+    case fuzz  // gives each parser mutated inputs: 200, or ten million that coverage guides (see tools/fuzz)
     case gossip  // stops and kills agents: 6, or 60 beside those of Serf; simulates 30, or 1,000 and 10,000
     case groups  // freezes 20 groups of nodes that beat at very different intervals
     case handshakes  // attacks each port with valid and invalid keys, 2,000 or 100,000 times; in full also their cost
     case hooks  // stops and kills a watcher that runs commands for 60 or 1,000 suspicions: 10 or 100 times each
     case jeromq  // watches a node that uses JeroMQ, beside a subscriber that does: for 10 s, or five minutes with a cut
     case kills  // kills a detector with persistent state again and again, in the middle of its work: 3 or 50 times
+    case leaders  // kills, freezes, and cuts off leaders and detectors, and restores etcd: in one round, or in 40
     case metrics  // lets Prometheus and hostile clients use HTTP; in full also with a stall, and with 100,000 nodes
     case names  // watches 5,000 nodes whose names are ever new for 30 minutes, or 300 for 15 s
     case packages  // installs, runs, upgrades, and purges the Debian packages: in an empty folder, or in a new system

@@ -41,6 +41,16 @@ extension SystemTests.Soaks {
         try await runScript(of: .fleet, part: part)
     }
 
+    @Test(
+        Soak.leaders.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython),
+        .enabled(
+            if: ["/usr/bin/etcd", "/usr/bin/etcdctl"].allSatisfy(FileManager.default.fileExists),
+            "needs etcd: run tools/setup --all-tests"),
+        arguments: ["endings", "readers", "lives"])
+    func `jobs end with their leaders, and readers outlast a restore of etcd`(part: String) async throws {
+        try await runScript(of: .leaders, part: part)
+    }
+
     private func runScript(of soak: Soak, part: String = "") async throws {
         try await TestBed.run { bed in
             let script = try bed.python(
