@@ -17,8 +17,10 @@ struct EndedNodes: Sendable {
             next = (next + 1) % Self.capacity
         }
     }
-    /// Whether a counter says nothing new of a node that was forgotten.
-    func covers(_ key: NodeKey, _ counter: HeartbeatCounter) -> Bool {
-        counters.isEmpty ? false : counters[key].map { counter <= $0 } ?? false
+    subscript(key: NodeKey) -> HeartbeatCounter? { counters.isEmpty ? nil : counters[key] }
+
+    /// The oldest first.
+    var entries: [GossipMessage.Entry] {
+        (order[next...] + order[..<next]).compactMap { key in counters[key].map { .init(key: key, counter: $0) } }
     }
 }

@@ -16,23 +16,47 @@ extension GossipAgent {
     /// Maximum number of other agents that an answer names to one that joins.
     private static var referrals: Int { 2 }
 
-    mutating func exchange(at now: Instant, into effects: inout GossipEffects) {
+    mutating func exchange(isCounterNew: Bool, at now: Instant, into effects: inout GossipEffects) {
         changes.drop(olderThan: configuration.round, at: Tick(now))
+        let usesDigests = roster.isSettled(at: now) && canUseDigests
+        let rest = usesDigests ? rest(at: now) : 0
+        let slots = schedule.pushed(resting: rest, at: now)
         if let peer = randomPeer(at: now) {
-            push(to: .node(peer), at: now, into: &effects)
-            guard Int.random(in: 0..<Self.exchangesPerReunion, using: &random) == 0 else { return }
+            let kind: Push = usesDigests && roster.readers.contains(peer) ? .digest : .counters
+            if rest == 0 || isCounterNew { push(kind, to: .node(peer), at: now, into: &effects) }
+            guard Int.random(in: 0..<Self.exchangesPerReunion, using: &random) < slots else { return }
         }
-        if let peer = lostPeer(at: now) { push(to: peer, at: now, into: &effects) }
+        if let peer = lostPeer(at: now) { push(.reunion, to: peer, at: now, into: &effects) }
+        if nodeCount == 0 { reachability.noteNoPeers() }
     }
 
-    private mutating func push(to peer: GossipEffects.Destination, at now: Instant, into effects: inout GossipEffects) {
+    private enum Push {
+        case digest, counters
+        /// Counters for a peer that may have started again, and know no other agent.
+        case reunion
+    }
+
+    private mutating func push(
+        _ kind: Push, to peer: GossipEffects.Destination, at now: Instant, into effects: inout GossipEffects
+    ) {
         var message = GossipMessage(sender: key)
         message.wantsAnswer = true
         var room = min(budget.available(at: now), GossipMessage.maximumSize) - message.size
-        addMyself(to: &message, at: now, room: &room)
+        if kind == .digest, room > nodeCount {
+            message.digest = digest()
+            room -= nodeCount
+        }
+        if kind == .reunion {
+            addNames(of: [key], to: &message, room: &room)
+        } else if message.digest == nil {
+            addMyself(to: &message, at: now, room: &room)
+        }
         addQuestions(to: &message, at: now, room: &room)
-        addChanges(to: &message, except: nil, room: &room)
-        addOverdue(to: &message, at: now, room: &room)
+        if message.digest == nil {
+            addChanges(to: &message, except: nil, room: &room)
+            addOverdue(to: &message, at: now, room: &room)
+        }
+        reachability.notePush(at: now)
         send(message, to: peer, into: &effects)
     }
 
@@ -40,6 +64,8 @@ extension GossipAgent {
         _ message: GossipMessage, to peer: GossipEffects.Destination, into effects: inout GossipEffects
     ) {
         guard !message.isEmpty else { return }
+        var message = message
+        message.readsDigests = message.digest != nil || canUseDigests
         budget.spend(message.size)
         effects.messages.append(.init(to: peer, message: message))
     }
@@ -90,7 +116,8 @@ extension GossipAgent {
             guard room >= GossipMessage.Entry.size, message.entries.count < GossipMessage.maxEntries else { return }
             let number = Int(change.number)
             // A node that changed twice is in the list twice.
-            guard records[number].changed == change.at, covered?.contains(number) != true else { continue }
+            guard records[number].isKnown, records[number].changed == change.at, covered?.contains(number) != true
+            else { continue }
             message.entries.append(.init(key: directory.key(of: number), counter: records[number].counter))
             room -= GossipMessage.Entry.size
         }
@@ -127,9 +154,7 @@ extension GossipAgent {
         records[number].changed.time(until: Tick(now)) > Self.silentQuarters * interval / 4
     }
 
-    private func isReachable(_ number: Int) -> Bool {
-        records[number].isKnown && !records[number].counter.isGoodbye
-    }
+    func isReachable(_ number: Int) -> Bool { records[number].isMember && directory[number]?.address != me.address }
 
     /// A node that is up as far as the agent knows, or any other one if it finds none.
     mutating func randomPeer(at now: Instant) -> Int? {
@@ -149,7 +174,8 @@ extension GossipAgent {
 
     /// A silent node or a seed.
     private mutating func lostPeer(at now: Instant) -> GossipEffects.Destination? {
-        let seed = configuration.seeds.randomElement(using: &random).map(GossipEffects.Destination.address)
+        var seed = configuration.seeds.randomElement(using: &random).map(GossipEffects.Destination.address)
+        if case .address(let address) = seed, isHeard(at: address, at: now) { seed = nil }
         if seed != nil, nodeCount == 0 || Bool.random(using: &random) { return seed }
         for _ in 0..<16 where !records.isEmpty {
             let number = Int.random(in: records.indices, using: &random)
@@ -157,20 +183,8 @@ extension GossipAgent {
         }
         return seed
     }
-}
 
-/// A set of small numbers.
-struct NumberSet {
-    private var words: [UInt64]
-    init(upTo end: Int) { words = Array(repeating: 0, count: (end + 63) / 64) }
-
-    func contains(_ number: Int) -> Bool {
-        let word = number / 64
-        return word < words.count && words[word] & (1 << UInt64(number % 64)) != 0
-    }
-    mutating func insert(_ number: Int) {
-        let word = number / 64
-        guard word < words.count else { return }
-        words[word] |= 1 << UInt64(number % 64)
+    private func isHeard(at address: String, at now: Instant) -> Bool {
+        records.indices.contains { records[$0].isMember && !isSilent($0, at: now) && directory[$0]?.address == address }
     }
 }

@@ -36,11 +36,12 @@ extension GossipAgent {
     }
 
     /// A peer with an older counter has no say: it did not receive what this agent did.
-    func noteSilences(in message: GossipMessage, into effects: inout GossipEffects) {
+    mutating func noteSilences(in message: GossipMessage, at now: Instant, into effects: inout GossipEffects) {
         guard !message.silences.isEmpty, knownNumber(of: message.sender) != nil else { return }
         for silence in message.silences {
             guard let number = knownNumber(of: silence.entry.key), records[number].counter == silence.entry.counter
             else { continue }
+            if unheard.contains(number) { backdate(number, silence: Int64(silence.milliseconds) * 1_000_000, at: now) }
             effects.answers.append(.init(peer: message.sender, node: number, silence: silence))
         }
     }

@@ -22,6 +22,8 @@ package struct GossipAgent: Sendable {
         package var retention: Int64 = 86_400_000_000_000  // ns
         /// Addresses of agents to join through.
         package var seeds: [String] = []
+        /// False for an agent that speaks only version 1 of the protocol, as those of Phi 0.2.0 do.
+        package var readsDigests = true
         package init() {}
 
         /// The range of `every`: 100 ms to an hour.
@@ -30,6 +32,13 @@ package struct GossipAgent: Sendable {
         /// In this time an agent exchanges counters with `fanout` peers: a quarter of the period, so that a counter reaches all agents
         /// within a period, and the detector's timeouts can be short.
         var round: Int64 { max(1, every / 4) }
+
+        /// Whether digests leave a quarter of `maxBytes` for everything else, even if the agent never rests.
+        package func allowsDigests(among members: Int) -> Bool {
+            let messages = 2 * Double(fanout) * 1e9 / Double(round)  // per second, with answers
+            let bytes = messages * (Double(GossipMessage.headSize + GossipDigest.headSize) + Double(members))
+            return readsDigests && members <= GossipDigest.maxMembers && bytes <= 0.75 * Double(maxBytes)
+        }
     }
 
     /// What the agent knows of one node: 12 bytes, because each agent has this for all others.
@@ -40,6 +49,7 @@ package struct GossipAgent: Sendable {
         var changed = Tick()
 
         var isKnown: Bool { counter.version != 0 }
+        var isMember: Bool { isKnown && !counter.isGoodbye }
     }
     /// A counter became newer.
     struct Change {
@@ -47,7 +57,7 @@ package struct GossipAgent: Sendable {
         var at: Tick
     }
 
-    package let configuration: Configuration
+    package internal(set) var configuration: Configuration
     package let me: GossipPeer
     package internal(set) var directory: GossipDirectory
     package internal(set) var counter: HeartbeatCounter
@@ -58,6 +68,8 @@ package struct GossipAgent: Sendable {
     package internal(set) var nodeCount = 0
     /// The same with those that left.
     var knownCount = 0
+    /// It changes when a member comes, leaves, or starts again.
+    package internal(set) var revision = 0
 
     var key: NodeKey { me.announcement.key }
     var records: [Record] = []
@@ -69,39 +81,36 @@ package struct GossipAgent: Sendable {
     var nameBudget: SendingBudget
     var names: NameDefence
     var random: SplitMix64
-    private let start: Instant
-    /// When another agent last sent something.
-    var lastMessage: Instant
-    /// Civil time in seconds, and when it was read.
-    private var civilTime: (seconds: Int64, at: Instant)
-    private var nextVersion: Instant
-    private var nextExchange: Instant
-    private var nextSurvey: Instant
+    var roster = Roster()
+    var unheard = UnheardMembers()
+    var reachability: Reachability
+    /// Nil until the agent leaves.
+    var farewell: Farewell?
+    /// Unix time in nanoseconds, and when it was read.
+    private var clock: (time: Int64, at: Instant)
+    var schedule: GossipSchedule
     /// Where the next message continues with the counters that did not change lately.
     var turn = 0
     /// The same for questions.
     var questionTurn = 0
-    /// The interval when the counter was last raised.
-    private var formerInterval: Int64
-    private var hasLeft = false
 
     /// - Parameters:
-    ///   - unixTime: The civil time at `now`, in seconds.
+    ///   - civilTime: Unix time at `now`, in nanoseconds.
     ///   - directory: Nodes whose names are known already. The agent requests them nevertheless.
     package init(
         _ configuration: Configuration, as me: GossipPeer, directory: GossipDirectory = GossipDirectory(),
-        unixTime: Int64, at now: Instant, seed: UInt64
+        civilTime: Int64, at now: Instant, seed: UInt64
     ) {
         (self.configuration, self.me, self.directory) = (configuration, me, directory)
-        (start, civilTime, lastMessage) = (now, (unixTime, now), now)
-        counter = HeartbeatCounter(generation: UInt32(clamping: max(1, unixTime)), version: 1)
-        (interval, formerInterval) = (configuration.every, configuration.every)
+        clock = (civilTime, now)
+        reachability = Reachability(at: now)
+        counter = HeartbeatCounter(generation: UInt32(clamping: max(1, civilTime / 1_000_000_000)), version: 1)
+        interval = configuration.every
         budget = SendingBudget(rate: configuration.maxBytes, at: now)
         nameBudget = SendingBudget(rate: configuration.maxBytes / 4, at: now)
         names = NameDefence()
         random = SplitMix64(seed: seed)
-        (nextVersion, nextExchange) = (now + .nanoseconds(interval), now)
-        nextSurvey = now + .nanoseconds(interval)
+        schedule = GossipSchedule(configuration, civilTime: civilTime, at: now, using: &random)
     }
 
     /// Notes a node of the directory that is known from before. Its next counter is an arrival.
@@ -110,6 +119,7 @@ package struct GossipAgent: Sendable {
         growRecords()
         if !records[number].isKnown { (nodeCount, knownCount) = (nodeCount + 1, knownCount + 1) }
         records[number] = Record(counter: counter, changed: Tick(now))
+        roster.order = nil
     }
 
     /// The newest counter of a node that the agent knows.
@@ -117,45 +127,35 @@ package struct GossipAgent: Sendable {
         records.indices.contains(number) && records[number].isKnown ? records[number].counter : nil
     }
 
-    mutating func growRecords() {
+    private mutating func growRecords() {
         guard records.count < directory.end else { return }
         records += Array(repeating: Record(), count: directory.end - records.count)
     }
 
     /// When to call `advance` next.
-    package var nextStep: Instant { hasLeft ? Instant(nanoseconds: .max) : min(nextVersion, nextExchange) }
+    package var nextStep: Instant {
+        hasLeft ? Instant(nanoseconds: .max) : farewell?.nextRound ?? min(schedule.version, schedule.exchange)
+    }
 
     /// Raises the counter, and exchanges counters with a peer, if it is time.
     package mutating func advance(to now: Instant, into effects: inout GossipEffects) {
-        guard !hasLeft else { return }
-        if now >= nextVersion {
+        guard farewell == nil else { return continueFarewell(at: now, into: &effects) }
+        let isCounterNew = now >= schedule.version
+        if isCounterNew {
             raise()
-            // Agents spread over a longer interval. Otherwise all counters would change at its beginning, and exceed the limit on bytes.
-            let gap = interval > formerInterval ? Int64.random(in: formerInterval...interval, using: &random) : interval
-            (nextVersion, formerInterval) = (Self.next(after: nextVersion, every: gap, now: now), interval)
+            schedule.raised(
+                interval: interval, aligns: canUseDigests, civilTime: civilTime(at: now), at: now, using: &random)
+            reportUnheard(at: now, into: &effects)
         }
-        if now >= nextSurvey {
-            survey(at: now)
-            nextSurvey = now + .nanoseconds(5 * configuration.every)
+        if now >= schedule.survey {
+            survey(at: now, into: &effects)
+            schedule.survey = now + .nanoseconds(5 * configuration.every)
         }
-        guard now >= nextExchange else { return }
-        nextExchange = Self.next(
-            after: nextExchange, every: max(1, configuration.round / Int64(max(1, configuration.fanout))), now: now)
-        exchange(at: now, into: &effects)
+        if now >= schedule.exchange { exchange(isCounterNew: isCounterNew, at: now, into: &effects) }
     }
 
-    /// Says goodbye to some peers, which spread it. The agent does nothing more.
-    package mutating func leave(at now: Instant, into effects: inout GossipEffects) {
-        guard !hasLeft else { return }
-        hasLeft = true
-        counter = .goodbye(of: counter.generation)
-        for _ in 0..<(2 * configuration.fanout) {
-            guard let peer = randomPeer(at: now) else { return }
-            var message = GossipMessage(sender: key)
-            message.entries = [.init(key: key, counter: counter)]
-            effects.messages.append(.init(to: .node(peer), message: message))
-        }
-    }
+    /// Why the agent takes no part in its cluster; nil if it does, or if it has no other agent to try.
+    package func isolation(at now: Instant) -> GossipIsolation? { reachability.isolation(at: now) }
 
     /// Counts a message that the caller could not read.
     package mutating func refuse(_ reason: GossipRefusals.Reason) { refusals.count(reason) }
@@ -169,23 +169,16 @@ package struct GossipAgent: Sendable {
         }
     }
 
-    /// The next instant of a schedule. What was missed is left out.
-    private static func next(after instant: Instant, every interval: Int64, now: Instant) -> Instant {
-        let next = instant + .nanoseconds(interval)
-        return next > now ? next : now + .nanoseconds(interval)
-    }
-
+    private func civilTime(at now: Instant) -> Int64 { clock.time.addingSaturated((now - clock.at).nanoseconds) }
     /// The civil time, in seconds.
-    func unixTime(at now: Instant) -> Int64 {
-        civilTime.seconds.addingSaturated((now - civilTime.at).nanoseconds / 1_000_000_000)
-    }
-    /// Notes the civil time, in seconds. A clock may be set only after the agent has started.
-    package mutating func note(unixTime: Int64, at now: Instant) { civilTime = (unixTime, now) }
+    func unixTime(at now: Instant) -> Int64 { civilTime(at: now) / 1_000_000_000 }
+    /// Notes the Unix time, in nanoseconds. A clock may be set only after the agent has started.
+    package mutating func note(civilTime: Int64, at now: Instant) { clock = (civilTime, now) }
 
     /// Whether peers may not know the name and the address of the agent: it is alone or young, or nothing reaches it.
     func announcesItself(at now: Instant) -> Bool {
-        nodeCount == 0 || now - start < .nanoseconds(10 * configuration.every)
-            || now - lastMessage > .nanoseconds(3 * configuration.every)
+        nodeCount == 0 || now - reachability.start < .nanoseconds(10 * configuration.every)
+            || now - reachability.lastMessage > .nanoseconds(3 * configuration.every)
     }
 }
 
@@ -196,49 +189,4 @@ struct Tick: Hashable, Sendable {
     init(_ instant: Instant) { value = UInt32(truncatingIfNeeded: instant.nanoseconds >> 20) }
     /// In nanoseconds.
     func time(until now: Tick) -> Int64 { Int64(now.value &- value) << 20 }
-}
-
-/// What the caller does after a step of an agent.
-package struct GossipEffects: Sendable {
-    package enum Destination: Hashable, Sendable {
-        /// A number in the agent's directory.
-        case node(Int)
-        case address(String)
-    }
-    package struct Envelope: Hashable, Sendable {
-        package var to: Destination
-        package var message: GossipMessage
-    }
-    /// A node's counter became newer.
-    package struct Arrival: Hashable, Sendable {
-        /// In the agent's directory.
-        package var node: Int
-        package var key: NodeKey
-        package var counter: HeartbeatCounter
-    }
-    /// A peer has the same counter of a silent node.
-    package struct Answer: Hashable, Sendable {
-        var peer: NodeKey
-        /// In the agent's directory.
-        var node: Int
-        var silence: GossipMessage.Silence
-    }
-    package var messages: [Envelope] = []
-    /// They precede the arrivals of the same step.
-    package var answers: [Answer] = []
-    package var arrivals: [Arrival] = []
-    package var findings: [GossipFinding] = []
-    package init() {}
-
-    package mutating func removeAll() {
-        messages.removeAll(keepingCapacity: true)
-        answers.removeAll(keepingCapacity: true)
-        arrivals.removeAll(keepingCapacity: true)
-        findings.removeAll(keepingCapacity: true)
-    }
-}
-
-package enum GossipFinding: Hashable, Sendable {
-    /// Another agent is up under the name of this one.
-    case duplicateName(generation: UInt32)
 }

@@ -28,7 +28,7 @@ package struct GossipDirectory: Sendable {
     package var end: Int { peers.count }
     package func number(of key: NodeKey) -> Int? { numbers[key.rawValue] }
     /// - Precondition: The number is in use.
-    func key(of number: Int) -> NodeKey { keys[number] }
+    package func key(of number: Int) -> NodeKey { keys[number] }
     package subscript(number: Int) -> GossipPeer? { peers.indices.contains(number) ? peers[number] : nil }
 
     /// Adds a node, or replaces what was known of it.

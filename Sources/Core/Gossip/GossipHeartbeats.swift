@@ -31,9 +31,16 @@ package struct GossipHeartbeats: Sendable {
     package mutating func heartbeat(for arrival: GossipEffects.Arrival, every interval: Int64) -> Heartbeat {
         if arrival.node >= last.count { last += Array(repeating: Last(), count: arrival.node + 1 - last.count) }
         let (counter, before) = (arrival.counter, last[arrival.node])
-        let isNext = counter.generation == before.generation || counter.isGoodbye
-        last[arrival.node] = Last(
-            generation: counter.generation, sequence: isNext ? before.sequence &+ 1 : counter.version)
+        let sequence =
+            if counter.generation == before.generation {
+                before.sequence &+ 1
+            } else if counter.isGoodbye {
+                // A restored detector may know later versions than the agent saved.
+                arrival.formerVersion &+ UInt32(clamping: SavedMembers.interval.nanoseconds / max(1, interval) + 3)
+            } else {
+                counter.version
+            }
+        last[arrival.node] = Last(generation: counter.generation, sequence: sequence)
         return Heartbeat(
             key: arrival.key, incarnation: arrival.counter.generation, sequence: last[arrival.node].sequence,
             announcedInterval: interval, isLeaving: arrival.counter.isGoodbye)

@@ -2,51 +2,63 @@ import BinaryCoding
 import HeartbeatProtocol
 import PhiAccrual
 
-// Version 1 of the bytes. Numbers are little-endian, lists begin with their count.
+// The bytes of a message. Numbers are little-endian, lists begin with their count.
 //
 //     "PG", version, flags, length and name of the cluster, key of the sender,
 //     entries (key, generation, version), requested keys, new peers (generation, version, key, address, announcement),
 //     keys of questions, silences (key, generation, version, milliseconds)
+//
+// Version 2 has a digest (checksum, marks) after the sender, and leaves the lists out if all are empty. Only messages with a digest use it.
+// In version 1, an agent says that it reads version 2 by requesting a key that no node has. Other agents ignore that.
 
 extension GossipMessage {
     package static let magic: [UInt8] = [UInt8(ascii: "P"), UInt8(ascii: "G")]
-    package static let version: UInt8 = 1
+    private static let versions: ClosedRange<UInt8> = 1...2
+    private static let offerOfDigests = NodeKey(rawValue: 0x3276_5f69_6870_0000)
     /// Maximum size of a message, in bytes.
     package static let maximumSize = 65_536
     package static let maxEntries = 2048
     package static let maxRequests = 256
     static let maxQuestions: UInt8 = 16
     package static let maxAddressSize = 255
+    /// With a cluster's name of ten bytes.
+    static let headSize = 23
     static let requestSize = 8
     private static let wantsAnswer: UInt8 = 1
 
     /// The size of the message in bytes, with a cluster's name of ten bytes.
     package var size: Int {
-        let keys = (requests.count + questions.count) * Self.requestSize
-        return 37 + entries.count * Entry.size + keys + silences.count * Silence.size
+        let head = Self.headSize + (digest.map { GossipDigest.headSize + $0.marks.count } ?? 0)
+        guard digest == nil || !hasNoLists else { return head }
+        let keys = (requests.count + questions.count + (offersDigests ? 1 : 0)) * Self.requestSize
+        return head + 14 + entries.count * Entry.size + keys + silences.count * Silence.size
             + newPeers.reduce(0) { $0 + $1.size }
     }
+
+    private var offersDigests: Bool { readsDigests && digest == nil }
 
     package func encoded(cluster: String) -> [UInt8] {
         var writer = BinaryWriter()
         for byte in Self.magic { writer.write(byte) }
-        writer.write(Self.version)
+        writer.write(digest == nil ? Self.versions.lowerBound : Self.versions.upperBound)
         writer.write(wantsAnswer ? Self.wantsAnswer : 0)
         let name = Array(cluster.utf8.prefix(64))
         writer.write(UInt8(truncatingIfNeeded: name.count))
         for byte in name { writer.write(byte) }
         writer.write(sender.rawValue)
+        if let digest {
+            writer.write(digest.checksum)
+            writer.write(UInt16(clamping: digest.marks.count))
+            if hasNoLists { return writer.bytes + digest.marks }
+            for mark in digest.marks { writer.write(mark) }
+        }
+        let requests = offersDigests ? requests + [Self.offerOfDigests] : requests
         writer.write(UInt32(clamping: entries.count))
         for entry in entries { writer.write(entry) }
         writer.write(UInt32(clamping: requests.count))
         for key in requests { writer.write(key.rawValue) }
         writer.write(UInt32(clamping: newPeers.count))
-        for new in newPeers {
-            new.counter.write(to: &writer)
-            writer.write(new.peer.announcement.key.rawValue)
-            writer.write(new.peer.address)
-            writer.write(bytes: new.peer.announcement.bytes)
-        }
+        for new in newPeers { new.write(to: &writer) }
         writer.write(UInt8(clamping: questions.count))
         for key in questions { writer.write(key.rawValue) }
         writer.write(UInt8(clamping: silences.count))
@@ -62,9 +74,10 @@ extension GossipMessage {
         guard bytes.count <= Self.maximumSize else { throw .tooLong }
         do {
             var reader = BinaryReader(bytes)
-            for byte in Self.magic + [Self.version] {
+            for byte in Self.magic {
                 guard try reader.integer(UInt8.self) == byte else { throw GossipRefusals.Reason.malformed }
             }
+            let version = try reader.integer(in: Self.versions)
             let flags = try reader.integer(in: 0...Self.wantsAnswer)
             let length = try reader.integer(in: UInt8(0)...64)
             var name: [UInt8] = []
@@ -72,11 +85,20 @@ extension GossipMessage {
             guard name.elementsEqual(cluster.utf8) else { throw GossipRefusals.Reason.otherCluster }
             self.init(sender: NodeKey(rawValue: try reader.integer()))
             wantsAnswer = flags == Self.wantsAnswer
+            if version > 1 {
+                digest = try GossipDigest(from: &reader)
+                readsDigests = true
+                if reader.isAtEnd { return }
+            }
             for _ in 0..<(try Self.count(&reader, ofBytes: Entry.size, upTo: Self.maxEntries)) {
                 entries.append(try Entry(from: &reader))
             }
             for _ in 0..<(try Self.count(&reader, ofBytes: Self.requestSize, upTo: Self.maxRequests)) {
                 requests.append(NodeKey(rawValue: try reader.integer()))
+            }
+            if digest == nil, requests.last == Self.offerOfDigests {
+                requests.removeLast()
+                readsDigests = true
             }
             for _ in 0..<(try Self.count(&reader, ofBytes: NewPeer.minSize, upTo: Self.maxEntries)) {
                 newPeers.append(try NewPeer(from: &reader))
@@ -87,7 +109,7 @@ extension GossipMessage {
             for _ in 0..<(try reader.integer(in: 0...Self.maxQuestions)) {
                 silences.append(Silence(entry: try Entry(from: &reader), milliseconds: try reader.integer()))
             }
-            guard reader.isAtEnd else { throw GossipRefusals.Reason.malformed }
+            guard reader.isAtEnd, digest == nil || !hasNoLists else { throw GossipRefusals.Reason.malformed }
         } catch let reason as GossipRefusals.Reason {
             throw reason
         } catch {
@@ -114,15 +136,30 @@ extension GossipMessage.Entry: BinaryCodable {
     }
 }
 
+extension GossipDigest {
+    fileprivate init(from reader: inout BinaryReader) throws(CorruptData) {
+        checksum = try reader.integer()
+        let count = try reader.integer(in: 1...UInt16(Self.maxMembers))
+        marks.reserveCapacity(Int(count))
+        for _ in 0..<count { marks.append(try reader.integer()) }
+    }
+}
+
 extension GossipMessage.Silence {
     static let size = GossipMessage.Entry.size + 4
 }
 
 extension GossipMessage.NewPeer {
-    fileprivate static let minSize = 24
+    static let minSize = 24
     package var size: Int { Self.minSize + peer.address.utf8.count + peer.announcement.bytes.count }
 
-    fileprivate init(from reader: inout BinaryReader) throws {
+    func write(to writer: inout BinaryWriter) {
+        counter.write(to: &writer)
+        writer.write(peer.announcement.key.rawValue)
+        writer.write(peer.address)
+        writer.write(bytes: peer.announcement.bytes)
+    }
+    init(from reader: inout BinaryReader) throws {
         counter = try HeartbeatCounter(from: &reader)
         let key = NodeKey(rawValue: try reader.integer())
         let address = try reader.text()

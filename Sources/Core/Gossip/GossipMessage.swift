@@ -28,6 +28,9 @@ package struct GossipMessage: Hashable, Sendable {
     package var sender: NodeKey
     /// Whether the receiver answers with what it has newer.
     package var wantsAnswer = false
+    /// Whether the sender reads digests. An agent sends one only to a peer that does.
+    package var readsDigests = false
+    package var digest: GossipDigest?
     package var entries: [Entry] = []
     /// Nodes whose names the sender lacks.
     package var requests: [NodeKey] = []
@@ -38,7 +41,8 @@ package struct GossipMessage: Hashable, Sendable {
 
     package init(sender: NodeKey) { self.sender = sender }
 
-    package var isEmpty: Bool {
+    package var isEmpty: Bool { digest == nil && hasNoLists }
+    var hasNoLists: Bool {
         entries.isEmpty && requests.isEmpty && newPeers.isEmpty && questions.isEmpty && silences.isEmpty
     }
 }

@@ -16,6 +16,8 @@ package struct GossipConfiguration: Hashable, Sendable {
     package var join: [Endpoint] = []
     /// How many other agents must agree with a suspicion.
     package var confirmations = 0
+    /// The folder in which the agent keeps its members; nil: none.
+    package var state: String?
     /// The seeds are taken from `join`.
     package var settings = GossipAgent.Configuration()
 

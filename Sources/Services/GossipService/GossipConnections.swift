@@ -11,9 +11,10 @@ struct GossipConnections: ~Copyable {
     /// A class, since a dictionary cannot contain noncopyable values.
     private final class Connection {
         let socket: Socket
-        private let connector: Connector
+        let connector: Connector
         /// Messages for a name that has no connection yet. libzmq would drop them with each address that fails.
         private var waiting: [[UInt8]] = []
+        private var waitingSince = ContinuousClock.now
         let opened = ContinuousClock.now
         var lastUse: UInt64 = 0
         /// The key of the other agent.
@@ -32,10 +33,13 @@ struct GossipConnections: ~Copyable {
             connector = try Connector(of: socket, to: [endpoint], monitoring: .forNames, in: context)
         }
 
+        var isConnecting: Bool { !waiting.isEmpty && .now - waitingSince < .seconds(2) }
+
         /// - Returns: False if the socket's queue is full.
         func send(_ bytes: [UInt8]) throws(ZeroMQError) -> Bool {
             guard connector.hasNames else { return try socket.send(bytes) }
             if waiting.count == Int(GossipConnections.queue) { waiting.removeFirst() }
+            if waiting.isEmpty { waitingSince = .now }
             waiting.append(bytes)
             try advance()
             return true
@@ -53,6 +57,8 @@ struct GossipConnections: ~Copyable {
     private var connections: [String: Connection] = [:]
     private var useCount: UInt64 = 0
     private var nextAdvance = ContinuousClock.now
+    /// Whether any connection was to a name. Those to addresses need no care.
+    private var hasNames = false
 
     init(access: AccessControl, in context: Context) { (self.access, self.context) = (access, context) }
 
@@ -110,6 +116,7 @@ struct GossipConnections: ~Copyable {
             }
             connection = try Connection(to: endpoint, in: context)
             connections[address] = connection
+            if connection.connector.hasNames { hasNames = true }
         }
         connection.lastUse = useCount
         // libzmq gives a connection up after some failed handshakes. The next message opens another.
@@ -120,10 +127,13 @@ struct GossipConnections: ~Copyable {
 
     /// Looks after the connections to names. Call it in every turn: it does its work at most every 20 ms.
     mutating func advance() throws(ZeroMQError) {
-        guard nextAdvance <= .now else { return }
+        guard hasNames, nextAdvance <= .now else { return }
         nextAdvance = .now + .milliseconds(20)
         for connection in connections.values { try connection.advance() }
     }
+
+    /// Whether `advance` should be called soon: a message to a name has not waited for long yet.
+    var hasWaitingMessages: Bool { hasNames && connections.values.contains(where: \.isConnecting) }
 
     /// Gives the last messages half a second to leave after the sockets are closed.
     func lingerOnClose() throws(ZeroMQError) {

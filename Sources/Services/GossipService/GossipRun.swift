@@ -2,7 +2,6 @@ import EventLoop
 import Gossip
 import HeartbeatProtocol
 import HeartbeatPublisher
-import Logging
 import PhiAccrual
 import ReceivingService
 import Roles
@@ -15,41 +14,35 @@ struct GossipRun: ~Copyable {
 
     private var agent: GossipAgent
     private let cluster: String
-    private let confirmations: Int
     private var loop: EventLoop
     private var receiver: ListeningSocket
     private var message = Message()
     private let link: AgentLink
-    /// Maximum number of reports that wait for the detector.
+    /// Maximum number of answers and statuses that wait for the detector.
     private static let maxReports = 10_000
     private var nextStatus = MonotonicClock.now
-    /// When to check that the cluster is large enough for `confirmations`; nil after the warning.
-    private var sizeCheck: Instant?
     private var peers: GossipConnections
     private var sender: HeartbeatSender
     private let progress: SourceProgress
-    /// Interval at which this thread reports that it runs.
-    private static let tick: Duration = .milliseconds(50)
-    private let logger: Logger
+    /// The longest wait while nothing is due, and while a socket needs attention.
+    private static let waits: (idle: Duration, busy: Duration) = (.seconds(1), .milliseconds(20))
+    private var log: AgentLog
     private var effects = GossipEffects()
     private var heartbeats = GossipHeartbeats()
     /// The nodes whose names were published, by their numbers. A number may be given to another node later.
     private var named: [NodeKey?] = []
-    private var interval: Int64
-    private var refusals = RateLimitedLog<GossipRefusals.Reason>()
-    private var unusable = RateLimitedLog<Int32>()
+    /// Nil without a state folder.
+    private let members: MemberFile?
+    private var saved = (revision: -1, at: MonotonicClock.now)
 
     init(
-        agent: GossipAgent, configuration: GossipConfiguration, receiver: consuming ListeningSocket,
-        peers: consuming GossipConnections,
-        sender: consuming HeartbeatSender, progress: SourceProgress, link: AgentLink, logger: Logger, stop: WakeUp
+        agent: GossipAgent, cluster: String, receiver: consuming ListeningSocket, peers: consuming GossipConnections,
+        sender: consuming HeartbeatSender, progress: SourceProgress, link: AgentLink, members: MemberFile?,
+        log: AgentLog, stop: WakeUp
     ) {
-        (self.agent, cluster, self.logger, interval) = (agent, configuration.cluster, logger, agent.interval)
-        (self.progress, self.link, confirmations) = (progress, link, configuration.confirmations)
-        // By then an agent knows all others.
-        sizeCheck = MonotonicClock.now + .nanoseconds(10 * agent.interval)
+        (self.agent, self.cluster, self.log) = (agent, cluster, log)
+        (self.progress, self.link, self.members) = (progress, link, members)
         loop = EventLoop(until: stop)
-        loop.add(receiver.socket)
         self.receiver = receiver
         self.peers = peers
         self.sender = sender
@@ -57,20 +50,63 @@ struct GossipRun: ~Copyable {
 
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
     mutating func run() throws(ZeroMQError) {
+        guard try waitForDetector() else { return }
+        loop.add(receiver.socket)
         while !loop.isStopped {
-            try receive()
-            let now = MonotonicClock.now
-            agent.note(unixTime: WallClock.now / 1_000_000_000, at: now)
-            agent.advance(to: now, into: &effects)
-            try apply(at: now)
-            try peers.advance()
-            renewSocket(at: now)
+            let now = try turn()
             if now >= nextStatus { reportStatus(at: now) }
-            progress.note(until: now)
-            try loop.wait(until: min(agent.nextStep, now + Self.tick))
+            let isBusy = peers.hasWaitingMessages || !receiver.isBound || !link.resets.isEmpty
+            let wakeUp = min(agent.nextStep, now + (isBusy ? Self.waits.busy : Self.waits.idle))
+            // Any message ends the wait, so the thread is behind only if it oversleeps.
+            progress.note(until: wakeUp)
+            try loop.wait(until: wakeUp)
+            progress.note(until: MonotonicClock.now)
         }
+        try leave()
+    }
+
+    /// Heartbeats would be lost before the detector subscribes, and a goodbye comes only once.
+    /// - Returns: False if the agent was stopped first.
+    private mutating func waitForDetector() throws(ZeroMQError) -> Bool {
+        while !loop.isStopped {
+            let now = MonotonicClock.now
+            progress.note(until: now)
+            try sender.update(at: now.nanoseconds)
+            if sender.hasSubscribers { return true }
+            try loop.wait(until: now + Self.waits.busy)
+        }
+        return false
+    }
+
+    private mutating func turn() throws(ZeroMQError) -> Instant {
+        try receive()
+        let now = MonotonicClock.now
+        agent.note(civilTime: WallClock.now, at: now)
+        if !link.forgotten.isEmpty {
+            for key in link.forgotten.drain() {
+                // The detector needs the name again if the node comes back.
+                if let number = agent.directory.number(of: key), number < named.count { named[number] = nil }
+                agent.forget(key, at: now, into: &effects)
+            }
+        }
+        agent.advance(to: now, into: &effects)
+        try apply(at: now)
+        try peers.advance()
+        renewSocket(at: now)
+        return now
+    }
+
+    /// It notes no progress: others stop pushing to this agent, so their silence means nothing any more.
+    private mutating func leave() throws(ZeroMQError) {
+        loop = EventLoop(until: try WakeUp())
+        loop.add(receiver.socket)
         agent.leave(at: MonotonicClock.now, into: &effects)
         try apply(at: MonotonicClock.now)
+        while !agent.hasLeft {
+            try loop.wait(until: min(agent.nextStep, MonotonicClock.now + Self.waits.busy))
+            _ = try turn()
+        }
+        members?.save(agent.saved(at: MonotonicClock.now))
         try peers.lingerOnClose()
     }
 
@@ -95,7 +131,7 @@ struct GossipRun: ~Copyable {
             } catch {
                 agent.refuse(error)
             }
-            if agent.refusals != before { logRefusals(since: before, at: now) }
+            if agent.refusals != before { log.logRefusals(agent.refusals, since: before, at: now) }
             try apply(at: now)
         }
     }
@@ -125,17 +161,24 @@ struct GossipRun: ~Copyable {
                 try peers.send(envelope.message.encoded(cluster: cluster), to: address)
             } catch {
                 if error.isTerminated { throw error }
-                logUnusable(address, error, at: now)
+                log.logUnusable(address, error, at: now)
             }
         }
         for answer in effects.answers.compactMap(heartbeats.peerAnswer) { report(.answer(answer)) }
-        let announces = try sender.hasNewSubscribers(at: now.nanoseconds)
-        for arrival in effects.arrivals { try publish(arrival, announces: announces) }
-        for case .duplicateName(let generation) in effects.findings {
-            report(.duplicate(agent.me.announcement.identity))
-            logger.warning(
-                "another agent is up under the name of this one: give each agent its own --node",
-                metadata: ["node": "\(agent.me.announcement.identity)", "generation": "\(generation)"])
+        if !effects.arrivals.isEmpty {
+            let announces = try sender.hasNewSubscribers(at: now.nanoseconds)
+            for arrival in effects.arrivals { try publish(arrival, announces: announces) }
+        }
+        for finding in effects.findings {
+            switch finding {
+            case .duplicateName(let generation):
+                report(.duplicate(agent.me.announcement.identity))
+                log.logDuplicate(of: agent.me.announcement.identity, generation: generation)
+            // These come once for each member, and must not be dropped.
+            case .expected(let node): link.reports.put(.expected(node))
+            case .expectedNoLonger(let node):
+                link.reports.put(.expectedNoLonger(node))
+            }
         }
         effects.removeAll()
     }
@@ -157,52 +200,9 @@ struct GossipRun: ~Copyable {
 
     private mutating func reportStatus(at now: Instant) {
         nextStatus = now + .seconds(1)
-        let refused = Dictionary(uniqueKeysWithValues: refusals.counts.map { ($0.rawValue, $1) })
-        report(
-            .status(
-                GossipStatus(
-                    cluster: cluster, agents: agent.nodeCount,
-                    configuredIntervalSeconds: agent.configuration.every.seconds,
-                    intervalSeconds: agent.interval.seconds, refused: refused)))
-        logInterval()
-        logSmallCluster(at: now)
-    }
-
-    // MARK: Log
-
-    private mutating func logSmallCluster(at now: Instant) {
-        // One of the others is the suspected one.
-        let (agents, confirmations) = (agent.nodeCount, confirmations)
-        guard let due = sizeCheck, now >= due, agents > 0, agents <= confirmations else { return }
-        sizeCheck = nil
-        logger.warning(
-            "too few agents for --confirm: each suspicion comes one timeout late; lower it, or add agents",
-            metadata: ["confirm": "\(confirmations)", "other_agents": "\(agents)"])
-    }
-
-    private mutating func logInterval() {
-        guard agent.interval != interval else { return }
-        interval = agent.interval
-        let nodes = agent.nodeCount
-        logger.info(
-            "the interval changed, so that the counters of all nodes fit into --max-bytes",
-            metadata: ["every": "\(Duration.nanoseconds(interval).notation)", "nodes": "\(nodes)"])
-    }
-
-    private mutating func logRefusals(since before: GossipRefusals, at now: Instant) {
-        for reason in GossipRefusals.Reason.allCases where agent.refusals[reason] > before[reason] {
-            refusals.count(reason, times: Int64(clamping: agent.refusals[reason] - before[reason]), at: now) { count in
-                logger.warning(
-                    "refused \(counted(count, "message")) of other agents, or parts of them",
-                    metadata: ["reason": "\(reason.rawValue)", "count": "\(count)"])
-            }
-        }
-    }
-
-    private mutating func logUnusable(_ address: String, _ error: ZeroMQError, at now: Instant) {
-        unusable.count(error.code, at: now) { _ in
-            logger.warning(
-                "cannot send to an agent", metadata: ["address": "\(address.escapingControls)", "reason": "\(error)"])
-        }
+        report(.status(log.status(of: agent, at: now)))
+        guard let members, agent.revision != saved.revision || now - saved.at >= SavedMembers.interval else { return }
+        saved = (agent.revision, now)
+        members.save(agent.saved(at: now))
     }
 }

@@ -20,6 +20,7 @@ package final class GossipService: Service {
     /// The heartbeats of all other agents.
     package let source: LocalSource
     private let thread: ServiceThread
+    private let members: MemberFile?
     private let authenticator: Authenticator?
 
     /// Binds and starts.
@@ -34,11 +35,10 @@ package final class GossipService: Service {
             try Socket.receiver(.dealer, queue: 64, maximumSize: GossipMessage.maximumSize, in: peers)
         }
         try receiver.bind(to: access.secured([configuration.bind], as: .gossip))
-        let (bound, link) = (Endpoint(receiver.bound[0].address), try AgentLink(bound: receiver.bound))
+        let bound = Endpoint(receiver.bound[0].address)
         // Many nodes share this connection, and all of them may be heard at once.
         let sender = try HeartbeatSender(connect: [], bind: ["inproc://gossip"], queue: 65_536, in: context)
         let progress = SourceProgress(at: MonotonicClock.now)
-        source = LocalSource(context: context, endpoint: "inproc://gossip", progress: progress, agent: link)
         let address = configuration.advertise?.address ?? bound.address
         (self.bound, self.address) = (bound, address)
 
@@ -54,15 +54,24 @@ package final class GossipService: Service {
         guard GossipConnections.isUsable(advertised) else {
             throw InvalidGossip(reason: "the address \(address) is too long: with keys, the maximum is 210 bytes")
         }
-        let agent = GossipAgent(
+        var agent = GossipAgent(
             settings, as: GossipPeer(announcement: configuration.announcement, address: advertised),
-            directory: GossipDirectory(seed: .random(in: .min ... .max)), unixTime: WallClock.now / 1_000_000_000,
+            directory: GossipDirectory(seed: .random(in: .min ... .max)), civilTime: WallClock.now,
             at: MonotonicClock.now, seed: .random(in: .min ... .max))
+        let members = try configuration.state.map {
+            try MemberFile(in: $0, cluster: configuration.cluster, logger: logger)
+        }
+        self.members = members
+        let restored = members?.read().map { agent.restore($0, at: MonotonicClock.now) }
+        let link = try AgentLink(bound: receiver.bound, restored: restored ?? [])
+        source = LocalSource(context: context, endpoint: "inproc://gossip", progress: progress, agent: link)
         let stopping = try WakeUp()
         let run = GossipRun(
-            agent: agent, configuration: configuration, receiver: receiver,
-            peers: GossipConnections(access: access, in: peers),
-            sender: sender, progress: progress, link: link, logger: logger, stop: stopping)
+            agent: agent, cluster: configuration.cluster, receiver: receiver,
+            peers: GossipConnections(access: access, in: peers), sender: sender, progress: progress, link: link,
+            members: members,
+            log: AgentLog(logger, configuration: configuration, address: address, at: MonotonicClock.now),
+            stop: stopping)
         thread = try ServiceThread(name: "phi-gossip", owning: run, until: stopping) { try $0.run() }
     }
 
@@ -75,5 +84,6 @@ package final class GossipService: Service {
     /// Says goodbye, and returns when the thread has ended.
     package func stop() {
         thread.stop()
+        members?.close()
     }
 }

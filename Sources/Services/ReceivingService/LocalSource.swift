@@ -26,6 +26,9 @@ package struct AgentLink: Sendable {
         /// Another agent has the name of this one.
         case duplicate(NodeIdentity)
         case status(GossipStatus)
+        /// A member that the agent has not heard since it learned of it.
+        case expected(NodeAnnouncement)
+        case expectedNoLonger(NodeIdentity)
     }
     /// From the agent to the detector.
     package let reports: Mailbox<Report>
@@ -34,8 +37,13 @@ package struct AgentLink: Sendable {
     package let delivered = DeliveredBytes()
     /// From the detector to the agent: peers filled the memory of its socket.
     package let resets: Mailbox<Void>
+    /// From the detector to the agent: the nodes that it has forgotten.
+    package let forgotten: Mailbox<NodeKey>
+    /// The members of the agent's last run. The detector expects them until the agent says otherwise.
+    package let restored: [NodeIdentity]
 
-    package init(bound: [Endpoint]) throws(ZeroMQError) {
+    package init(bound: [Endpoint], restored: [NodeIdentity] = []) throws(ZeroMQError) {
+        (self.restored, forgotten) = (restored, try Mailbox())
         (self.bound, reports, resets) = (bound, try Mailbox(), try Mailbox())
     }
 }

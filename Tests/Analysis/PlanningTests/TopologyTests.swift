@@ -34,10 +34,10 @@ import Testing
         #expect(try traffic("hub", fleet).messages == 1)
     }
 
-    @Test func `an agent sends as many messages in any cluster, and no more bytes than it may`() throws {
+    @Test func `an agent rests in a small cluster, and in a large one sends no more bytes than it may`() throws {
         let (small, large) = (try traffic("gossip", fleet(10)), try traffic("gossip", fleet(10_000)))
-        // Twelve pushes a second, and their answers.
-        #expect(abs(small.messages / 10 - 24) < 0.5 && abs(large.messages / 10_000 - 24) < 0.5)
+        // At most twelve pushes a second, and their answers.
+        #expect((4...10).contains(small.messages / 10) && abs(large.messages / 10_000 - 24) < 0.5)
         #expect(small.source == .simulated && large.source == .extrapolated)
         #expect((20_000...23_000).contains(large.bytes / 10_000))
         #expect(try traffic("gossip", fleet(1)).bytes == 0)

@@ -18,7 +18,8 @@ import Testing
         var configuration = GossipAgent.Configuration()
         (configuration.retention, configuration.maxNodes) = (retention.nanoseconds, maxNodes)
         return GossipAgent(
-            configuration, as: try peer(name), unixTime: Int64(generation), at: Instant(nanoseconds: 0), seed: 1)
+            configuration, as: try peer(name), civilTime: Int64(generation) * 1_000_000_000,
+            at: Instant(nanoseconds: 0), seed: 1)
     }
     private static func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }
     private static func counter(_ version: UInt32, generation: UInt32 = generation) -> HeartbeatCounter {

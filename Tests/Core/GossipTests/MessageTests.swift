@@ -16,11 +16,28 @@ import Testing
         return message
     }
 
+    private static var digest: GossipDigest {
+        var digest = GossipDigest()
+        (digest.checksum, digest.marks) = (77, [1, 200, 3])
+        return digest
+    }
+
     @Test func `is read as it was written, and its size is known before`() throws {
         let message = try Self.message()
         let bytes = message.encoded(cluster: "production")
         #expect(try GossipMessage(decoding: bytes[...], cluster: "production") == message)
         #expect(message.size == bytes.count)
+    }
+
+    @Test(arguments: [false, true]) func `has version 2 only with a digest`(hasLists: Bool) throws {
+        var message = hasLists ? try Self.message() : GossipMessage(sender: NodeKey(rawValue: 1))
+        message.readsDigests = true
+        for version: UInt8 in [1, 2] {
+            let bytes = message.encoded(cluster: "production")
+            #expect(bytes[2] == version && message.size == bytes.count)
+            #expect(try GossipMessage(decoding: bytes[...], cluster: "production") == message)
+            message.digest = Self.digest
+        }
     }
 
     @Test func `of another cluster is refused`() throws {
@@ -41,7 +58,9 @@ import Testing
 
     @Test(arguments: 0..<50 as Range<UInt64>) func `with damaged bytes is refused or harmless`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
-        let whole = try Self.message().encoded(cluster: "production")
+        var message = try Self.message()
+        (message.readsDigests, message.digest) = (true, seed.isMultiple(of: 2) ? Self.digest : nil)
+        let whole = message.encoded(cluster: "production")
         for _ in 0..<100 {
             var bytes = whole
             for _ in 0..<Int.random(in: 1...4, using: &random) {

@@ -9,7 +9,7 @@ import PhiAccrual
 /// Equal settings and calls give equal results. Times are nanoseconds since the beginning.
 package struct GossipCluster {
     private enum Task {
-        case step(Int32)
+        case step(Int32, life: UInt32)
         case deliver(GossipMessage, to: Int32)
     }
     private struct ScheduledTask: Comparable {
@@ -21,6 +21,10 @@ package struct GossipCluster {
     }
     private struct State {
         var isRunning = false
+        /// How often it was started.
+        var life: UInt32 = 0
+        var endedAt: Int64 = 0
+        var saved: (members: SavedMembers, revision: Int, at: Int64)?
         var paused: Range<Int64> = 0..<0
         /// Agents on different sides do not reach each other.
         var side: UInt8 = 0
@@ -37,9 +41,23 @@ package struct GossipCluster {
     package private(set) var observers: [GossipObserver] = []
     /// Which agents were up, and when.
     package private(set) var truth = VerdictEvaluation()
-    package var network = GossipNetwork()
+    package var network: GossipNetwork
     /// Called for each newer counter that an agent learns.
     package var onArrival: ((_ agent: Int, GossipEffects.Arrival, _ at: Int64) -> Void)?
+
+    /// Called for each message that is sent.
+    package var onMessage: ((GossipMessage, _ receiver: Int) -> Void)?
+
+    /// How an agent starts.
+    package struct Start {
+        package var seeds: [Int]
+        /// Whether it has a state folder, and continues from what it last saved there.
+        package var keepsState = false
+        /// False for an agent that speaks only version 1 of the protocol.
+        package var readsDigests = true
+
+        package init(seeds: [Int]) { self.seeds = seeds }
+    }
 
     private let configuration: GossipAgent.Configuration
     private let peers: [GossipPeer]
@@ -49,16 +67,17 @@ package struct GossipCluster {
     private var taskCount: UInt32 = 0
     private var random: SplitMix64
     private var effects = GossipEffects()
-    /// The civil time at the beginning, in seconds.
-    private static var epoch: Int64 { 1_700_000_000 }
+    /// The civil time at the beginning, in nanoseconds.
+    private static var epoch: Int64 { 1_700_000_000_000_000_000 }
 
     /// - Parameters:
     ///   - size: Number of agents, with those that start later.
     ///   - detectors: How many of them have a detector.
     package init(
         of size: Int, _ configuration: GossipAgent.Configuration, detectors: Int,
-        watching: Detector<AdaptiveModel>.Configuration, seed: UInt64
+        watching: Detector<AdaptiveModel>.Configuration, network: GossipNetwork = GossipNetwork(), seed: UInt64
     ) throws {
+        self.network = network
         (self.configuration, random) = (configuration, SplitMix64(seed: seed))
         peers = try (0..<size).map { number in
             GossipPeer(
@@ -69,14 +88,16 @@ package struct GossipCluster {
         states = Array(repeating: State(), count: size)
         observers = (0..<min(detectors, size)).map { _ in GossipObserver(watching) }
         agents.reserveCapacity(size)
-        for number in 0..<size { agents.append(agent(number, joining: nil)) }
+        for number in 0..<size { agents.append(agent(number, Start(seeds: []))) }
     }
 
-    private mutating func agent(_ number: Int, joining seed: Int?) -> GossipAgent {
+    private mutating func agent(_ number: Int, _ start: Start) -> GossipAgent {
         var configuration = configuration
-        configuration.seeds = seed.map { [peers[$0].address] } ?? []
+        configuration.seeds = start.seeds.map { peers[$0].address }
+        configuration.readsDigests = start.readsDigests
+        let error = Int64.random(in: -network.clockError...network.clockError, using: &random)
         return GossipAgent(
-            configuration, as: peers[number], directory: directory, unixTime: Self.epoch + now / 1_000_000_000,
+            configuration, as: peers[number], directory: directory, civilTime: Self.epoch + now + error,
             at: Instant(nanoseconds: now), seed: random.next())
     }
 
@@ -92,27 +113,49 @@ package struct GossipCluster {
         }
     }
     /// Starts an agent that knows one other.
-    package mutating func start(_ number: Int, joining seed: Int) {
-        agents[number] = agent(number, joining: seed)
+    package mutating func start(_ number: Int, joining seed: Int) { start(number, Start(seeds: [seed])) }
+
+    /// Starts an agent that does not run, for the first time or again.
+    package mutating func start(_ number: Int, _ start: Start) {
+        let instant = Instant(nanoseconds: now)
+        agents[number] = agent(number, start)
+        if start.keepsState, let saved = states[number].saved {
+            _ = agents[number].restore(saved.members, at: instant)
+            if number < observers.count { observers[number].restart(after: states[number].endedAt..<now) }
+        } else if number < observers.count, states[number].life > 0 {
+            observers[number] = GossipObserver(observers[number].detector.configuration)
+        }
+        states[number].saved = start.keepsState ? (agents[number].saved(at: instant), -1, now) : nil
         begin(number)
     }
     private mutating func begin(_ number: Int) {
         states[number].isRunning = true
+        states[number].life += 1
         truth.start(number, at: now)
         // Agents that start together are in step for ever otherwise.
-        schedule(.step(Int32(number)), at: now + Int64.random(in: 0..<configuration.every, using: &random))
+        step(number, at: now + Int64.random(in: 0..<configuration.every, using: &random))
+    }
+    private mutating func step(_ number: Int, at instant: Int64) {
+        schedule(.step(Int32(number), life: states[number].life), at: instant)
     }
 
     package mutating func crash(_ number: Int) {
-        states[number].isRunning = false
+        (states[number].isRunning, states[number].endedAt) = (false, now)
         truth.end(number, at: now, isDeath: true)
     }
+    /// The agent runs until it has said goodbye.
     package mutating func leave(_ number: Int) {
         agents[number].leave(at: Instant(nanoseconds: now), into: &effects)
         apply(from: number)
-        states[number].isRunning = false
         truth.end(number, at: now, isDeath: false)
     }
+    /// As `phi forget` at one agent.
+    package mutating func forget(_ other: Int, at number: Int) {
+        observers[number].forget(peers[other].announcement.key, at: Instant(nanoseconds: now))
+        apply(from: number)
+    }
+    package func isRunning(_ number: Int) -> Bool { states[number].isRunning }
+    package func key(of number: Int) -> NodeKey { peers[number].announcement.key }
     package mutating func pause(_ number: Int, for time: Int64) { states[number].paused = now..<(now + time) }
     /// Agents on different sides do not reach each other from now on.
     package mutating func move(_ numbers: Range<Int>, toSide side: UInt8) {
@@ -166,13 +209,14 @@ package struct GossipCluster {
     private mutating func run(_ task: Task) {
         let number =
             switch task {
-            case .step(let number), .deliver(_, let number): Int(number)
+            case .step(let number, _), .deliver(_, let number): Int(number)
             }
         guard states[number].isRunning else { return }
         if states[number].paused.contains(now) { return schedule(task, at: states[number].paused.upperBound) }
         let instant = Instant(nanoseconds: now)
         switch task {
-        case .step:
+        case .step(_, let life):
+            guard life == states[number].life else { return }
             agents[number].advance(to: instant, into: &effects)
             schedule(task, at: max(now + 1, agents[number].nextStep.nanoseconds))
         case .deliver(let message, _): agents[number].receive(message, at: instant, into: &effects)
@@ -183,13 +227,10 @@ package struct GossipCluster {
     /// Sends what an agent sends, and gives its detector what it learned.
     private mutating func apply(from number: Int) {
         for envelope in effects.messages {
+            guard let receiver = receiver(at: envelope.to, of: number) else { continue }
+            onMessage?(envelope.message, receiver)
             bytes += envelope.message.size
             messages += 1
-            let receiver =
-                switch envelope.to {
-                case .node(let node): node
-                case .address(let address): Int(address.dropFirst("agent-".count)) ?? number
-                }
             guard states[receiver].side == states[number].side, let time = network.travelTime(using: &random) else {
                 continue
             }
@@ -197,11 +238,30 @@ package struct GossipCluster {
         }
         arrivals += effects.arrivals.count
         if let onArrival { for arrival in effects.arrivals { onArrival(number, arrival, now) } }
-        if number < observers.count {
-            observers[number].receive(
-                effects, from: peers, every: agents[number].interval, paused: states[number].paused,
-                at: Instant(nanoseconds: now))
-        }
+        let instant = Instant(nanoseconds: now)
+        guard number < observers.count else { return finishStep(of: number) }
+        observers[number].receive(effects, of: agents[number], paused: states[number].paused, at: instant)
+        finishStep(of: number)
+        let forgotten = observers[number].dequeueForgotten()
+        guard !forgotten.isEmpty else { return }
+        for key in forgotten { agents[number].forget(key, at: instant, into: &effects) }
+        apply(from: number)
+    }
+
+    private mutating func finishStep(of number: Int) {
         effects.removeAll()
+        if agents[number].hasLeft { (states[number].isRunning, states[number].endedAt) = (false, now) }
+        guard let (_, revision, at) = states[number].saved,
+            revision != agents[number].revision || now - at >= SavedMembers.interval.nanoseconds
+                || agents[number].hasLeft
+        else { return }
+        states[number].saved = (agents[number].saved(at: Instant(nanoseconds: now)), agents[number].revision, now)
+    }
+
+    private func receiver(at destination: GossipEffects.Destination, of sender: Int) -> Int? {
+        switch destination {
+        case .node(let node): directory.number(of: agents[sender].directory.key(of: node))
+        case .address(let address): Int(address.dropFirst("agent-".count))
+        }
     }
 }

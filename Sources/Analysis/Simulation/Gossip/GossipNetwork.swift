@@ -8,6 +8,8 @@ package struct GossipNetwork: Hashable, Sendable {
     package var jitter: Int64 = 1_000_000
     /// Share of messages that are lost, from 0 to 1.
     package var loss = 0.0
+    /// By how much the clock of an agent is wrong at most, in nanoseconds.
+    package var clockError: Int64 = 10_000_000
 
     package init() {}
 

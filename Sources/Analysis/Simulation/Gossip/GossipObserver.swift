@@ -7,7 +7,8 @@ package struct GossipObserver {
     package private(set) var detector: Detector<AdaptiveModel>
     package private(set) var events: [Event] = []
     private var heartbeats = GossipHeartbeats()
-    private var isNamed: [Bool] = []
+    /// How many events were searched for forgotten nodes.
+    private var searched = 0
     private var batch: [Heartbeat] = []
     private var selfObservation = SelfObservation(at: Instant(nanoseconds: 0))
     /// The end of the last pause.
@@ -22,20 +23,31 @@ package struct GossipObserver {
     }
 
     /// - Parameter paused: The agent's latest pause.
-    mutating func receive(
-        _ effects: GossipEffects, from peers: [GossipPeer], every interval: Int64, paused: Range<Int64>,
-        at now: Instant
-    ) {
+    mutating func receive(_ effects: GossipEffects, of agent: GossipAgent, paused: Range<Int64>, at now: Instant) {
         if paused.upperBound > pausedUntil { resume(after: paused) }
         // Deadlines that passed since the last call, but not those of this instant: an arrival at the deadline is in time.
         advance(to: now - .nanoseconds(1))
         for answer in effects.answers.compactMap(heartbeats.peerAnswer) {
             detector.apply(.peerAnswer(answer, at: now), into: &events)
         }
-        guard !effects.arrivals.isEmpty else { return }
-        for arrival in effects.arrivals {
-            name(arrival, peers, at: now)
-            batch.append(heartbeats.heartbeat(for: arrival, every: interval))
+        if !effects.arrivals.isEmpty { receive(effects.arrivals, of: agent, at: now) }
+        for finding in effects.findings {
+            switch finding {
+            case .expected(let node):
+                let until = now + .nanoseconds(detector.configuration.rules.all.joinWithin ?? .max)
+                detector.apply(.expectation(node.identity, node.key, until: until, at: now), into: &events)
+            case .expectedNoLonger(let node): detector.apply(.noExpectation(NodeKey(of: node), at: now), into: &events)
+            case .duplicateName: break
+            }
+        }
+    }
+
+    private mutating func receive(_ arrivals: [GossipEffects.Arrival], of agent: GossipAgent, at now: Instant) {
+        for arrival in arrivals {
+            if !detector.hasName(arrival.key), let identity = agent.directory[arrival.node]?.announcement.identity {
+                detector.announce(identity, key: arrival.key, at: now, into: &events)
+            }
+            batch.append(heartbeats.heartbeat(for: arrival, every: agent.interval))
         }
         // Swapped out, since a span of a property would block changes to the detector.
         var batch: [Heartbeat] = []
@@ -45,11 +57,24 @@ package struct GossipObserver {
         swap(&batch, &self.batch)
     }
 
-    private mutating func name(_ arrival: GossipEffects.Arrival, _ peers: [GossipPeer], at now: Instant) {
-        if isNamed.count < peers.count { isNamed = Array(repeating: false, count: peers.count) }
-        guard !isNamed[arrival.node] else { return }
-        isNamed[arrival.node] = true
-        detector.announce(peers[arrival.node].announcement.identity, key: arrival.key, at: now, into: &events)
+    mutating func forget(_ key: NodeKey, at now: Instant) { detector.apply(.forgetting(key, at: now), into: &events) }
+
+    /// The nodes that the detector has forgotten since the last call.
+    mutating func dequeueForgotten() -> [NodeKey] {
+        var keys: [NodeKey] = []
+        for case .transition(let change) in events[searched...] where change.to == .forgotten {
+            keys.append(NodeKey(of: change.node))
+        }
+        searched = events.count
+        return keys
+    }
+
+    /// Continues as from a state store that has everything.
+    mutating func restart(after downtime: Range<Int64>) {
+        heartbeats = GossipHeartbeats()
+        detector.ignoreSilence(
+            from: Instant(nanoseconds: downtime.lowerBound),
+            to: Instant(nanoseconds: downtime.upperBound) + SelfObservation.reconnectionTime)
     }
 
     private mutating func resume(after pause: Range<Int64>) {

@@ -10,16 +10,19 @@ public struct GossipStatus: Codable, Hashable, Sendable {
     public var intervalSeconds: Double
     /// Messages of other agents, or parts of them, that it refused, by reason.
     public var refused: [String: Int64]
+    /// Why no other agent answers this one; nil while some do, or if it has none to try.
+    public var problem: String?
 
     package init(
         cluster: String, agents: Int, configuredIntervalSeconds: Double, intervalSeconds: Double,
-        refused: [String: Int64]
+        refused: [String: Int64], problem: String? = nil
     ) {
+        self.problem = problem
         (self.cluster, self.agents, self.refused) = (cluster, agents, refused)
         (self.configuredIntervalSeconds, self.intervalSeconds) = (configuredIntervalSeconds, intervalSeconds)
     }
     private enum CodingKeys: String, CodingKey {
-        case cluster, agents, refused
+        case cluster, agents, refused, problem
         case configuredIntervalSeconds = "configured_interval_seconds"
         case intervalSeconds = "interval_seconds"
     }

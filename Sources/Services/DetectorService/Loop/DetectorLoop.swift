@@ -159,6 +159,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 guard transition.to == .forgotten else { continue }
                 log.warnOfRetention(transition, in: fleet)
                 intake.forget(NodeKey(of: transition.node))
+                source?.agent?.forgotten.put(NodeKey(of: transition.node))
             }
             links.publisher.put(.events(batch))
         }
@@ -177,6 +178,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             case .answer(let answer): fleet.apply(.peerAnswer(answer, at: now))
             case .duplicate(let identity): links.publisher.put(.notice(.duplicateAgent(identity), at: now))
             case .status(let status): requests.gossip = status
+            case .expected(let node): if fleet.announce(node, at: now) { fleet.expect(node.identity, at: now) }
+            case .expectedNoLonger(let identity): fleet.expectNoLonger(identity, at: now)
             }
         }
     }

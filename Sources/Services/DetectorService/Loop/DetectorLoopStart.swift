@@ -36,7 +36,7 @@ struct DetectorLoopStart: ModelVisitor {
         let bound = sockets.bound
         var detector = Detector<Model>(detectorConfiguration)
         let (unpersisted, away, events) = recovered.restore(
-            into: &detector, of: configuration, clocks: clocks, logger: logger)
+            into: &detector, of: configuration, members: source?.agent?.restored ?? [], clocks: clocks, logger: logger)
         links.publisher.put(.notice(.started(away: away), at: MonotonicClock.now))
         let now = MonotonicClock.now
         let learnedState = recovered.store.map { _ in

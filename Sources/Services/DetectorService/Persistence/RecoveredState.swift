@@ -110,16 +110,17 @@ struct RecoveredState {
 
     /// Restores the nodes of the earlier run into a new detector.
     ///
+    /// - Parameter members: Nodes that a gossip agent expects, besides the configured ones.
     /// - Returns: Nodes without learned state, how long no detector ran, and the events to publish.
     func restore<Model: ArrivalModel>(
-        into detector: inout Detector<Model>, of configuration: ServiceConfiguration,
+        into detector: inout Detector<Model>, of configuration: ServiceConfiguration, members: [NodeIdentity],
         clocks: ServiceClocks, logger: Logger
     ) -> (unpersisted: [NodeKey], away: Duration?, events: [Event]) {
         guard let kept else { return ([], nil, []) }
         let (now, reconnection) = (MonotonicClock.now, SelfObservation.reconnectionTime)
         let deadlines = NodeRecovery.RejoinDeadlines(
             now: now, soonest: now + reconnection, latest: now + max(reconnection, configuration.joinWithin))
-        let nodes = NodeRecovery(kept.found, levels: detector.levels, expected: Set(configuration.expected))
+        let nodes = NodeRecovery(kept.found, levels: detector.levels, expected: Set(configuration.expected + members))
         let result = nodes.restore(
             into: &detector, of: configuration.shard, from: kept.store, deadlines, civilOffset: clocks.civilOffset,
             logger: logger)

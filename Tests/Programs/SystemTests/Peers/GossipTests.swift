@@ -39,6 +39,35 @@ extension SystemTests {
             }
         }
 
+        @Test func `keep their addresses, find a member that is dead, and say that none answers`() async throws {
+            try await TestBed.run { bed in
+                let options = ["--state", bed.path("state"), "--join-within", "2s"]
+                let (seed, dead) = (try await bed.agent("a"), try await bed.agent("dead", joining: "a"))
+                let survivor = try await bed.agent("b", joining: "a")
+                let witness = try await bed.watch(survivor)
+                try await witness.transition(of: "dead", to: .trusted)
+                dead.program.crash()
+                try await witness.transition(of: "dead", to: .suspected)
+
+                let late = try await bed.agent("c", joining: "a", options: options)
+                let watch = try await bed.watch(late)
+                try await watch.transition(of: "dead", to: .suspected)
+                for name in ["a", "b"] { try await watch.transition(of: name, to: .trusted) }
+                for agent in [late, seed] {
+                    agent.program.terminate()
+                    #expect(try await agent.program.exit() == 0)
+                }
+                let back = try await bed.agent("c", joining: "a", options: options)
+                try await bed.watch(back).transition(of: "a", to: .left)
+
+                let alone = try await bed.agent("alone", joining: "none")
+                _ = try await alone.program.note("the warning") { $0.contains("no other agent answers") }
+                try await eventually("the status to say so") {
+                    try await bed.phi("status", "--control", alone.control).exit() == 1
+                }
+            }
+        }
+
         @Test func `refuse a configuration that cannot work`() async throws {
             try await TestBed.run { bed in
                 for (options, reason) in [

@@ -1,0 +1,132 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+// How members come, are kept over a restart, and are forgotten.
+
+extension GossipAgent {
+    /// A node that was silent for longer needs no bytes.
+    static var presentIntervals: Int64 { 8 }
+    /// The counter of a member that is up has risen by then.
+    private static var unheardIntervals: Int64 { 3 }
+    /// Far less than `Tick` can measure.
+    private static var maxRetention: Int64 { 30 * 86_400_000_000_000 }  // ns
+    /// In this time every agent has learned of a goodbye.
+    private static var retentionOfGoodbyes: Int64 { 600_000_000_000 }  // ns
+
+    func isPresent(_ number: Int, at now: Instant) -> Bool {
+        records[number].changed.time(until: Tick(now)) < Self.presentIntervals * interval
+    }
+
+    @discardableResult
+    mutating func add(_ new: GossipMessage.NewPeer, isRestored: Bool, at now: Instant) -> Int {
+        let number = directory.insert(new.peer)
+        restore(new.counter, of: number, at: now)
+        unheard.insert(number, isRestored: isRestored, at: now)
+        noteNewRoster(at: now)
+        return number
+    }
+
+    /// Counts the silence of a member from before this agent knew it. Otherwise agents that start would keep a dead one for ever.
+    mutating func backdate(_ number: Int, silence: Int64, at now: Instant) {
+        guard silence > records[number].changed.time(until: Tick(now)) else { return }
+        records[number].changed = Tick(now - .nanoseconds(min(silence, Self.maxRetention)))
+    }
+
+    mutating func reportUnheard(at now: Instant, into effects: inout GossipEffects) {
+        for number in unheard.dequeue(unheardSince: now - .nanoseconds(Self.unheardIntervals * interval)) {
+            if let peer = directory[number] { effects.findings.append(.expected(peer.announcement)) }
+        }
+    }
+
+    mutating func endWait(for number: Int, into effects: inout GossipEffects) {
+        guard unheard.remove(number), let peer = directory[number] else { return }
+        effects.findings.append(.expectedNoLonger(peer.announcement.identity))
+    }
+
+    // MARK: Restarts
+
+    package func saved(at now: Instant) -> SavedMembers {
+        var saved = SavedMembers()
+        saved.ended = ended.entries
+        for (number, record) in records.enumerated() where record.isKnown {
+            guard let peer = directory[number] else { continue }
+            if record.isMember {
+                let changed = unixTime(at: now) - record.changed.time(until: Tick(now)) / 1_000_000_000
+                saved.members.append(.init(known: .init(peer: peer, counter: record.counter), changed: changed))
+            } else {
+                saved.ended.append(.init(key: peer.announcement.key, counter: record.counter))
+            }
+        }
+        return saved
+    }
+
+    /// Continues an earlier run. A member whose retention is over may be long gone, and is only an address to join through.
+    /// - Returns: The members that the detector may expect from its start.
+    package mutating func restore(_ saved: SavedMembers, at now: Instant) -> [NodeIdentity] {
+        for entry in saved.ended { ended.insert(entry.key, entry.counter) }
+        var restored: [NodeIdentity] = []
+        for member in saved.members {
+            let (peer, seconds) = (member.known.peer, unixTime(at: now).subtractingSaturated(member.changed))
+            guard peer.announcement.key != key, knownNumber(of: peer.announcement.key) == nil,
+                !member.known.counter.isGoodbye, knownCount < configuration.maxNodes
+            else { continue }
+            if seconds < min(configuration.retention, Self.maxRetention) / 1_000_000_000 {
+                let number = add(member.known, isRestored: true, at: now)
+                backdate(number, silence: max(0, seconds) * 1_000_000_000, at: now)
+                restored.append(peer.announcement.identity)
+            } else if peer.address != me.address {
+                configuration.seeds.append(peer.address)
+            }
+        }
+        return restored
+    }
+
+    // MARK: Forgetting
+
+    /// Forgets a member that the detector has forgotten. Only a newer counter brings it back.
+    package mutating func forget(_ key: NodeKey, at now: Instant, into effects: inout GossipEffects) {
+        guard let number = knownNumber(of: key), records[number].isMember else { return }
+        forget(number, at: now, into: &effects)
+    }
+
+    private mutating func forget(_ number: Int, at now: Instant, into effects: inout GossipEffects) {
+        endWait(for: number, into: &effects)
+        if records[number].isMember {
+            nodeCount -= 1
+            noteNewRoster(at: now)
+        }
+        knownCount -= 1
+        ended.insert(directory.key(of: number), records[number].counter)
+        records[number] = Record()
+        roster.readers.remove(number)
+        directory.remove(number)
+    }
+
+    /// Counts the nodes that are up, adapts the interval to them, and forgets those that were silent for long.
+    mutating func survey(at now: Instant, into effects: inout GossipEffects) {
+        var present = 0
+        for number in records.indices where records[number].isKnown {
+            let silence = records[number].changed.time(until: Tick(now))
+            let isGoodbye = records[number].counter.isGoodbye
+            if silence > min(configuration.retention, isGoodbye ? Self.retentionOfGoodbyes : Self.maxRetention) {
+                forget(number, at: now, into: &effects)
+            } else if !isGoodbye, isPresent(number, at: now) {
+                present += 1
+            }
+        }
+        interval = Self.interval(for: present, configuration, now: interval)
+    }
+
+    /// How often an agent raises its counter so that it can forward those of all others. It grows in steps, so that a node that joins or
+    /// leaves rarely changes it.
+    static func interval(for nodes: Int, _ configuration: Configuration, now: Int64) -> Int64 {
+        // Each change goes to `fanout` peers. Answers, questions, and headers take about a quarter more.
+        let bytes = Double(nodes * GossipMessage.Entry.size * configuration.fanout) * 1.25
+        let ratio = bytes / Double(max(1, configuration.maxBytes)) * 1e9 / Double(configuration.every)
+        var step = 1.0
+        while step < ratio { step *= 1.25 }
+        let needed = Int64(saturating: step * Double(configuration.every))
+        // Back only if there is room to spare.
+        return needed < now && ratio * Double(configuration.every) > 0.7 * Double(now) ? now : needed
+    }
+}

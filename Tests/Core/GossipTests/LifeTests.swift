@@ -1,0 +1,66 @@
+import Foundation
+import Gossip
+import NetworkProfiles
+import PhiAccrual
+import Simulation
+import Testing
+
+@Suite struct `A cluster that gossips for long` {
+    private static let second: Int64 = 1_000_000_000
+    /// `PHI_GOSSIP_LIVES` asks for more.
+    private static let lives = ProcessInfo.processInfo.environment["PHI_GOSSIP_LIVES"].flatMap { UInt64($0) } ?? 16
+
+    private static func cluster(of size: Int, clockError: Int64 = 10_000_000, retention: Int64 = 86_400) throws
+        -> GossipCluster
+    {
+        var (configuration, network) = (GossipAgent.Configuration(), GossipNetwork())
+        (configuration.retention, network.clockError) = (retention * second, clockError)
+        let watching = Detector<AdaptiveModel>.Configuration(levels: Level.standard, model: .init())
+        return try GossipCluster(of: size, configuration, detectors: 0, watching: watching, network: network, seed: 1)
+    }
+
+    @Test(arguments: 0..<lives) func `keeps its promises through a random life`(seed: UInt64) throws {
+        var life = try GossipLife(seed: seed)
+        life.run(steps: 10)
+        #expect(life.faults == [])
+    }
+
+    @Test func `forgets a dead member in time, although its agents keep starting anew`() throws {
+        var cluster = try Self.cluster(of: 4, retention: 60)
+        cluster.start(0..<4)
+        cluster.run(until: 5 * Self.second)
+        cluster.crash(3)
+        for turn in 0..<8 {
+            cluster.crash(turn % 3)
+            cluster.start(turn % 3, joining: (turn + 1) % 3)
+            cluster.run(until: cluster.now + 10 * Self.second)
+            if turn < 5 { #expect(cluster.agents[turn % 3].nodeCount == 3) }
+        }
+        #expect((0..<3).allSatisfy { cluster.agents[$0].nodeCount == 2 })
+    }
+
+    @Test func `passes all goodbyes to the last of a hundred agents`() throws {
+        var cluster = try Self.cluster(of: 100)
+        cluster.start(0..<100)
+        cluster.run(until: 2 * Self.second)
+        for number in 1..<100 { cluster.leave(number) }
+        cluster.run(until: cluster.now + 2 * Self.second)
+        #expect(cluster.agents[0].nodeCount == 0)
+    }
+
+    /// Whole counters take 24 messages and 3,060 bytes a second.
+    @Test(arguments: [(10_000_000, 12.0, 900.0), (500_000_000, 24.5, 1700)] as [(Int64, Double, Double)])
+    func `needs half the bytes with digests, and half the messages if clocks agree`(
+        clockError: Int64, messages: Double, bytes: Double
+    ) throws {
+        var cluster = try Self.cluster(of: 30, clockError: clockError)
+        cluster.start(0..<30)
+        cluster.run(until: 10 * Self.second)
+        let before = (messages: cluster.messages, bytes: cluster.bytes, arrivals: cluster.arrivals)
+        cluster.run(until: 20 * Self.second)
+        #expect(Double(cluster.messages - before.messages) / 300 < messages)
+        #expect(Double(cluster.bytes - before.bytes) / 300 < bytes)
+        // Each agent gets each counter.
+        #expect(abs(cluster.arrivals - before.arrivals - 30 * 29 * 10) < 30 * 29 / 4)
+    }
+}
