@@ -33,10 +33,12 @@ let base: [Target] = [
     .cLibrary("CMath"),
     .module(.base, "Basics", settings: .computing),
     .module(.base, "BinaryCoding", settings: .computing),
+    .module(.base, "PlainText", settings: .computing),
     // What differs between operating systems.
-    .module(.base, "Platform", ["CLinux"], folder: "Platform/System"),
+    .module(.base, "Platform", ["CLinux", "PlainText"], folder: "Platform/System"),
     .target(name: "CRandomFill", path: "Sources/Base/Platform/CRandomFill"),
     .module(.base, "PlatformFoundation", folder: "Platform/Foundation"),
+    .module(.base, "CivilTime", ["Platform"], settings: .computing),
     .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
     .module(.base, "EventLoop", ["Basics", "CSodium", "CZeroMQ", "Platform", "ZeroMQ"]),
     .module(.base, "Curl", ["Basics", "CCurl", "EventLoop"]),
@@ -50,7 +52,7 @@ let core: [Target] = [
     .module(.core, "Gossip", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual"], settings: .computing),
     .module(
         .core, "Incidents", ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", .heap], settings: .computing),
-    .module(.core, "Probes", ["PhiAccrual"]),
+    .module(.core, "Probes", ["HeartbeatFormat", "PhiAccrual"]),
     // The files in `Network` are embedded.
     .target(
         name: "NetworkProfiles", dependencies: ["HeartbeatProtocol", "PhiAccrual", "PlatformFoundation"],
@@ -59,7 +61,8 @@ let core: [Target] = [
 ]
 
 let clients: [Target] = [
-    .module(.clients, "HeartbeatPublisher", ["Basics", "EventLoop", "HeartbeatFormat", "Platform", "ZeroMQ"]),
+    .module(
+        .clients, "HeartbeatPublisher", ["Basics", "EventLoop", "HeartbeatFormat", "PlainText", "Platform", "ZeroMQ"]),
     .module(.clients, "PhiClient", ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "ZeroMQ"], settings: .computing),
     .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .serviceLifecycle]),
     .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle]),
@@ -76,8 +79,8 @@ let clients: [Target] = [
 ]
 
 let analysis: [Target] = [
-    .module(.analysis, "Traces", ["CZlib", "Platform"]),
-    .module(.analysis, "Recordings", ["BinaryCoding", "CZlib", "PhiAccrual", "Platform", "Traces"]),
+    .module(.analysis, "Traces", ["Basics", "CivilTime", "CZlib", "PlainText", "Platform"]),
+    .module(.analysis, "Recordings", ["BinaryCoding", "CZlib", "PhiAccrual", "PlainText", "Platform", "Traces"]),
     .module(
         .analysis, "Evaluation", ["BinaryCoding", "CMath", "PhiAccrual", "Platform", "Recordings", "Traces"],
         settings: .computing),
@@ -108,7 +111,8 @@ let services: [Target] = [
     .module(
         .services, "PhiConfiguration",
         [
-            "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual", "Platform", "Probes",
+            "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual", "PlainText", "Platform",
+            "Probes",
             "Roles", "ZeroMQ",
             .yams,
         ]),
@@ -150,8 +154,8 @@ let services: [Target] = [
     .module(
         .services, "GossipService",
         [
-            "EventLoop", "Gossip", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ReceivingService", "Roles",
-            "ZeroMQ", .logging, .serviceLifecycle,
+            "EventLoop", "Gossip", "HeartbeatProtocol", "HeartbeatPublisher", "Notifications", "PhiAccrual",
+            "ReceivingService", "Roles", "ZeroMQ", .logging, .serviceLifecycle,
         ]),
     .plugin(name: "EmbedPage", capability: .buildTool(), path: "Sources/Services/EmbedPage"),
 ]
@@ -169,10 +173,12 @@ let programs: [Target] = [
     .module(
         .programs, "PhiCommands",
         [
-            "ArrivalReport", "ChildProcesses", "CommandSupport", "Comparison", "ComparisonReport", "DetectorCluster",
+            "ArrivalReport", "ChildProcesses", "CivilTime", "CommandSupport", "Comparison", "ComparisonReport",
+            "DetectorCluster",
             "DetectorHTTP", "DetectorService", "Evaluation", "EventHooks", "EventLoop", "Gossip", "GossipService",
             "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
-            "NodeCommands", "Notifications", "PhiAccrual", "PhiClient", "PhiConfiguration", "Planning", "Platform",
+            "NodeCommands", "Notifications", "PhiAccrual", "PhiClient", "PhiConfiguration", "Planning", "PlainText",
+            "Platform",
             "Prober", "Probes",
             "ReceivingService", "Recordings", "Roles", "Simulation", "Traces", "ZeroMQ", .argumentParser, .logging,
             .serviceLifecycle, .unixSignals,
@@ -188,7 +194,9 @@ let tests: [Target] = [
     .target(
         name: "SocketTestSupport", dependencies: ["ZeroMQ"], path: "Tests/SocketTestSupport", swiftSettings: .strict),
     .tests(.base, "BinaryCodingTests", ["BinaryCoding"]),
+    .tests(.base, "CivilTimeTests", ["CivilTime"]),
     .tests(.base, "EventLoopTests", ["EventLoop", "PhiAccrual", "SocketTestSupport", "ZeroMQ"]),
+    .tests(.base, "PlainTextTests", ["PlainText"]),
     .tests(.base, "ZeroMQTests", ["EventLoop", "Platform", "SocketTestSupport", "ZeroMQ"]),
     .tests(.core, "GossipTests", ["Gossip", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Simulation"]),
     .tests(.core, "HeartbeatProtocolTests", ["HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
@@ -199,7 +207,7 @@ let tests: [Target] = [
     .tests(.core, "NetworkProfilesTests", ["NetworkProfiles", "PhiAccrual"]),
     .tests(
         .core, "PhiAccrualTests", ["BinaryCoding", "PhiAccrual", "TestSupport"], exclude: ["Golden", "References"]),
-    .tests(.core, "ProbesTests", ["PhiAccrual", "Probes"]),
+    .tests(.core, "ProbesTests", ["HeartbeatFormat", "PhiAccrual", "Probes", "TestSupport"]),
     .tests(
         .clients, "EventHooksTests",
         ["ChildProcesses", "EventHooks", "HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
@@ -255,10 +263,18 @@ let tests: [Target] = [
         ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "StateStore", "TestSupport", .grdb],
         exclude: ["Golden"]),
     .tests(
+        .programs, "FuzzTests",
+        [
+            "BinaryCoding", "CivilTime", "DetectorCluster", "DetectorHTTP", "DetectorService", "Evaluation",
+            "EventHooks", "Gossip", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications",
+            "PhiAccrual", "PhiCommands", "PhiConfiguration", "PlainText", "Probes", "Recordings", "Roles",
+            "Simulation", "StateStore", "TestSupport", "Traces", "ZeroMQ",
+        ], exclude: ["Findings", "Seeds"]),
+    .tests(
         .programs, "PhiCommandsTests",
         [
-            "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "PhiClient", "PhiCommands", "PhiConfiguration",
-            "Planning", .argumentParser,
+            "CivilTime", "CommandSupport", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "PhiClient",
+            "PhiCommands", "PhiConfiguration", "Planning", .argumentParser,
         ]),
     .tests(
         .programs, "SystemTests",

@@ -10,7 +10,8 @@ package final class LineHeartbeats: Sendable {
         package var group: String
         /// Labels of all nodes.
         package var labels: [String: String] = [:]
-        /// A regular expression. A node's name is its first capture, or the whole match if it has none. Nil: the whole line.
+        /// A regular expression. A node's name is its first capture, or the whole match if it has none. Nil: the whole line,
+        /// without the white space around it.
         package var pattern: String?
         /// Announced interval; nil if it is unknown, so that detectors learn it.
         package var interval: Duration?
@@ -20,7 +21,7 @@ package final class LineHeartbeats: Sendable {
     }
     /// Why a line is no heartbeat.
     package enum Problem: Hashable, Sendable, CaseIterable {
-        case empty, noMatch, notUTF8, tooLong, badName, tooManyNodes
+        case empty, noMatch, tooLong, badName, tooManyNodes
     }
     package struct Counts: Hashable, Sendable {
         package var heartbeats = 0
@@ -105,7 +106,7 @@ private struct LineRun: ~Copyable {
             let count = read(input, buffer.baseAddress, buffer.count)
             if count < 0, errno == EINTR || errno == EAGAIN { continue }
             var read = lines.split(UnsafeRawBufferPointer(rebasing: buffer.prefix(max(0, count))))
-            if count <= 0 { read += lines.finish().map { [$0] } ?? [] }
+            if count <= 0 { read += lines.finish() }
             for line in read { try beat(line, pattern, onProblem) }
             // The nodes are not heard any more, but they may run: no goodbye.
             if count <= 0 { return try nodes.lingerOnClose() }
@@ -138,13 +139,11 @@ private struct LineRun: ~Copyable {
     }
 
     private mutating func number(of line: LineSplitter.Line, _ pattern: LinePattern) throws(LineProblem) -> Int {
-        guard !line.bytes.isEmpty else { throw LineProblem(.empty, "a line is empty") }
         guard !line.isTooLong else {
             throw LineProblem(.tooLong, "a line has more than \(LineSplitter.maxLength) bytes")
         }
-        guard let text = String(validating: line.bytes, as: UTF8.self) else {
-            throw LineProblem(.notUTF8, "a line is not UTF-8")
-        }
+        let text = String(decoding: line.bytes, as: UTF8.self)
+        guard !text.allSatisfy(\.isWhitespace) else { throw LineProblem(.empty, "a line is empty") }
         guard let name = pattern.name(in: text) else {
             let start = text.prefix(80)
             throw LineProblem(.noMatch, "the pattern does not match a line: \"\(String(start).escapingControls)\"")
@@ -186,7 +185,9 @@ package struct LinePattern {
     }
 
     func name(in line: String) -> String? {
-        guard let expression else { return line }
+        guard let expression else {
+            return line.lastIndex { !$0.isWhitespace }.map { String(line[...$0].drop(while: \.isWhitespace)) }
+        }
         guard let match = try? expression.firstMatch(in: line) else { return nil }
         let part = match.output.count > 1 ? match.output[1].substring : match.output[0].substring
         return part.map(String.init)

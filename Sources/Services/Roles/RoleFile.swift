@@ -37,8 +37,14 @@ package struct RoleFile: Hashable, Sendable {
     /// - Throws: The first line that is wrong.
     package init(parsing text: String, as role: Role, canFilter: Bool = true) throws(InvalidRoleLine) {
         var known: [[UInt8]: Line] = [:]
-        // Only a line feed ends a line, as for the programs with which people review the file.
-        for (index, bytes) in text.utf8.split(separator: 10, omittingEmptySubsequences: false).enumerated() {
+        // The programs with which people review a file end lines only at LF. So a CR ends a line only if the file has no LF.
+        let end: UInt8 = text.utf8.contains(10) ? 10 : 13
+        for (index, bytes) in text.utf8.split(separator: end, omittingEmptySubsequences: false).enumerated() {
+            guard bytes.split(separator: 13).count(where: { $0.contains { $0 > 32 } }) <= 1 else {
+                throw InvalidRoleLine(
+                    number: index + 1,
+                    reason: "a carriage return (CR) within the line can hide a key: end all lines in the same way")
+            }
             let words = Substring(bytes).split(whereSeparator: \.isWhitespace).map(String.init)
             guard let first = words.first, !first.hasPrefix("#") else { continue }
             do {

@@ -6,7 +6,7 @@ struct `Lines of text` {
     private func split(_ pieces: [[UInt8]]) -> [LineSplitter.Line] {
         var splitter = LineSplitter()
         let lines = pieces.flatMap { piece in piece.withUnsafeBytes { splitter.split($0) } }
-        return lines + [splitter.finish()].compactMap(\.self)
+        return lines + splitter.finish()
     }
 
     @Test func `are the same wherever the stream is cut`() {
@@ -14,6 +14,14 @@ struct `Lines of text` {
         let whole = split([text])
         #expect(whole.map { String(decoding: $0.bytes, as: UTF8.self) } == ["one", "two", "", "three"])
         for cut in 0...text.count { #expect(split([Array(text[..<cut]), Array(text[cut...])]) == whole) }
+    }
+
+    @Test func `are the same in the encodings of Windows`() {
+        let expected = split([Array("café\nb\n".utf8)])
+        let wide = "\u{FEFF}café\r\nb\r\n".utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] }
+        for bytes in [wide, Array("\u{FEFF}café\rb\r".utf8), Array("caf".utf8) + [0xE9, 13, 10, 98]] {
+            #expect(split([bytes]) == expected)
+        }
     }
 
     @Test func `take bounded memory`() {
@@ -25,7 +33,8 @@ struct `Lines of text` {
 
     @Test(
         arguments: [
-            (nil, "web 1", "web 1"), ("node/(\\S+)", "state of node/a-1 changed", "a-1"),
+            (nil, "web 1", "web 1"), (nil, " web 1\t\u{A0}", "web 1"),
+            ("node/(\\S+)", "state of node/a-1 changed", "a-1"),
             ("[a-z]+-\\d", "12 ab-3 cd-4", "ab-3"),
             ("x(y)?", "x", nil), ("node/(\\S+)", "nothing", nil),
         ] as [(String?, String, String?)])

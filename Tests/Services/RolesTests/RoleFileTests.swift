@@ -17,6 +17,7 @@ private let (first, second) = ("Yne@$w-vo<fVvi]a<NY6T1ed:M$fCG*[IaLV{hID", "rq:r
         (.publishers, "\(second) * expires=2030-02-30", "invalid option"),
         (.publishers, "\(second) * expires=2030-01-01 starts=2031-01-01", "before it starts"),
         (.watchers, "\(second) e1/suspect/edge", "invalid right"), (.watchers, "\(second) e1/suspect/", "4.3.5"),
+        (.publishers, "# a comment\r\(second) *", "carriage return"),
         (.operators, "\(second) read,write", "\"write\""),
     ])
     func `is refused with the line and the reason`(role: Role, line: String, reason: String) {
@@ -25,6 +26,11 @@ private let (first, second) = ("Yne@$w-vo<fVvi]a<NY6T1ed:M$fCG*[IaLV{hID", "rq:r
         }
         #expect(error?.number == 4)
         #expect(error?.reason.contains(reason) == true)
+    }
+
+    @Test func `may end all lines with CR`() throws {
+        let file = try RoleFile(parsing: "# comment\r\(first) *\r\(second) a/*\r", as: .publishers)
+        #expect(file.lines.map(\.number) == [2, 3])
     }
 
     @Test func `with a secret is refused, and the secret is not repeated`() throws {

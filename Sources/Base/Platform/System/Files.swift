@@ -1,3 +1,5 @@
+import PlainText
+
 /// Raises the limit on open files to the maximum that the system allows. Each connection uses one. At the limit, libzmq
 /// keeps one core busy and accepts no connections.
 package func raiseOpenFileLimit() {
@@ -63,14 +65,14 @@ package struct FileStatus: Hashable, Sendable {
     }
 }
 
-/// The text of a regular file, up to `size` bytes. Nil with `errno` if it cannot be read.
+/// The text of a regular file, up to `size` bytes, as `TextDecoder` reads it, but with its own line ends. Nil with `errno` if it cannot be read.
 package func readText(of path: String, size: Int) -> String? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
     var bytes = [UInt8](repeating: 0, count: size)
     let count = read(descriptor, &bytes, size)
-    return count < 0 ? nil : String(decoding: bytes[..<count], as: UTF8.self)
+    return count < 0 ? nil : String(fileBytes: Array(bytes[..<count]), keepingLineEnds: true)
 }
 
 /// What `errno` says, for people.

@@ -4,6 +4,7 @@ import Comparison
 import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
+import PlainText
 import Simulation
 import Traces
 
@@ -43,6 +44,8 @@ struct SimulateCommand: AsyncParsableCommand {
     var events = false
     @Flag(help: "Print one JSON object.")
     var json = false
+    @OptionGroup(title: "Reading traces")
+    var reading: TraceArguments
 
     /// A scenario is a small text.
     private static let maxFileSize = 1 << 20
@@ -58,12 +61,16 @@ struct SimulateCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let text = String(decoding: try InputFile.contents(ofFile: scenario, upTo: Self.maxFileSize), as: UTF8.self)
+        let text = String(fileBytes: try InputFile.contents(ofFile: scenario, upTo: Self.maxFileSize))
         var parsed = try Scenario(parsing: text, file: scenario)
+        let notes = ReadingNotes()
+        if parsed.recordings.isEmpty { _ = try reading.files([]) }
         for name in parsed.recordings {
             // Beside the scenario, wherever the command runs.
             let folder = scenario.lastIndex(of: "/").map { scenario[...$0] } ?? ""
-            parsed.set(try RecordedDelays(ofFile: name.hasPrefix("/") ? name : folder + name).delays, ofRecording: name)
+            let path = name.hasPrefix("/") ? name : folder + name
+            let recorded = try RecordedDelays(ofFile: path, options: reading.options, onNote: notes.print)
+            parsed.set(recorded.delays, ofRecording: name)
         }
         var lines: [String] = []
         var report = SimulationReport(scenario: scenario, seed: seed, runs: runs)
@@ -77,8 +84,8 @@ struct SimulateCommand: AsyncParsableCommand {
                 try await outcomes(of: parsed, settings)
             }
         for (settings, outcome) in zip(settings, outcomes) { report.add(outcome, of: settings) }
-        if json { return Console.print(try WireJSON.encode(report)) }
-        for line in lines + report.table { Console.print(line) }
+        if json { return Console.print(try WireJSON.encode(notes.adding(to: report))) }
+        for line in notes.lines + lines + report.table { Console.print(line) }
     }
 
     /// Runs all seeds, on all cores, and adds up the outcomes of each detector.

@@ -2,6 +2,7 @@ import ArgumentParser
 import Comparison
 import NetworkProfiles
 import PhiAccrual
+import PlainText
 
 /// The value of `--profile`: a built-in profile, or a file from `phi fit`.
 enum ProfileOption: Hashable, Sendable {
@@ -13,10 +14,10 @@ enum ProfileOption: Hashable, Sendable {
     init(parsing text: String) throws {
         if text.contains(where: { $0 == "." || $0 == "/" }) {
             self = .file(text)
-        } else if text == "none" {
+        } else if text.asSwitch == false {
             self = .none
-        } else if NetworkProfile.builtInNames.contains(text) {
-            self = .builtIn(text)
+        } else if NetworkProfile.builtInNames.contains(text.lowercased()) {
+            self = .builtIn(text.lowercased())
         } else {
             throw ValidationError(
                 "unknown profile \"\(text)\": expected one of \(Self.names), none, or the path of a file from 'phi fit', "
@@ -40,7 +41,7 @@ enum ProfileOption: Hashable, Sendable {
             return profile
         case .none: return nil
         case .file(let path):
-            let json = try InputFile.contents(ofFile: path, upTo: Self.maxFileSize)
+            let json = String(fileBytes: try InputFile.contents(ofFile: path, upTo: Self.maxFileSize)).utf8
             do { return try NetworkProfile(json: json) } catch { throw UnusableProfile(path: path, reason: error) }
         }
     }
