@@ -1,12 +1,12 @@
 import PhiAccrual
+import PlainText
 
 /// Exports a recording as a trace: CSV rows `node,seq,sent_ns,arrival_ns`, one per heartbeat, in order of arrival.
 ///
 /// The trace format carries less than a recording:
 /// - `seq` continues across restarts of a node, since a trace has no incarnations, and beyond 2³². Heartbeats of a
 ///   stale incarnation are left out.
-/// - A node has the same name in all rows. Without a known name, or if the name contains a comma, it is the key in 16
-///   hexadecimal digits.
+/// - A node has the same name in all rows. Without a known name, it is the key in 16 hexadecimal digits.
 /// - `sent_ns` is empty: the sender's clock is another one than the detector's, and a delay between them would mean nothing.
 /// - Inputs other than heartbeats are left out: pauses, policies, and periods when the observer was not listening.
 ///
@@ -16,7 +16,7 @@ package struct TraceExport: Sendable {
     package static let header = "node,seq,sent_ns,arrival_ns\n"
 
     private struct Node {
-        var name: String
+        var name: String  // as a cell
         var incarnation: UInt32
         var sequence: UInt32
         var number: Int64
@@ -34,8 +34,7 @@ package struct TraceExport: Sendable {
     package static func names(in reader: consuming RecordingReader) throws(RecordingError) -> [NodeKey: String] {
         var names: [NodeKey: String] = [:]
         func learn(_ identity: NodeIdentity, _ key: NodeKey) {
-            let name = identity.description
-            if names[key] == nil, !name.utf8.contains(UInt8(ascii: ",")) { names[key] = name }
+            if names[key] == nil { names[key] = identity.description }
         }
         while let part = try reader.next() {
             switch part {
@@ -82,7 +81,8 @@ package struct TraceExport: Sendable {
         var node =
             nodes[heartbeat.key]
             ?? Node(
-                name: names[heartbeat.key] ?? heartbeat.key.description, incarnation: heartbeat.incarnation,
+                name: CSVCell.written(names[heartbeat.key] ?? heartbeat.key.description),
+                incarnation: heartbeat.incarnation,
                 sequence: heartbeat.sequence, number: Int64(heartbeat.sequence))
         defer { nodes[heartbeat.key] = node }
         guard heartbeat.incarnation >= node.incarnation else { return nil }

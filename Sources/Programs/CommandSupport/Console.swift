@@ -3,6 +3,8 @@ import Platform
 import Synchronization
 
 /// Output for people and programs: results on standard output, everything else on standard error.
+///
+/// All text passes through `TerminalSafety`, also on its way to a pipe or a file: those are shown later.
 package enum Console {
     /// Whether standard output is a terminal.
     package static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
@@ -16,8 +18,9 @@ package enum Console {
     package static func neverBlock() { mayBlock.store(false, ordering: .relaxed) }
 
     /// Prints one line of results, unbuffered: a reader of the pipe may be waiting for it.
-    package static func print(_ line: String) { print(Array(line.utf8)) }
-    package static func print(_ line: [UInt8]) {
+    package static func print(_ line: String) { print(safe: TerminalSafety.text(line)) }
+    package static func print(_ json: [UInt8]) { print(safe: TerminalSafety.json(json)) }
+    private static func print(safe line: [UInt8]) {
         guard mayBlock.load(ordering: .relaxed) else {
             return QueuedOutput.results.write(line + [UInt8(ascii: "\n")], reportDropped: noteDroppedResults)
         }
@@ -33,8 +36,8 @@ package enum Console {
     /// Clears the terminal.
     package static func clear() { write(Array("\u{1B}[H\u{1B}[2J".utf8), to: STDOUT_FILENO) }
     /// Prints a message on standard error.
-    package static func note(_ line: String) { passOn(Array((line + "\n").utf8)) }
-    /// Writes text to standard error as it is.
+    package static func note(_ line: String) { passOn(TerminalSafety.text(line + "\n")) }
+    /// Writes the output of a user's command to standard error as it is.
     package static func passOn(_ text: [UInt8]) {
         guard !mayBlock.load(ordering: .relaxed) else { return _ = write(text, to: STDERR_FILENO) }
         QueuedOutput.messages.write(text) {
@@ -44,7 +47,9 @@ package enum Console {
     /// Whether standard error is a terminal, so that progress is worth showing.
     package static var showsProgress: Bool { isatty(STDERR_FILENO) == 1 }
     /// Overwrites the progress line; an empty text clears it.
-    package static func progress(_ text: String) { write(Array("\r\u{1B}[K\(text)".utf8), to: STDERR_FILENO) }
+    package static func progress(_ text: String) {
+        write(Array("\r\u{1B}[K".utf8) + TerminalSafety.text(text), to: STDERR_FILENO)
+    }
     /// Prints an error that ends the command.
     package static func error(_ message: String) { note("phi: \(message)") }
 
@@ -62,7 +67,8 @@ package enum Colour: String {
     case grey = "90"
 
     package func callAsFunction(_ text: String) -> String {
-        Console.isColourful ? "\u{1B}[\(rawValue)m\(text)\u{1B}[0m" : text
+        let begin = TerminalSafety.controlSequence
+        return Console.isColourful ? "\(begin)\(rawValue)m\(text)\(begin)0m" : text
     }
 }
 

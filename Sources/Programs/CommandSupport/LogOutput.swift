@@ -2,7 +2,7 @@
 package enum LogOutput {
     /// - Parameter reportDropped: Makes the line that is written after others were dropped, with their number.
     package static func write(_ line: String, reportDropped: @escaping @Sendable (Int) -> String) {
-        QueuedOutput.messages.write(Array((line + "\n").utf8)) { Console.note(reportDropped($0)) }
+        QueuedOutput.messages.write(TerminalSafety.text(line + "\n")) { Console.note(reportDropped($0)) }
     }
 
     /// Waits for the queued lines of both standard streams, unless their reader has stalled.

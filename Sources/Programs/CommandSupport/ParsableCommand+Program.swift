@@ -17,7 +17,7 @@ extension ParsableCommand {
         do {
             command = try parseAsRoot(arguments)
         } catch {
-            exit(withError: error)
+            exit(explaining: error)
         }
         do {
             if var asynchronous = command as? any AsyncParsableCommand {
@@ -32,7 +32,7 @@ extension ParsableCommand {
             // errors with status 1 are ours.
             if error is ExitCode || exitCode(for: error) != .failure {
                 let type = type(of: command)
-                guard exitCode(for: error) == .validationFailure else { exit(withError: error) }
+                guard exitCode(for: error) == .validationFailure else { exit(explaining: error) }
                 // The parser knows only the last part of the command's name here.
                 var message = type.fullMessage(for: error)
                 for word in ["Usage: ", "See '"] { message = message.replacing(word, with: "\(word)phi ") }
@@ -47,5 +47,14 @@ extension ParsableCommand {
             LogOutput.flush()
             exit(withError: ExitCode(2))
         }
+    }
+
+    /// The parser's messages repeat arguments, so they go through `Console`.
+    private static func exit(explaining error: any Error) -> Never {
+        let (message, code) = (fullMessage(for: error), exitCode(for: error))
+        guard !code.isSuccess, !message.isEmpty else { exit(withError: error) }
+        Console.note(message)
+        LogOutput.flush()
+        exit(withError: code)
     }
 }

@@ -3,6 +3,7 @@ import CommandSupport
 import HeartbeatProtocol
 import LoadGenerator
 import PhiAccrual
+import PlainText
 import Platform
 import Synchronization
 import ZeroMQ
@@ -20,15 +21,19 @@ struct SwarmCommand: AsyncParsableCommand {
             """)
 
     @Option(
+        name: .customLong("to"),
         help: ArgumentHelp(
             "Endpoint of a detector to send heartbeats to (repeatable; default tcp://127.0.0.1:7710).",
             valueName: "endpoint"))
-    var to: [Endpoint] = []
+    var toLists: [EndpointList] = []
+    var to: [Endpoint] { toLists.flatMap(\.endpoints) }
     @Option(
+        name: .customLong("bind"),
         help: ArgumentHelp(
             "Endpoint to bind; detectors connect to it with 'phi detect --connect' (repeatable).", valueName: "endpoint"
         ))
-    var bind: [Endpoint] = []
+    var bindLists: [EndpointList] = []
+    var bind: [Endpoint] { bindLists.flatMap(\.endpoints) }
     @Option(help: "Group of the nodes. They are called node-1, node-2, and so on.")
     var group = "swarm"
     @Option(help: ArgumentHelp("Number of nodes.", valueName: "number"))
@@ -143,7 +148,7 @@ struct SwarmCommand: AsyncParsableCommand {
         func write(_ truth: Swarm.GroundTruth) {
             page.withLock { page in
                 do throws(CannotWrite) {
-                    try page.file?.write("\(truth.node.name),\(truth.event.rawValue),\(truth.at)\n")
+                    try page.file?.write("\(CSVCell.written(truth.node.name)),\(truth.event.rawValue),\(truth.at)\n")
                     try page.file?.finish()
                 } catch { page.error = page.error ?? error }
             }

@@ -42,7 +42,8 @@ private struct LineLog: LogHandler {
         case .json:
             let object = Dictionary(fields) { first, _ in first }
             // Text always has a JSON form.
-            return (try? WireJSON.encode(object)).map { String(decoding: $0, as: UTF8.self) } ?? message
+            let json = (try? WireJSON.encode(object)).map(TerminalSafety.json)
+            return json.map { String(decoding: $0, as: UTF8.self) } ?? message
         }
     }
 
@@ -50,7 +51,8 @@ private struct LineLog: LogHandler {
     private static func quoted(_ text: String) -> String {
         let isPlain =
             !text.isEmpty
-            && text.unicodeScalars.allSatisfy { $0.value > 32 && $0 != "\"" && $0 != "\\" && $0.value != 127 }
+            && text.unicodeScalars.allSatisfy { $0.value > 32 && $0 != "\"" && $0 != "\\" }
+            && TerminalSafety.text(text).count == text.utf8.count
         if isPlain { return text }
         let escaped = text.unicodeScalars.reduce(into: "") { text, scalar in
             switch scalar {

@@ -6,6 +6,7 @@ import Platform
 struct OutputFile: ~Copyable {
     private let path: String
     private let descriptor: Int32
+    private let isTerminal: Bool
     private var pending: [UInt8] = []
     private var isTruncated = false
 
@@ -13,6 +14,7 @@ struct OutputFile: ~Copyable {
     init(path: String, apartFrom sources: [String] = []) throws(CannotWrite) {
         let descriptor = try Self.open(path, apartFrom: sources)
         (self.path, self.descriptor) = (path, descriptor)
+        isTerminal = isatty(descriptor) == 1
     }
 
     private static func open(_ path: String, apartFrom sources: [String]) throws(CannotWrite) -> Int32 {
@@ -53,7 +55,7 @@ struct OutputFile: ~Copyable {
     }
 
     mutating func write(_ text: String) throws(CannotWrite) {
-        pending += text.utf8
+        if isTerminal { pending += TerminalSafety.text(text) } else { pending += text.utf8 }
         if pending.count > 65_536 { try flush() }
     }
 

@@ -87,7 +87,7 @@ struct TopCommand: AsyncParsableCommand {
             // Also after a key: a screen that was suspended is empty.
             if case .tick = input, screen == shown { continue }
             shown = screen
-            guard Console.write(Array(screen.utf8), to: STDOUT_FILENO) == nil else { return }
+            guard Console.write(TerminalSafety.text(screen), to: STDOUT_FILENO) == nil else { return }
         }
     }
 

@@ -32,8 +32,8 @@ struct TopScreen {
 
     /// Overwrites the whole screen.
     var output: String {
-        let lines = lines
-        return (0..<height).map { "\u{1B}[\($0 + 1)H\u{1B}[K\($0 < lines.count ? lines[$0] : "")" }.joined()
+        let (lines, begin) = (lines, TerminalSafety.controlSequence)
+        return (0..<height).map { "\(begin)\($0 + 1)H\(begin)K\($0 < lines.count ? lines[$0] : "")" }.joined()
     }
 
     private var lines: [String] {

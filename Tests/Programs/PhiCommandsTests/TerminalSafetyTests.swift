@@ -1,0 +1,21 @@
+import CommandSupport
+import HeartbeatProtocol
+import Testing
+
+struct `What reaches a terminal` {
+    @Test(arguments: [
+        ("a\u{1B}[31mb\u{7}\r", #"a\u{1b}[31mb\u{7}\u{d}"#), ("\u{9B}2J\u{7F}", #"\u{9b}2J\u{7f}"#),
+        ("a\u{202E}b\u{2066}", #"a\u{202e}b\u{2066}"#), ("φ\tمی\u{200C}رود\n", "φ\tمی\u{200C}رود\n"),
+        (TerminalSafety.controlSequence + "31m\u{1B}[0m", "\u{1B}[31m" + #"\u{1b}[0m"#),
+    ])
+    func `has only the control sequences of Phi`(text: String, shown: String) {
+        #expect(String(decoding: TerminalSafety.text(text), as: UTF8.self) == shown)
+    }
+
+    @Test func `as JSON keeps its value`() throws {
+        let names = ["a\u{202E}b", "\\\u{9B}\u{1B}\u{7F}"]
+        let json = TerminalSafety.json(try WireJSON.encode(names))
+        #expect(json.allSatisfy { (0x20..<0x7F).contains($0) })
+        #expect(try WireJSON.decode([String].self, from: json) == names)
+    }
+}
