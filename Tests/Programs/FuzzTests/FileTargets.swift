@@ -1,0 +1,110 @@
+import Foundation
+import NetworkProfiles
+import PhiConfiguration
+import PlainText
+import Roles
+import Simulation
+import TestSupport
+
+extension FuzzTarget {
+    /// What people write in an editor.
+    static let files: [FuzzTarget] = [text, configuration, probes, manifest, roles, scenario, profile]
+
+    private static let text = FuzzTarget("text", maxSize: 1200) {
+        let sample = "zeit;név\r\n1;😀\r2;b\n"
+        let encodings: [String.Encoding] = [.utf8, .utf16, .utf16BigEndian, .utf32, .windowsCP1252]
+        return encodings.compactMap { sample.data(using: $0, allowLossyConversion: true).map(Array.init) }
+    } parse: { bytes in
+        var (stream, rest, text) = (TextStream(), bytes[...], [UInt8]())
+        var buffer = [UInt8](repeating: 0, count: 1 + bytes.count % 13)
+        while case let count = buffer.withUnsafeMutableBytes({ room in
+            stream.read(into: room) { room in
+                let piece = rest.prefix(room.count)
+                room.copyBytes(from: piece)
+                rest = rest.dropFirst(piece.count)
+                return piece.count
+            }
+        }), count > 0 { text += buffer[..<count] }
+        try require(String(validating: text, as: UTF8.self) != nil && !text.contains(13), "text is UTF-8 without CR")
+        try require(text.count <= 3 * bytes.count, "a byte gives at most three")
+        // Zero bytes can show UTF-16 later than a stream decides.
+        try require(bytes.contains(0) || text.elementsEqual(String(fileBytes: bytes).utf8), "chunks do not matter")
+    }
+
+    private static let configuration = FuzzTarget("configuration") {
+        let notify =
+            "notify:\n  - {alertmanager: 'http://127.0.0.1:1', every: 1m, labels: {team: a}}\n  - exec: 'true'\n"
+        return try repositoryFiles(in: "Tests/Compatibility/0.2.0/configuration") + [
+            repositoryFile("examples/phi.yaml"), Array(notify.utf8),
+        ]
+    } parse: { bytes in
+        _ = try ConfigurationSources(file: ("phi.yaml", bytes)).read { _ in nil }.yaml
+    }
+
+    private static let probes = FuzzTarget(
+        "probe-file", maxSize: 2048,
+        texts: [
+            """
+            targets:
+              - node: web-1
+                group: web
+                host: 127.0.0.1
+                labels: {zone: eu-1}
+                livenessProbe:
+                  httpGet: {path: /healthz, port: 8080}
+                  periodSeconds: 0.5
+              - group: cache
+                dns: cache.test
+                livenessProbe:
+                  tcpSocket: {port: 6379, send: "PING\\r\\n", expect: "+PONG"}
+              - node: disk
+                livenessProbe: {exec: {command: [test, -w, /tmp]}, timeoutSeconds: 2}
+            """
+        ]
+    ) { text in _ = try ProbeFile(parsing: Array(text.utf8), named: "probes.yaml") }
+
+    private static let manifest = FuzzTarget(
+        "manifest", maxSize: 2048,
+        texts: [
+            """
+            apiVersion: apps/v1
+            kind: Deployment
+            metadata: {name: shop, namespace: web, labels: {app: shop}}
+            spec:
+              template:
+                spec:
+                  containers:
+                    - name: api
+                      ports: [{name: http, containerPort: 8080}]
+                      startupProbe: {tcpSocket: {port: 8080}, failureThreshold: 30}
+                      livenessProbe:
+                        httpGet: {path: /healthz, port: http, scheme: HTTPS, httpHeaders: [{name: A, value: b}]}
+                        initialDelaySeconds: 3
+                        periodSeconds: 5
+                        timeoutSeconds: 2
+                      readinessProbe: {exec: {command: [cat, /ready]}, successThreshold: 2}
+            ---
+            kind: Service
+            """
+        ]
+    ) { text in _ = try ProbeFile(parsingManifest: Array(text.utf8), named: "shop.yaml", host: nil, group: nil) }
+
+    private static let roles = FuzzTarget("role-file", maxSize: 1024) {
+        try Role.allCases.map { try Fixture.bytes("0.2.0/security/roles/\($0.rawValue)") }
+    } parse: { bytes in
+        let text = String(fileBytes: bytes, keepingLineEnds: true)
+        _ = try accepted(Role.allCases.compactMap { try? RoleFile(parsing: text, as: $0) }.first)
+    }
+
+    private static let scenario = FuzzTarget("scenario", maxSize: 1024) {
+        try repositoryFiles(in: "Tests/Analysis/SimulationTests/Scenarios", suffix: ".txt")
+    } parse: { bytes in
+        _ = try Scenario(parsing: String(fileBytes: bytes), file: "scenario.txt")
+    }
+
+    private static let profile = FuzzTarget("profile", maxSize: 8192) {
+        [try Fixture.bytes("0.1.0/profile"), try Fixture.bytes("0.2.0/profile")]
+    } parse: { bytes in
+        _ = try NetworkProfile(json: bytes)
+    }
+}

@@ -1,0 +1,135 @@
+import BinaryCoding
+import Evaluation
+import Foundation
+import HeartbeatProtocol
+import Incidents
+import PhiAccrual
+import TestSupport
+
+@testable import EventHooks
+@testable import Notifications
+@testable import Recordings
+@testable import StateStore
+
+extension FuzzTarget {
+    /// What Phi wrote itself. Checksums are made right or left out, since they would refuse nearly every input.
+    static let stored: [FuzzTarget] = [recording, journal, nodeState, incidents, ledgers, cursor]
+
+    private static let recording = FuzzTarget("recording", maxSize: 16_384) {
+        let inputs = try goldenEntries("Tests/Analysis/RecordingsTests/Golden/records.txt")
+            .filter { $0.key.first?.isNumber == true }.flatMap(\.value)
+        let baselines = ["akka", "bertier", "chen", "empirical", "exponential", "normal", "self-tuning", "two-window"]
+        return try baselines.map { try Fixture.bytes("0.2.0/baselines/\($0).phirec") } + [
+            Fixture.bytes("0.1.0/baselines/fixed.phirec"), Fixture.bytes("0.2.0/baselines/fixed.phirec") + inputs,
+            Array(Fixture.bytes("0.2.0/recording/phi-20261226T153449Z-000001.phirec").prefix(6000)),
+            Array(Fixture.bytes("0.2.0/recording/phi-20261226T153501Z-000002.phirec").prefix(16_000)),
+        ]
+    } parse: { bytes in
+        try withFile(of: withRightChecksums(bytes)) { path in
+            var replay = Replay(path: path, detector: try RecordingReader.header(of: [path]).detector)
+            try DetectorSpec(parsing: replay.detector).open(&replay)
+            try ArrivalFile(path).open().forEachArrival(onNote: { _ in }, { _ in })
+        }
+    }
+
+    private static func withRightChecksums(_ recording: [UInt8]) -> [UInt8] {
+        var (bytes, start) = (recording, RecordingFormat.prefixCount)
+        while start + 4 <= bytes.count {
+            let end = start + 4 + (0..<4).reduce(0) { $0 | Int(bytes[start + $1]) << (8 * $1) }
+            guard end + 4 <= bytes.count else { break }
+            let sum = bytes[start..<end].withUnsafeBytes(RecordingFormat.check)
+            for place in 0..<4 { bytes[end + place] = UInt8(truncatingIfNeeded: sum >> (8 * place)) }
+            start = end + 4
+        }
+        return bytes
+    }
+
+    private static let journal = FuzzTarget("journal") {
+        try goldenEntries("Tests/Services/StateStoreTests/Golden/journal.txt").map(\.value)
+    } parse: { bytes in
+        var reader = BinaryReader(bytes)
+        let record: JournalRecord = try reader.state()
+        var writer = BinaryWriter()
+        writer.write(record)
+        reader = BinaryReader(writer.bytes)
+        try require((try? reader.state()) == record, "a record can be written again")
+    }
+
+    /// The name of a detector, a line feed, and a node or a group as the state store has it.
+    private static let nodeState = FuzzTarget("node-state") {
+        try goldenEntries("Tests/Core/PhiAccrualTests/Golden/detectors.txt").compactMap { name, bytes in
+            let spec = Array(name.prefix { $0 != ":" }.utf8) + [10]
+            var groups = BinaryReader(bytes)
+            if name.hasSuffix("persisted groups") { return try spec + groups.bytes() }
+            return name.hasSuffix("persisted node") ? spec + bytes : nil
+        }
+    } parse: { bytes in
+        let spec = bytes.prefix { $0 != 10 }
+        var restart = Restart(state: Array(bytes.dropFirst(spec.count + 1)))
+        try DetectorSpec(parsing: String(decoding: spec, as: UTF8.self)).open(&restart)
+    }
+
+    private static let incidents = FuzzTarget("incident-state", maxSize: 8192) {
+        try goldenEntries("Tests/Core/IncidentsTests/Golden/incidents.txt").filter { $0.key.hasPrefix("saved") }.map(
+            \.value)
+    } parse: { bytes in
+        let start = Instant(nanoseconds: 0)
+        var tracker = try IncidentTracker(IncidentSettings(), firstLevel: "suspect", restoring: bytes, at: start)
+        _ = tracker.advance(to: start + .seconds(1), time: Timestamp(unixNanoseconds: 1 << 60))
+        tracker.apply(snapshot: [], epoch: 1, at: start + .seconds(2))
+        _ = tracker.advance(to: start + .seconds(7200), time: Timestamp(unixNanoseconds: 1 << 60))
+        let again = try? IncidentTracker(IncidentSettings(), firstLevel: "suspect", restoring: tracker.saved, at: start)
+        try require(again != nil, "the state can be saved and restored again")
+    }
+
+    private static let ledgers = FuzzTarget("receiver-state") {
+        [SavedLedgers(receivers: ["pager": []], roles: ["pager": "primary"]).bytes]
+    } parse: { bytes in
+        _ = try SavedLedgers(bytes)
+    }
+
+    private static let cursor = FuzzTarget("cursor", maxSize: 512) {
+        [try Fixture.bytes("0.2.0/cursor")]
+    } parse: { bytes in
+        try withFile(of: bytes) { path in
+            defer { unlink(path + ".lock") }
+            _ = try CursorFile(path: path).read()
+        }
+    }
+}
+
+private struct Replay: ModelVisitor {
+    typealias Outcome = Void
+
+    let path, detector: String
+
+    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
+        var replay = RecordingReplay<Model>(of: detector, model: parameters)
+        try replay.run(RecordingReader([path]), onDamage: { _ in }, onStep: { _ in })
+        _ = replay.report()
+    }
+}
+
+/// Restores a node or its group, and lets the node beat and fall silent.
+private struct Restart: ModelVisitor {
+    typealias Outcome = Void
+
+    let state: [UInt8]
+
+    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
+        let levels = [Level.suspect(), try Level(name: "evict", policy: .phi(12))]
+        var detector = Detector<Model>(.init(levels: levels, model: parameters, capacity: 4))
+        let (identity, key) = (try NodeIdentity(group: "lab", name: "a"), NodeKey(rawValue: 1))
+        var (now, events) = (Instant(nanoseconds: 5_000_000_000), [Event]())
+        let isGroup = (try? detector.restore(group: "lab", bytes: state)) != nil
+        let isNode = detector.restore(
+            identity, key: key, bytes: state, verdicts: [.trusted, .trusted], incarnation: 1, soonest: now, latest: now,
+            at: now, into: &events)
+        for sequence in 1000..<1004 as Range<UInt32> {
+            now = now + .seconds(1)
+            _ = detector.receive(Heartbeat(key: key, incarnation: 1, sequence: sequence), at: now, into: &events)
+        }
+        detector.advance(to: now + .seconds(100_000), into: &events)
+        _ = try accepted(isGroup || isNode ? detector.persistedNode(of: key, at: now) : nil)
+    }
+}

@@ -1,0 +1,120 @@
+import Foundation
+import Gossip
+import HeartbeatProtocol
+import Incidents
+import PhiAccrual
+import Probes
+import TestSupport
+
+@testable import DetectorCluster
+@testable import DetectorHTTP
+@testable import DetectorService
+
+extension FuzzTarget {
+    /// What arrives from a network.
+    static let wire: [FuzzTarget] = [heartbeat, announcement, gossip, request, query, event, etcd, dns]
+
+    private static let sampleKey = NodeKey(rawValue: 7)
+    private static func sampleAnnouncement(_ name: String = "edge-1") throws -> NodeAnnouncement {
+        try NodeAnnouncement(identity: NodeIdentity(group: "lab", name: name), labels: ["zone": "eu-1", "räck": "7"])
+    }
+
+    private static let heartbeat = FuzzTarget("heartbeat", maxSize: 1100) {
+        let node = try sampleAnnouncement()
+        let heartbeat = Heartbeat(key: node.key, incarnation: 3, sequence: 9, sent: 5, announcedInterval: 1_000_000_000)
+        return [HeartbeatFrame.encode(heartbeat), HeartbeatFrame.encode(heartbeat, announcing: node)]
+    } parse: { bytes in
+        let (heartbeat, _) = try bytes.withUnsafeBytes { try HeartbeatFrame.decode($0) }
+        try require(heartbeat.announcedInterval >= 0, "an interval is not negative")
+        let again = HeartbeatFrame.encode(heartbeat).withUnsafeBytes { try? HeartbeatFrame.decode($0).heartbeat }
+        try require(
+            again?.key == heartbeat.key && again?.sequence == heartbeat.sequence, "a frame can be written again")
+    }
+
+    private static let announcement = FuzzTarget("announcement", maxSize: 1100) {
+        [try sampleAnnouncement().bytes]
+    } parse: { bytes in
+        let key = NodeKey(of: try NodeIdentity(group: "lab", name: "edge-1"))
+        let node = try bytes.withUnsafeBytes { try NodeAnnouncement(decoding: $0, key: key) }
+        try require(NodeKey(of: node.identity) == key, "the name belongs to the key")
+    }
+
+    private static let gossip = FuzzTarget("gossip") {
+        let peer = GossipPeer(announcement: try sampleAnnouncement("peer"), address: "tcp://127.0.0.1:1")
+        let entry = GossipMessage.Entry(
+            key: peer.announcement.key, counter: HeartbeatCounter(generation: 1000, version: 5))
+        var message = GossipMessage(sender: entry.key)
+        (message.wantsAnswer, message.entries, message.requests) = (true, [entry], [try sampleAnnouncement().key])
+        (message.newPeers, message.questions) = ([.init(peer: peer, counter: entry.counter)], [entry.key])
+        message.silences = [.init(entry: entry, milliseconds: 40)]
+        return [message.encoded(cluster: "c"), GossipMessage(sender: sampleKey).encoded(cluster: "c")]
+    } parse: { bytes in
+        let message = try GossipMessage(decoding: bytes[...], cluster: "c")
+        let again = try? GossipMessage(decoding: message.encoded(cluster: "c")[...], cluster: "c")
+        try require(again == message, "a message can be written again")
+        var agent = GossipAgent(
+            .init(), as: GossipPeer(announcement: try sampleAnnouncement(), address: "tcp://127.0.0.1:2"),
+            civilTime: 1_000_000_000_000, at: Instant(nanoseconds: 0), seed: 1)
+        var effects = GossipEffects()
+        for second in 1...2 as ClosedRange<Int64> {
+            agent.receive(message, at: Instant(nanoseconds: second * 1_000_000_000), into: &effects)
+            agent.advance(to: Instant(nanoseconds: second * 1_000_000_000), into: &effects)
+        }
+    }
+
+    private static let request = FuzzTarget(
+        "request", maxSize: 1024,
+        texts: [
+            #"{"id":1,"do":"status"}"#, #"{"do":"events","since":5,"epoch":7,"prefix":"e1/","limit":10}"#,
+            #"{"do":"nodes","nodes":"edge/e-[0-9]*","labels":["zone=eu"],"fields":["phi"],"cursor":3}"#,
+            #"{"do":"tune","group":"edge","level":"suspect","policy":"mistakes=1/1d,within=5s"}"#,
+            #"{"do":"pause","node":"edge/e-1","seconds":60.5,"reason":"update","until_heard":true}"#,
+            #"{"do":"history","node":"edge/e-1","from":"2026-01-31T23:59:59Z","to":"2026-02-01T00:00:00.5Z"}"#,
+            #"{"do":"what-if","node":"edge/e-1","policy":"phi=8"}"#, #"{"do":"record","on":true}"#,
+        ]
+    ) { text in
+        let bytes = Array(text.utf8)
+        _ = try RequestOutline(of: bytes).reply(.success(Array("{}".utf8)))
+        _ = try? ControlFrame(.pause, reading: bytes).request()
+        _ = try ControlFrame.reading(bytes).request()
+    }
+
+    private static let query = FuzzTarget(
+        "http-query", texts: ["/v1/history?node=edge%2Fe-1&limit=10&from=2026-01-31T23:59:59Z&label=a%3Db&label=c+d"]
+    ) { text in
+        var parameters = try Parameters(of: text)
+        _ = (parameters.all("label"), try parameters.text("node"), try parameters.time("from"))
+        _ = try parameters.number("limit") as Int?
+        try parameters.finish()
+    }
+
+    private static let event = FuzzTarget("event") {
+        try Fixture.lines("0.2.0/killed.events").prefix(40).map { Array($0.utf8) }
+            + goldenEntries("Tests/Core/IncidentsTests/Golden/incidents.txt").filter { $0.key == "notice" }.map(\.value)
+    } parse: { bytes in
+        _ = (FeedHeader(decoding: bytes), try? WireJSON.decode(Beacon.self, from: bytes))
+        let message = try WireJSON.decode(EventMessage.self, from: bytes)
+        try require((try? EventMessage(StoredEvent(message))) != nil, "an event can be stored and read again")
+        var tracker = IncidentTracker(IncidentSettings(), firstLevel: "suspect")
+        tracker.apply(snapshot: [], epoch: message.place.epoch, at: Instant(nanoseconds: 0))
+        tracker.apply(message, at: Instant(nanoseconds: 1))
+        _ = tracker.advance(to: Instant(nanoseconds: 600_000_000_000), time: Timestamp(unixNanoseconds: 1 << 60))
+    }
+
+    private static let etcd = FuzzTarget(
+        "etcd-answer", maxSize: 1024,
+        texts: [
+            #"{"header":{"revision":"7"},"kvs":[{"key":"L2E=","value":"MQ==","mod_revision":"6","create_revision":"5"}]}"#,
+            #"{"result":{"header":{"revision":"7"},"events":[{"type":"DELETE","kv":{"key":"L2E=","mod_revision":"7"}}]}}"#,
+        ]
+    ) { text in _ = try EtcdAnswer(text.utf8, isStreamed: text.hasPrefix(#"{"r"#)) }
+
+    private static let dns = FuzzTarget("dns-answer", maxSize: 600) {
+        let question: [UInt8] = [1, 97, 4, 116, 101, 115, 116, 0, 0, 1, 0, 1]
+        let record: [UInt8] = [0xC0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 127, 0, 0, 1]
+        return [[0, 1, 0x81, 0x80, 0, 1, 0, 2, 0, 0, 0, 0] + question + record + record]
+    } parse: { bytes in
+        let seconds = try accepted(bytes.withUnsafeBytes { DNSAnswer.shortestTTL(in: $0) })
+        try require(seconds >= 0, "a time to live is not negative")
+    }
+}

@@ -1,0 +1,87 @@
+"""Builds the program of tools/fuzz: the table of parsers with libFuzzer.
+
+SwiftPM would instrument and optimise every dependency. This compiles only Phi's own modules again, and takes the other packages, and
+the compiler's arguments, from the debug build.
+"""
+import hashlib
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent.parent
+DEBUG = ROOT / ".build/debug"
+FOLDER = ROOT / ".build/fuzz"
+TABLE = "FuzzTests"
+# The fuzzer sees the coverage of the modules that the table imports, and of these.
+ALSO_COVERED = {"Basics", "HeartbeatFormat"}
+# The others take many minutes to optimise, or spend their time in other packages.
+OPTIMISED = {"Basics", "BinaryCoding", "CivilTime", "HeartbeatFormat", "PlainText", "Probes", "Traces", "ZeroMQ"}
+
+
+def imports(files: Sequence[Path]) -> set[str]:
+    return {name for file in files for name in re.findall(r"^(?:@\w+ |[a-z]+ )*import (\w+)", file.read_text(), re.MULTILINE)}
+
+
+def own_modules(sources: dict[str, list[str]]) -> dict[str, list[Path]]:
+    """The files of each of Phi's modules, with the generated ones."""
+    modules = {}
+    for name, paths in sources.items():
+        if own := [os.path.dirname(path) for path in paths if "/.build/" not in path]:
+            folder = re.findall(r"(?:Sources|Tests|Models)(?:/.*)?$", os.path.commonpath(own))[0]
+            modules[name] = sorted((ROOT / folder).rglob("*.swift")) + [Path(path) for path in paths if "/.build/" in path]
+    modules[TABLE] = sorted(file for file in (ROOT / "Tests/Programs" / TABLE).glob("*.swift") if file.stem != TABLE)
+    return modules
+
+
+def search_arguments(arguments: Sequence[str]) -> Iterator[str]:
+    """Those with which the compiler finds modules."""
+    for option, value in pairwise(arguments):
+        if option in {"-Xcc", "-module-cache-path", "-package-name", "-swift-version"}:
+            yield from (option, value)
+
+
+def run(step: str, *arguments: str | Path) -> None:
+    print(step, file=sys.stderr, flush=True)
+    if subprocess.run(["swiftc", *arguments], check=False).returncode != 0:
+        sys.exit(f"tools/fuzz: {step} failed")
+
+
+def build() -> Path:
+    """Compiles what has changed, and returns the program."""
+    linked = DEBUG / "phi.product/Objects.LinkFileList"
+    if not linked.exists():
+        sys.exit("tools/fuzz: build phi first: swift build")
+    commands = {command["moduleName"]: command for command in json.loads((DEBUG / "description.json").read_text())["swiftCommands"].values()}
+    modules = own_modules({name: command["sources"] for name, command in commands.items()})
+    covered = imports(modules[TABLE]) | ALSO_COVERED | {TABLE}
+    out = FOLDER / "modules"
+    out.mkdir(parents=True, exist_ok=True)
+    common = ["-I", str(out), "-I", str(DEBUG / "Modules"), *search_arguments(commands["PhiCommands"]["otherArguments"])]
+    digests: dict[str, str] = {}
+
+    def compiled(name: str) -> str:
+        """Returns the digest of the module, and of all below it."""
+        if name not in digests:
+            below = [compiled(other) for other in sorted(imports(modules[name]) & modules.keys())]
+            options = ["-sanitize=fuzzer", "-O" if name in OPTIMISED else "-Onone"] if name in covered else []
+            digests[name] = hashlib.sha256(repr([options, below, [file.read_text() for file in modules[name]]]).encode()).hexdigest()
+            stamp = out / f"{name}.digest"
+            if not stamp.exists() or stamp.read_text() != digests[name]:
+                stamp.unlink(missing_ok=True)
+                run(f"compiling {name}", "-c", "-wmo", "-parse-as-library", "-enable-testing", "-gline-tables-only", "-suppress-warnings",
+                    "-module-name", name, "-emit-module-path", out / f"{name}.swiftmodule", "-o", out / f"{name}.o",
+                    *options, *common, *modules[name])
+                stamp.write_text(digests[name])
+        return digests[name]
+
+    compiled(TABLE)
+    others = [path for path in shlex.split(linked.read_text()) if Path(path).parent.stem not in modules]
+    program = FOLDER / "phi-fuzz"
+    run("linking", "-sanitize=fuzzer", "-o", program, *(out / f"{name}.o" for name in digests), *others)
+    return program
