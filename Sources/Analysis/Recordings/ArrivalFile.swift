@@ -6,11 +6,11 @@ package struct ArrivalFile: Sendable {
     package let path: String
     /// True for every folder, since a trace is a file.
     package let isRecording: Bool
-    private let columnUnit: TimeUnit?
+    private let options: TraceOptions
 
-    /// - Parameter columnUnit: The unit of a trace's plain column of times; nil: seconds.
-    package init(_ path: String, columnUnit: TimeUnit? = nil) {
-        (self.path, self.columnUnit) = (path, columnUnit)
+    /// - Parameter options: How to read a trace.
+    package init(_ path: String, options: TraceOptions = TraceOptions()) {
+        (self.path, self.options) = (path, options)
         isRecording = path != "-" && (RecordingFolder.isFolder(path) || RecordingReader.isRecording(path))
     }
 
@@ -19,8 +19,9 @@ package struct ArrivalFile: Sendable {
         get throws(RecordingError) { isRecording ? try RecordingReader.files([path]) : [path] }
     }
 
-    package func open() throws(TraceError) -> sending any ArrivalSource {
-        guard isRecording else { return try TraceFile(path: path, columnUnit: columnUnit) }
+    /// - Parameter presumingOrder: As for `TraceReader`.
+    package func open(presumingOrder: Bool = false) throws(TraceError) -> sending any ArrivalSource {
+        guard isRecording else { return try TraceFile(path: path, options: options, presumesOrder: presumingOrder) }
         do throws(RecordingError) { return try RecordingArrivals(path: path) } catch { throw TraceError(error) }
     }
 }

@@ -35,31 +35,40 @@ package enum TraceItem: Hashable, Sendable {
     case detectorPause(from: Int64, to: Int64)
     /// Nothing was recorded. Nodes may have to connect again afterwards.
     case downtime(from: Int64, to: Int64)
-    case note(TraceNote)
+    indirect case note(TraceNote)
 }
 
-/// What was left out of the arrivals, as one sentence for the user.
+/// What was left out of the arrivals, or how they were read, as one sentence for the user.
 package struct TraceNote: Hashable, Sendable {
     package var text: String
     /// Whether heartbeats were recorded that cannot be read.
     package var isDamage: Bool
+    /// Only the last item of a trace has one.
+    package var summary: TraceSummary?
 
     package init(_ text: String, isDamage: Bool = false) { (self.text, self.isDamage) = (text, isDamage) }
+
+    init(_ summary: TraceSummary) {
+        self.init(summary.title)
+        self.summary = summary
+    }
 }
 
-/// A trace as a source of arrivals. It has no other items.
+/// A trace as a source of arrivals. Its only other item is a note with its summary.
 package final class TraceFile: ArrivalSource {
     private var reader: TraceReader
+    private var isSummarized = false
 
     /// The parameters and errors are those of `TraceReader`.
-    package init(path: String, columnUnit: TimeUnit? = nil) throws(TraceError) {
-        reader = try TraceReader(path: path, columnUnit: columnUnit)
+    package init(path: String, options: TraceOptions = TraceOptions(), presumesOrder: Bool = false) throws(TraceError) {
+        reader = try TraceReader(path: path, options: options, presumesOrder: presumesOrder)
     }
 
     package var nodes: [String] { reader.nodes }
     package var share: Double? { reader.share }
     package func next() throws(TraceError) -> TraceItem? {
-        guard let row = try reader.next() else { return nil }
-        return .arrival(row)
+        if let row = try reader.next() { return .arrival(row) }
+        defer { isSummarized = true }
+        return isSummarized ? nil : .note(TraceNote(reader.summary))
     }
 }

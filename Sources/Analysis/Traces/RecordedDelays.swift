@@ -7,10 +7,13 @@ package struct RecordedDelays: Hashable, Sendable {
 
     /// The delays of the node with the most heartbeats.
     /// - Throws: If the file cannot be read, or if no node in it has two heartbeats.
-    package init(ofFile path: String) throws(TraceError) {
-        var reader = try TraceReader(path: path)
+    package init(
+        ofFile path: String, options: TraceOptions = TraceOptions(), onNote: (TraceNote) -> Void = { _ in }
+    ) throws(TraceError) {
+        var reader = try TraceReader(path: path, options: options)
         var rows: [Int: [TraceRow]] = [:]
         while let row = try reader.next() { rows[row.node, default: []].append(row) }
+        onNote(TraceNote(reader.summary))
         let longest = rows.max { ($0.value.count, $1.key) < ($1.value.count, $0.key) }?.value ?? []
         guard let recorded = RecordedDelays(longest) else {
             throw TraceError(

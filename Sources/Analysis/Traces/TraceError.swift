@@ -3,6 +3,8 @@ package struct TraceError: Error, Hashable, Sendable, CustomStringConvertible {
     package var file: String  // the given path, or “standard input”
     package var line: Int?  // the first line is 1; nil if the error concerns the whole file
     package var reason: String  // the valid form, and what was found
+    /// Whether a trace that was presumed to be in order is not. It can be read without that presumption.
+    package var needsSorting = false
 
     package init(file: String, line: Int? = nil, reason: String) {
         (self.file, self.line, self.reason) = (file, line, reason)
@@ -20,3 +22,5 @@ func quoted(_ found: UnsafeRawBufferPointer) -> String {
     let shown = text.prefix(60).map { $0.escaped(asASCII: $0.properties.generalCategory == .control) }.joined()
     return "\"" + shown + (text.count > 60 || found.count > 240 ? "…\"" : "\"")
 }
+
+func quoted(_ found: String) -> String { Array(found.utf8).withUnsafeBytes { quoted($0) } }

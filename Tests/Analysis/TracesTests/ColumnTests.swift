@@ -33,9 +33,9 @@ import Traces
         ("1732188912", TimeUnit.seconds), ("1732188912000", .milliseconds), ("1732188912000000", .microseconds),
         ("1732188912000000000", .nanoseconds), ("1732188912000.0", .milliseconds),
     ]) func `uses the unit of the option or the header`(text: String, unit: TimeUnit) {
-        #expect(Reading(text, columnUnit: unit).rows.map(\.arrival) == [1_732_188_912_000_000_000])
+        #expect(Reading(text, options: TraceOptions(unit: unit)).rows.map(\.arrival) == [1_732_188_912_000_000_000])
         #expect(Reading("time_\(unit.rawValue)\n" + text).rows.map(\.arrival) == [1_732_188_912_000_000_000])
-        #expect(Reading("arrival_\(unit.rawValue)\n" + text, columnUnit: unit).rows.count == 1)
+        #expect(Reading("arrival_\(unit.rawValue)\n" + text, options: TraceOptions(unit: unit)).rows.count == 1)
     }
     @Test(arguments: ["time", "timestamp", "Timestamp", "arrival", "arrival_time", "arrivals", "TIME_S", "time_stamps"])
     func `may have a header`(header: String) {
@@ -55,47 +55,35 @@ import Traces
         #expect(Reading("\u{FEFF}5\n6" + end).error == nil)
     }
 
-    private static let number = "the line must be one number, an arrival time in seconds, found "
-
-    @Test(arguments: [
-        ("x", number + #""x""#), ("1,5", number + #""1,5""#), ("1 2", number + #""1 2""#), ("+1", number + #""+1""#),
-        ("nan", number + #""nan""#), ("inf", number + #""inf""#), ("0x1p3", number + #""0x1p3""#),
-        ("1e", number + #""1e""#), ("1e+-5", number + #""1e+-5""#), ("--1", number + #""--1""#),
-        (".", number + #"".""#),
-        ("1.2.3", number + #""1.2.3""#), ("time", number + #""time""#), (" ", number + #"" ""#),
-        ("7\0", number + #""7\0""#),
-        (
-            "1732188912123",
-            #"the time "1732188912123" in seconds is longer than 292 years, the maximum: "#
-                + "set another unit with --unit or with a header such as arrival_ns"
-        ),
-        (
-            "4.5",
-            "arrival times must not decrease (sort them, or split the file where the clock was set back), "
-                + "found 4500000000 ns, but a line before has 5000000000 ns"
-        ),
-        ("", "a blank line is allowed only at the end of the file"),
-    ]) func `with a bad row is reported with its line and the valid form`(line: String, reason: String) {
-        let reading = Reading("5\n\(line)\n6\n")
-        #expect(reading.rows.count == 1)
-        #expect(reading.error?.description == "trace.csv, line 2: " + reason)
+    @Test(arguments: ["x", "1 2", "inf", "0x1p3", "1e", "1e+-5", "--1", ".", "1.2.3", "7\0"])
+    func `with a bad row is reported with its line and the valid form`(line: String) {
+        let error = Reading("5.5\n\(line)\n6.5\n").error
+        #expect(error?.line == 2 && error?.reason.contains("must be one number, in seconds") == true, "\(error as Any)")
     }
-    @Test func `cannot have a header that contradicts the unit option`() {
-        let error = Reading("# x\narrival_ns\n5\n", columnUnit: .milliseconds).error
+    @Test func `asks for the unit of numbers that are too large for seconds, and no times since 1970`() {
+        let reason = Reading("73218891212300\n73218891212400\n").error?.reason
+        #expect(reason?.contains("longer than 292 years") == true && reason?.contains("--unit") == true)
+    }
+    @Test func `cannot have a header that contradicts the unit option, unless an option names the column`() {
+        let text = "# x\narrival_ns\n5\n"
+        let reason = Reading(text, options: TraceOptions(unit: .milliseconds)).error?.reason
         #expect(
-            error?.description
-                == #"trace.csv, line 2: the header "arrival_ns" has the unit nanoseconds, but --unit is milliseconds: leave out --unit"#
-        )
+            reason?.hasPrefix(#"the header "arrival_ns" has the unit nanoseconds, but --unit is milliseconds"#) == true)
+        let confirmed = Reading(text, options: TraceOptions(unit: .milliseconds, timeColumn: "1"))
+        #expect(confirmed.rows.map(\.arrival) == [5_000_000])
     }
     @Test func `has a unit option that CSV traces ignore`() {
-        #expect(Reading(header + "a,1,,5\n", columnUnit: .seconds).rows.map(\.arrival) == [5])
+        #expect(Reading(header + "a,1,,5\n", options: TraceOptions(unit: .seconds)).rows.map(\.arrival) == [5])
     }
-    @Test func `is not prose or any other list`() {
-        for text in [
-            "hello\n", "{\n", "node\n", "timely.\n", "a long time ago\n", "[{}]\n", "[\n", "1,2\n", "1 2\n", "-\n",
-            "\0\0\0\0",
-        ] {
-            #expect(Reading(text).error?.line == 1, "\(text)")
-        }
+    @Test(arguments: [
+        "hello\n", "{\n", "node\n", "timely.\n", "a long time ago\n", "[{}]\n", "[\n", "1,2\n", "1 2\n", "-\n",
+        "\0\0\0\0",
+    ])
+    func `is not prose or any other list`(text: String) {
+        #expect(Reading(text).error != nil)
+    }
+    @Test func `is not a list of gaps`() {
+        let gaps = (0..<40).map { "\(1 + Double($0 * 7 % 3) / 8 + Double($0 % 2) / 3)\n" }.joined()
+        #expect(Reading(gaps).error?.reason.contains("do not advance") == true)
     }
 }

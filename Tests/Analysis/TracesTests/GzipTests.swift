@@ -2,7 +2,7 @@ import Testing
 import Traces
 
 @Suite struct `A gzipped trace` {
-    @Test(arguments: [0, 1, 40_000]) func `reads like the plain trace`(count: Int) throws {
+    @Test(arguments: [1, 40_000]) func `reads like the plain trace`(count: Int) throws {
         let trace = longTrace(rows: count)
         let reading = Reading(try gzipped(trace.text))
         #expect(reading.error == nil)
@@ -18,7 +18,7 @@ import Traces
         let packed = try gzipped(trace.text)
         var most = 0
         for length in 1..<packed.count {
-            let reading = Reading(Array(packed.prefix(length)))
+            let reading = Reading(streaming: Array(packed.prefix(length)))
             #expect(reading.error?.reason == "the gzip data ends early: the file is truncated")
             #expect(reading.rows == Array(trace.rows.prefix(reading.rows.count)))
             #expect(reading.rows.count >= most)
@@ -30,7 +30,7 @@ import Traces
         let trace = longTrace(rows: 40)
         var packed = try gzipped(trace.text)
         packed[packed.count - 8] ^= 1
-        let reading = Reading(packed)
+        let reading = Reading(streaming: packed)
         #expect(reading.rows == trace.rows)
         #expect(
             reading.error?.description == "trace.csv, line 42: the gzip data is damaged: incorrect data check")
@@ -50,6 +50,12 @@ import Traces
             let reading = Reading(damaged)
             #expect(reading.error != nil || reading.rows == trace.rows)
         }
+    }
+    @Test func `may not unpack to any size`() throws {
+        let member = try gzipped("#" + String(repeating: " ", count: 1_000_000) + "\n")
+        let error = Reading(try gzipped(header + "a,1,,5\n") + repeatElement(member, count: 1000).joined()).error
+        #expect(error?.reason.hasPrefix("the gzip data unpacks to more than 250 times its size") == true)
+        #expect(error?.line.map { $0 < 100 } == true)
     }
     @Test func `that is empty is an error`() throws {
         #expect(Reading(try gzipped("")).error?.line == nil)

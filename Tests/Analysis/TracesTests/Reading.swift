@@ -7,24 +7,35 @@ struct Reading: Equatable {
     var rows: [TraceRow] = []
     var nodes: [String] = []
     var error: TraceError?
+    /// Nil after an error.
+    var summary: TraceSummary?
 
-    init(path: String, columnUnit: TimeUnit? = nil) {
+    init(path: String, options: TraceOptions = TraceOptions(), presumesOrder: Bool = false, rowsInMemory: Int? = nil) {
         do throws(TraceError) {
-            var reader = try TraceReader(path: path, columnUnit: columnUnit)
+            var reader = try TraceReader(
+                path: path, options: options, presumesOrder: presumesOrder, rowsInMemory: rowsInMemory)
             defer { nodes = reader.nodes }
             while let row = try reader.next() { rows.append(row) }
+            summary = reader.summary
         } catch {
             self.error = error
         }
     }
 
     /// Reads bytes through a temporary file.
-    init(_ bytes: [UInt8], columnUnit: TimeUnit? = nil) {
-        self = withFile(of: bytes) { Reading(path: $0, columnUnit: columnUnit) }
+    init(_ bytes: [UInt8], options: TraceOptions = TraceOptions()) {
+        self = withFile(of: bytes) { Reading(path: $0, options: options) }
         error?.file = "trace.csv"
+        summary?.file = "trace.csv"
     }
 
-    init(_ text: String, columnUnit: TimeUnit? = nil) { self.init(Array(text.utf8), columnUnit: columnUnit) }
+    init(_ text: String, options: TraceOptions = TraceOptions()) { self.init(Array(text.utf8), options: options) }
+
+    /// Reads Phi's own format as a replay does: row by row.
+    init(streaming bytes: [UInt8]) {
+        self = withFile(of: bytes) { Reading(path: $0, presumesOrder: true) }
+        error?.file = "trace.csv"
+    }
 
     /// Reads these lines after a valid header.
     init(lines: String...) { self.init(header + lines.map { $0 + "\n" }.joined()) }
@@ -33,10 +44,11 @@ struct Reading: Equatable {
 let header = "node,seq,sent_ns,arrival_ns\n"
 
 /// Compresses a text in the gzip format with zlib's own writer.
-func gzipped(_ text: String) throws -> [UInt8] {
+func gzipped(_ text: String) throws -> [UInt8] { try gzipped(bytes: Array(text.utf8)) }
+
+func gzipped(bytes: [UInt8]) throws -> [UInt8] {
     try withFile(of: []) { path in
         let writer = gzopen(path, "wb")
-        let bytes = Array(text.utf8)
         gzwrite(writer, bytes, UInt32(bytes.count))
         gzclose(writer)
         return Array(try Data(contentsOf: URL(fileURLWithPath: path)))

@@ -36,11 +36,16 @@ import Traces
         #expect(reading.error == nil)
         #expect(reading.rows == [TraceRow(node: 0, sequence: 1, sent: nil, arrival: 5)])
     }
-    @Test(arguments: [header, "node,seq,sent_ns,arrival_ns", "\u{FEFF}" + header, header + "\n"])
-    func `may have only a header`(text: String) {
-        let reading = Reading(text)
-        #expect(reading.error == nil)
-        #expect(reading.rows.isEmpty)
+    @Test func `may have comments, empty rows, a repeated header, and cells as a spreadsheet writes them`() {
+        let text = "# ours\n" + header + "a,1,,5\n\n,,,\n# a remark\n" + header + #""a",2.0,"", 6,"# + "\n"
+        #expect(Reading(text).rows == Reading(lines: "a,1,,5", "a,2,,6").rows)
+    }
+    @Test(arguments: [
+        (#""a,b""#, "a,b"), (#""""a""#, #""a"#), (#""'=a""#, "=a"), (#""a"#, #""a"#), ("#a", "#a"), (" a ", "a"),
+        ("'=a", "'=a"),
+    ])
+    func `has names as CSV writes them, and bare ones`(cell: String, name: String) {
+        #expect(Reading(lines: "\(cell),1,,5").nodes == [name])
     }
     @Test func `may begin with a byte order mark`() {
         let reading = Reading("\u{FEFF}" + header + "a,1,,5\n")

@@ -14,6 +14,9 @@ def analyses(stage: Stage) -> None:
     write_trace(stage, "long.csv", 1500)
     stage.see_command("replay", "long.csv --timing --profile lan")
     unpack(FIXTURES / "0.1.0/recording", stage.folder / "recording")
+    if stage.build.since("0.3.0"):
+        (stage.folder / "table.csv").write_text("id,host,at_ms\n" + "".join(f"{row},web,{row * 500}\n" for row in range(20)))
+        stage.see_command("replay", "table.csv --node-column host", "replay of a table")
     stage.see_command("replay", "recording --events events", "replay of a recording")
     for event in map(json.loads, (stage.folder / "events").read_text().splitlines()):
         if event["kind"] == "transition" and event["to"] in ("learning", "suspected"):

@@ -35,8 +35,6 @@ struct CompareCommand: AsyncParsableCommand {
 
     @Argument(help: "Traces or recordings to read.")
     var traces: [String] = []
-    @Option(help: ReplayCommand.unitHelp)
-    var unit: TimeUnit?
     @Option(
         help: "Another policy for the table with one setting for all, such as 'price=1000,within=10x' (repeatable).",
         transform: Parsing.policy)
@@ -71,6 +69,8 @@ struct CompareCommand: AsyncParsableCommand {
             mean timeout and mistake rate, calibration of φ, gap lengths, and φ around some mistakes.
             """, valueName: "file"))
     var html: String?
+    @OptionGroup(title: "Reading traces")
+    var reading: TraceArguments
 
     /// A flag under its name of version 0.1.0. The help does not show it.
     struct FormerFlag: EnumerableFlag {
@@ -118,7 +118,7 @@ struct CompareCommand: AsyncParsableCommand {
         if let warning = FormerName.warning(about: formerFlags.map { ($0.name, nil) }) {
             Console.note("phi: \(warning)")
         }
-        let files = try ArrivalFile.all(traces, unit: unit)
+        let files = try reading.files(traces)
         let families = synthetic ? SyntheticFamily.allCases.map { RecordingSource.synthetic($0, seed: seed) } : []
         let work = ParallelRuns(sources: files.map(RecordingSource.file) + families)
         if coldStart {
@@ -129,7 +129,7 @@ struct CompareCommand: AsyncParsableCommand {
                 checks.filter { $0.0.isSynthetic == synthetic }.flatMap(\.1)
             }
             try show(
-                BudgetReport(recordings: all(synthetic: false), synthetic: all(synthetic: true)),
+                BudgetReport(recordings: all(synthetic: false), synthetic: all(synthetic: true)), work.notes,
                 as: ComparisonTables.budgetChecks)
         } else {
             try await compare(work, reading: try files.flatMap { try $0.files })
@@ -154,13 +154,16 @@ struct CompareCommand: AsyncParsableCommand {
             let profile = LatenessProfile(mixing: others.map { ($0, 1) }) ?? builtIn
             return ColdStart(recording, profile: profile, onProgress: onProgress)
         }
-        try show(ColdStart(recordings), as: ComparisonTables.coldStart)
+        try show(ColdStart(recordings), work.notes, as: ComparisonTables.coldStart)
     }
 
-    private func show<Results: Encodable>(_ results: Results, as table: (Results) -> [String]) throws {
+    private func show<Results: Encodable>(_ results: Results, _ notes: ReadingNotes, as table: (Results) -> [String])
+        throws
+    {
         if json {
-            Console.print(try FormerName.Document.comparison.json(results))
+            Console.print(try FormerName.Document.comparison.json(notes.adding(to: results)))
         } else {
+            for line in notes.lines { Console.print(line) }
             Console.print("Timeouts alone are compared: traces have no closed connections.")
             for line in [""] + table(results) { Console.print(line) }
         }
@@ -189,7 +192,7 @@ struct CompareCommand: AsyncParsableCommand {
         if synthetic {
             outcome.synthetic = .init(seed: seed, comparison: made, referenceScenario: ReferenceScenario(seed: seed))
         }
-        try show(outcome) { outcome in
+        try show(outcome, work.notes) { outcome in
             var lines = traces.isEmpty ? [] : table(report)
             if let synthetic = outcome.synthetic {
                 lines += lines.isEmpty ? [] : ["", "SYNTHETIC (seed \(synthetic.seed))", ""]

@@ -5,7 +5,6 @@ import HeartbeatProtocol
 import NetworkProfiles
 import PhiAccrual
 import Recordings
-import Traces
 
 struct FitCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -26,8 +25,6 @@ struct FitCommand: ParsableCommand {
 
     @Argument(help: "Traces or recordings to read, each with at least 1000 heartbeats.")
     var traces: [String]
-    @Option(help: ReplayCommand.unitHelp)
-    var unit: TimeUnit?
     @Option(help: "Name of the profile: letters a–z, digits, and hyphens.")
     var name: String
     @Option(help: "Kind of network: \(NetworkProfile.Kind.allCases.map(\.rawValue).joined(separator: ", ")).")
@@ -43,6 +40,8 @@ struct FitCommand: ParsableCommand {
     var origin: [Origin] = []
     @Option(name: .shortAndLong, help: ArgumentHelp("File to write; '-' is standard output.", valueName: "file"))
     var output: String
+    @OptionGroup(title: "Reading traces")
+    var reading: TraceArguments
 
     struct Origin: Hashable, Sendable {
         var file: String
@@ -72,7 +71,7 @@ struct FitCommand: ParsableCommand {
     private static func file(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
     func run() throws {
-        let (inputs, notes) = (try ArrivalFile.all(traces, unit: unit), ReadingNotes())
+        let (inputs, notes) = (try reading.files(traces), ReadingNotes())
         var progress = ProgressLine(after: .zero)
         defer { progress.clear() }
         var fitted: [FittedTrace] = []
@@ -93,11 +92,14 @@ struct FitCommand: ParsableCommand {
         let json = try FormerName.Document.profile.json(profile)
         if output == "-" {
             Console.print(json)
+            progress.clear()
+            for line in notes.lines { Console.note(line) }
         } else {
             var file = try OutputFile(path: output, apartFrom: try inputs.flatMap { try $0.files })
             try file.write(String(decoding: json, as: UTF8.self) + "\n")
             try file.finish()
-            for line in Self.table(fit) { Console.print(line) }
+            progress.clear()
+            for line in notes.lines + Self.table(fit) { Console.print(line) }
         }
         try notes.requireWhole()
     }

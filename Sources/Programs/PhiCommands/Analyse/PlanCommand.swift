@@ -30,8 +30,6 @@ struct PlanCommand: AsyncParsableCommand {
 
     @Argument(help: "Trace or recording of your network, as for 'phi replay' (default: the network profile).")
     var trace: String?
-    @Option(help: ReplayCommand.unitHelp)
-    var unit: TimeUnit?
     @Option(
         help: """
             Network profile to start with: \(ProfileOption.names), or a file from 'phi fit'. Without a trace, it also \
@@ -80,6 +78,8 @@ struct PlanCommand: AsyncParsableCommand {
         help: ArgumentHelp(
             "Also write a self-contained HTML page with a chart of detection times to this file.", valueName: "file"))
     var html: String?
+    @OptionGroup(title: "Reading traces")
+    var reading: TraceArguments
 
     /// Heartbeats per interval, which take about half a second to simulate. More of them need `--heartbeats`.
     private static let usualSample = 100_000
@@ -99,7 +99,7 @@ struct PlanCommand: AsyncParsableCommand {
             throw ValidationError(
                 "--warm-up and --heartbeats must not exceed \(Self.maxHeartbeats), and --heartbeats must be at least 1")
         }
-        guard unit == nil || trace != nil else { throw ValidationError("--unit needs a trace: name one") }
+        if trace == nil { _ = try reading.files([]) }
         guard trace != nil || profile != ProfileOption.none else {
             throw ValidationError("--profile none says nothing about a network: name a trace, or another profile")
         }
@@ -111,7 +111,8 @@ struct PlanCommand: AsyncParsableCommand {
     func run() async throws {
         // Open the file before the computation, so that an unwritable path fails early.
         var file = try html.map { try OutputFile(path: $0, apartFrom: trace.map { [$0] } ?? []) }
-        let networks = try networks()
+        let notes = ReadingNotes()
+        let networks = try networks(notes)
         let life = warmUp + heartbeats
         let sample = ForecastSample(
             nodes: min(nodes, max(1, Self.usualSample / life)), warmUp: warmUp, heartbeats: life, seed: seed)
@@ -135,9 +136,9 @@ struct PlanCommand: AsyncParsableCommand {
         try file?.write(PlanPage(plan).html)
         try file?.finish()
         if json {
-            Console.print(try WireJSON.encode(PlanReport(plan)))
+            Console.print(try WireJSON.encode(notes.adding(to: PlanReport(plan))))
         } else {
-            for line in PlanReport(plan).table { Console.print(line) }
+            for line in notes.lines + PlanReport(plan).table { Console.print(line) }
         }
         if !plan.missedBudgets.isEmpty { throw ExitCode(1) }
     }
@@ -196,11 +197,13 @@ struct PlanCommand: AsyncParsableCommand {
     }
 
     /// At least one. The profile `any` is the mean of all kinds of networks, and no network behaves like it.
-    private func networks() throws -> [Network] {
+    private func networks(_ notes: ReadingNotes) throws -> [Network] {
         if let trace {
             let known = try (profile ?? .builtIn("any")).load()
             return [
-                Network(name: trace, delays: try PlannedNetwork(recorded: rows(of: trace), in: trace), profile: known)
+                Network(
+                    name: trace, delays: try PlannedNetwork(recorded: rows(of: trace, notes), in: trace), profile: known
+                )
             ]
         }
         let options =
@@ -215,12 +218,12 @@ struct PlanCommand: AsyncParsableCommand {
         }
     }
 
-    private func rows(of path: String) throws -> [TraceRow] {
+    private func rows(of path: String, _ notes: ReadingNotes) throws -> [TraceRow] {
         var rows: [TraceRow] = []
         // Delays are computed within runs of heartbeats that only gaps separate. Each run counts as a node.
         var (runs, runOfNode) = (0, [Int: Int]())
-        let source = try ArrivalFile.all([path], unit: unit)[0].open()
-        try source.forEachArrival(onNote: ReadingNotes().print) { row in
+        let source = try reading.files([path])[0].open()
+        try source.forEachArrival(onNote: notes.print) { row in
             if row.silence != .gap || runOfNode[row.node] == nil {
                 runOfNode[row.node] = runs
                 runs += 1

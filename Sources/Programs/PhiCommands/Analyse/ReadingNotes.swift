@@ -1,18 +1,35 @@
 import ArgumentParser
 import CommandSupport
-import Recordings
 import Synchronization
 import Traces
 
-/// Prints what was left out of recordings. Each note is printed once, even if a command reads a recording twice.
+/// Prints what was left out of recordings and what is doubtful about traces, and keeps the summaries of traces for the report.
+/// Each note is printed once, even if a command reads a file twice.
 final class ReadingNotes: Sendable {
     private let printed = Mutex<Set<TraceNote>>([])
 
     func print(_ note: TraceNote) {
         guard printed.withLock({ $0.insert(note).inserted }) else { return }
-        if Console.showsProgress { Console.progress("") }
-        Console.note("phi: \(note.text)")
+        let lines = note.summary.map { summary in summary.warnings.map { "\(summary.file): \($0)" } } ?? [note.text]
+        for line in lines {
+            if Console.showsProgress { Console.progress("") }
+            Console.note("phi: \(line)")
+        }
     }
+
+    /// In the order of the names of their files.
+    var summaries: [TraceSummary] { printed.withLock { $0.compactMap(\.summary) }.sorted { $0.file < $1.file } }
+
+    /// One for each trace.
+    var lines: [String] {
+        summaries.map { summary in
+            let facts = summary.facts.map { $0.name == "rows" ? "rows: \($0.value)" : $0.value }
+            return "Read \(summary.file): " + facts.joined(separator: "; ")
+        }
+    }
+
+    /// The JSON object of the results, with the summaries under the key `inputs`.
+    func adding(to results: some Encodable) -> some Encodable { WithInputs(results: results, inputs: summaries) }
 
     /// - Throws: Exit status 1, if the results lack a damaged part of a recording.
     func requireWhole() throws {
@@ -20,15 +37,15 @@ final class ReadingNotes: Sendable {
     }
 }
 
-extension ArrivalFile {
-    /// The files of a command line.
-    ///
-    /// - Throws: If `--unit` applies to none of them.
-    static func all(_ paths: [String], unit: TimeUnit?) throws -> [ArrivalFile] {
-        let files = paths.map { ArrivalFile($0, columnUnit: unit) }
-        guard unit == nil || files.isEmpty || !files.allSatisfy(\.isRecording) else {
-            throw ValidationError("--unit cannot be used with a recording: leave it out")
-        }
-        return files
+private struct WithInputs<Results: Encodable>: Encodable {
+    var results: Results
+    var inputs: [TraceSummary]
+
+    private enum Keys: CodingKey { case inputs }
+
+    func encode(to encoder: any Encoder) throws {
+        try results.encode(to: encoder)
+        var object = encoder.container(keyedBy: Keys.self)
+        try object.encode(inputs, forKey: .inputs)
     }
 }

@@ -5,6 +5,7 @@ import Evaluation
 import HeartbeatProtocol
 import NetworkProfiles
 import PhiAccrual
+import PlainText
 import Recordings
 import Traces
 
@@ -28,20 +29,16 @@ struct ReplayCommand: ParsableCommand {
             """)
     /// The trace formats, for the help of all commands that read traces.
     static let formats = """
-        A trace is a CSV file with the header 'node,seq,sent_ns,arrival_ns', another table with a column of arrival times, \
-        the output of 'ping -D', or one arrival time per line. It can be compressed with gzip. docs/reference/traces.md \
-        describes these formats.
+        A trace is a table with a column of arrival times, such as CSV with the header 'node,seq,sent_ns,arrival_ns', the \
+        output of 'ping -D', JSON Lines, a log, or a packet capture. It can be compressed with gzip. The report says how \
+        it was read. docs/reference/traces.md describes the formats.
 
         A recording is a folder from 'phi detect --record' or 'phi record', or one of its files. Silences with a known cause, \
         such as a restart, a goodbye, or downtime of the detector, do not count as gaps between its arrivals.
         """
-    static let unitHelp: ArgumentHelp =
-        "Unit of a column of arrival times, unless its header has one, as 'arrival_ns' does (default: seconds)."
 
     @Argument(help: "Trace or recording to read; '-' is standard input.")
     var trace: String
-    @Option(help: unitHelp)
-    var unit: TimeUnit?
     @Option(
         help:
             """
@@ -84,6 +81,8 @@ struct ReplayCommand: ParsableCommand {
     var json = false
     @Flag(help: "Also report how long the replay took.")
     var timing = false
+    @OptionGroup(title: "Reading traces")
+    var reading: TraceArguments
 
     func validate() throws {
         guard warmUp >= 0 else { throw ValidationError("--warm-up must be at least 0, found \(warmUp)") }
@@ -93,7 +92,7 @@ struct ReplayCommand: ParsableCommand {
     }
 
     func run() throws {
-        let input = try ArrivalFile.all([trace], unit: unit)[0]
+        let input = try reading.files([trace])[0]
         if input.isRecording, detector == nil, profile == nil, interval == nil {
             try runRecording()
         } else {
@@ -145,12 +144,22 @@ struct ReplayCommand: ParsableCommand {
         let levels: [Level]
         let profile: String?
         mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
-            let policy = levels[0].policy
-            try command.refuse(policy, Model.self)
+            try command.refuse(levels[0].policy, Model.self)
+            // A file that turns out not to be in order is read again, which no output must precede.
+            do {
+                try replay(model, parameters, presumingOrder: command.deadlines == nil && command.events == nil)
+            } catch let error as TraceError where error.needsSorting {
+                try replay(model, parameters, presumingOrder: false)
+            }
+        }
+
+        private func replay<Model: ArrivalModel>(
+            _: Model.Type, _ parameters: Model.Parameters, presumingOrder: Bool
+        ) throws {
             var replay = TraceReplay<Model>(
                 levels: levels, model: parameters, interval: command.interval, warmUp: command.warmUp,
                 needsSteps: command.deadlines != nil || command.report != nil)
-            let source = try input.open()
+            let source = try input.open(presumingOrder: presumingOrder)
             let notes = ReadingNotes()
             var output = try ReplayOutput(command, apartFrom: try input.files)
             try replay.run(source) { event in
@@ -166,7 +175,8 @@ struct ReplayCommand: ParsableCommand {
                 output.note("no arrivals from any node for \(hole.nanoseconds.seconds.formattedDuration): left out")
             }
             try output.finish(
-                detector: detector, policy: policy, profile: profile, quality: replay.report(),
+                detector: detector, policy: levels[0].policy, profile: profile, quality: replay.report(),
+                inputs: notes.summaries,
                 withoutConnections: input.isRecording ? "not replayed" : "not in a trace")
             try notes.requireWhole()
         }
@@ -252,7 +262,7 @@ private struct ReplayOutput: ~Copyable {
         guard deadlines != nil else { return }
         let phi = step.phi.map { "\($0)" } ?? ""
         let deadline = step.deadline.map { "\($0)" } ?? ""
-        try deadlines?.write("\(step.node),\(step.sequence),\(step.arrival),\(phi),\(deadline)\n")
+        try deadlines?.write("\(CSVCell.written(step.node)),\(step.sequence),\(step.arrival),\(phi),\(deadline)\n")
     }
     mutating func show(_ share: Double?) {
         progress.show(share.map { "\(Int($0 * 100)) % read, \(heartbeats) heartbeats" } ?? "\(heartbeats) heartbeats")
@@ -264,14 +274,14 @@ private struct ReplayOutput: ~Copyable {
 
     mutating func finish(
         detector: DetectorSpec, policy: Policy, profile: String?, quality: QualityReport,
-        withoutConnections: String? = nil
+        inputs: [TraceSummary] = [], withoutConnections: String? = nil
     ) throws {
         let time = ContinuousClock().now - start
         progress.clear()
         try deadlines?.finish()
         try events?.finish()
         let run = ReplayReport(
-            trace: command.trace, detector: detector.description,
+            trace: command.trace, inputs: inputs, detector: detector.description,
             policy: detector.usesPolicy ? policy.description : nil, profile: profile, quality: quality,
             withoutConnections: withoutConnections,
             timing: command.timing ? .init(seconds: Double(time.nanoseconds) / 1e9, heartbeats: heartbeats) : nil)

@@ -2,6 +2,7 @@ import CommandSupport
 import Evaluation
 import HeartbeatProtocol
 import PhiAccrual
+import Traces
 
 /// The result of a replay: one JSON object, or a table.
 struct ReplayReport: Encodable {
@@ -10,6 +11,8 @@ struct ReplayReport: Encodable {
         var heartbeats: Int
     }
     var trace: String
+    /// How the trace was read; none for a recording.
+    var inputs: [TraceSummary]
     var detector: String
     /// Nil for a detector that is configured by its parameters alone.
     var policy: String?
@@ -21,7 +24,7 @@ struct ReplayReport: Encodable {
     var timing: Timing?
 
     private enum Keys: String, CodingKey {
-        case trace, detector, policy, profile, samples, nodes, losses, mistakes, outages, calibration
+        case trace, inputs, detector, policy, profile, samples, nodes, losses, mistakes, outages, calibration
         case closingMistakes = "closing_mistakes"
         case interval = "interval_seconds"
         case observed = "observed_seconds"
@@ -59,6 +62,7 @@ struct ReplayReport: Encodable {
     func encode(to encoder: any Encoder) throws {
         var object = encoder.container(keyedBy: Keys.self)
         try object.encode(trace, forKey: .trace)
+        try object.encode(inputs, forKey: .inputs)
         try object.encode(detector, forKey: .detector)
         try object.encode(policy, forKey: .policy)
         try object.encode(profile, forKey: .profile)
@@ -92,8 +96,8 @@ struct ReplayReport: Encodable {
     var table: [String] { rows.map { "\($0.name.padded(to: 18))\($0.value)" } }
 
     var rows: [(name: String, value: String)] {
-        var rows = [
-            ("trace", trace),
+        var rows = [("trace", trace)] + inputs.flatMap(\.facts)
+        rows += [
             (
                 "detector",
                 [detector, profile.map { "profile \($0)" }, policy].compactMap { $0 }.joined(separator: "; ")

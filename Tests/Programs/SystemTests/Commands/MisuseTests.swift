@@ -76,6 +76,8 @@ extension SystemTests {
             Misuse("compare good.csv --check-budgets --hold-out", says: "--hold-out"),
             Misuse("compare good.csv --cold-start --html p.html", says: "--html", "--cold-start"),
             Misuse("replay good.csv --unit minutes", says: "minutes", "'ms'"),
+            Misuse("replay good.csv --timezone Mars/Olympus", says: "--timezone", "Mars/Olympus"),
+            Misuse("plan --node-column host", says: "--node-column", "needs a trace"),
             Misuse("demo --every soon", says: "soon", "250ms"),
         ]) func `reports the right usage after a wrong one, and exits with 64`(misuse: Misuse) async throws {
             try await TestBed.run { bed in
@@ -137,7 +139,7 @@ extension SystemTests {
             Misuse("fit missing.csv --name depot -o -", says: "missing.csv", "No such file"),
             Misuse("fit good.csv --name depot -o -", says: "good.csv", "at least 1000 heartbeats", "found 1"),
             Misuse("fit empty.csv --name depot -o -", says: "empty.csv", "node,seq,sent_ns,arrival_ns"),
-            Misuse("fit headed.csv --name depot -o -", says: "headed.csv", "at least 1000 heartbeats", "none"),
+            Misuse("fit headed.csv --name depot -o -", says: "headed.csv", "no heartbeats"),
             Misuse("compare good.csv --html no/such/folder/p.html", says: "cannot write no/such/folder/p.html"),
             Misuse(
                 "compare good.csv --html good.csv", says: "cannot write good.csv", "this command already uses the file"),

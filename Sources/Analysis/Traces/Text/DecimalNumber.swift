@@ -31,15 +31,14 @@ struct DecimalNumber {
     func scaled(by power: Int) -> Int64? {
         var kept = whole.count + exponent + power  // digits before the point after it is moved
         var magnitude: UInt64 = 0
-        for digits in [whole, fraction] {
-            for digit in digits where kept >= 0 {
-                if kept == 0 {
-                    if digit >= UInt8(ascii: "5") { magnitude += 1 }  // the magnitude is at most 2⁶³ here
-                } else {
-                    guard Self.append(digit &- UInt8(ascii: "0"), to: &magnitude) else { return nil }
-                }
-                kept -= 1
+        for index in 0..<(whole.count + fraction.count) where kept >= 0 {
+            let digit = index < whole.count ? whole[index] : fraction[index - whole.count]
+            if kept == 0 {
+                if digit >= UInt8(ascii: "5") { magnitude += 1 }  // the magnitude is at most 2⁶³ here
+            } else {
+                guard Self.append(digit &- UInt8(ascii: "0"), to: &magnitude) else { return nil }
             }
+            kept -= 1
         }
         while kept > 0, magnitude > 0 {
             guard Self.append(0, to: &magnitude) else { return nil }
@@ -48,10 +47,19 @@ struct DecimalNumber {
         return isNegative ? Int64(exactly: -Int128(magnitude)) : Int64(exactly: magnitude)
     }
 
+    /// The number of decimal places that are written.
+    var places: Int { max(0, fraction.count - exponent) }
+
+    /// Nil unless it is a whole number of 64 bits, such as `7.0` or `1e3`.
+    var exactlyWhole: Int64? {
+        let isWhole = fraction.suffix(places).allSatisfy { $0 == UInt8(ascii: "0") } && exponent >= 0
+        return isWhole ? scaled(by: 0) : nil
+    }
+
     /// - Returns: Whether the number still fits 64 bits.
     private static func append(_ digit: UInt8, to magnitude: inout UInt64) -> Bool {
         let (tenfold, overflow) = magnitude.multipliedReportingOverflow(by: 10)
         magnitude = tenfold &+ UInt64(digit)
-        return !overflow && magnitude <= Int64.min.magnitude
+        return !overflow && magnitude >= tenfold && magnitude <= Int64.min.magnitude
     }
 }

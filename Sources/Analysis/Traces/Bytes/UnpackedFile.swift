@@ -1,68 +1,56 @@
 import CZlib
 import Platform
 
-/// Why a file cannot be read, or not beyond some point.
-struct Unreadable: Error, Hashable {
-    var reason: String
-
-    static func current(_ operation: String) -> Unreadable {
-        Unreadable(reason: "cannot be \(operation): \(String(cString: strerror(errno)))")
-    }
-}
-
 /// The bytes of a file, decompressed if the file is gzip.
 ///
 /// zlib's `gzread` also reads both kinds. However, it loses bytes that it decompressed just before damage, and it
 /// treats anything that follows a member as the end of the file, such as the damaged start of the next member. This
 /// type returns every valid byte, and then the error.
 struct UnpackedFile: ~Copyable {
-    private let descriptor: CInt
+    /// Beyond `anyRatioUpTo` bytes, gzip data may unpack to this many times its size. Traces reach a tenth of that.
+    static let maxRatio = 250
+    private static let anyRatioUpTo = 32 << 20
+
+    private var file: RawFile
     private let input: UnsafeMutableRawBufferPointer
     private let stream: UnsafeMutablePointer<z_stream>  // its state points back at it, so it must not move
     private var isPacked: Bool?  // nil: nothing was read yet
     private var isInsideMember = false  // a packed file consists of one or more gzip members
     private var isAtEnd = false
     private var damage: Unreadable?
-    private let length: Int64?  // bytes; nil: unknown
-    private var taken: Int64 = 0  // bytes
+    private var unpacked = 0  // bytes
 
     /// - Parameter path: A file, a named pipe, or `-` for standard input.
     init(path: String) throws(Unreadable) {
-        guard !path.utf8.contains(0) else {
-            throw Unreadable(reason: "cannot be opened: its name contains a zero byte")
-        }
-        let descriptor = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw .current("opened") }
+        let file = try RawFile(path: path)
         let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
         stream.initialize(to: z_stream())
         let gzipOnly = MAX_WBITS + 16
         guard inflateInit2_(stream, gzipOnly, ZLIB_VERSION, CInt(MemoryLayout<z_stream>.size)) == Z_OK else {
             stream.deallocate()
-            close(descriptor)
             throw Unreadable(
                 reason: "cannot be unpacked: zlib \(String(cString: zlibVersion())) has too little memory, or is "
                     + "another version than phi was built with")
         }
         input = .allocate(byteCount: 64 << 10, alignment: 64)
-        length = Self.length(of: descriptor)
-        (self.descriptor, self.stream) = (descriptor, stream)
+        self.file = file
+        self.stream = stream
     }
     deinit {
         inflateEnd(stream)
         stream.deallocate()
         input.deallocate()
-        close(descriptor)
     }
 
     /// The share of the file, compressed, that was read so far, 0 ... 1; nil if its length is unknown.
-    var share: Double? { length.map { min(1, Double(taken) / Double($0)) } }
+    var share: Double? { file.share }
+    var modified: Int64 { file.modified }
 
-    private static func length(of descriptor: CInt) -> Int64? {
-        var status = stat()
-        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size > 0 else {
-            return nil
-        }
-        return Int64(status.st_size)
+    /// - Parameter isLast: Whether no further rewind follows.
+    mutating func rewind(isLast: Bool) throws(Unreadable) {
+        try file.rewind(isLast: isLast)
+        stream.pointee.avail_in = 0
+        (isInsideMember, isAtEnd, damage, unpacked) = (false, false, nil, 0)
     }
 
     /// Reads the next bytes.
@@ -83,13 +71,8 @@ struct UnpackedFile: ~Copyable {
     }
 
     private mutating func fill() throws(Unreadable) {
-        var count = 0
-        repeat {
-            count = read(descriptor, input.baseAddress, input.count)
-        } while count < 0 && errno == EINTR
-        guard count >= 0 else { throw .current("read") }
+        let count = try file.read(into: input)
         isAtEnd = count == 0
-        taken += Int64(count)
         stream.pointee.next_in = input.baseAddress?.assumingMemoryBound(to: Bytef.self)
         stream.pointee.avail_in = uInt(count)
     }
@@ -117,6 +100,13 @@ struct UnpackedFile: ~Copyable {
             let message = stream.pointee.msg.map { String(cString: $0) } ?? "unknown error"
             damage = Unreadable(reason: "the gzip data is damaged: \(message)")
         }
-        return buffer.count - Int(stream.pointee.avail_out)
+        let count = buffer.count - Int(stream.pointee.avail_out)
+        unpacked += count
+        if unpacked > Self.anyRatioUpTo, unpacked / Self.maxRatio > file.position {
+            damage = Unreadable(
+                reason: "the gzip data unpacks to more than \(Self.maxRatio) times its size, the maximum: "
+                    + "if it is a trace, unpack it first")
+        }
+        return count
     }
 }

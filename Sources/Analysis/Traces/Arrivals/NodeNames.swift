@@ -15,8 +15,7 @@ struct NodeNames {
 
     /// The number of a name. A new name gets the next number.
     ///
-    /// - Returns: nil if the name is invalid: empty, longer than 255 bytes, not UTF-8, or with control characters or
-    ///   commas.
+    /// - Returns: nil if the name is invalid: empty, longer than 255 bytes, not UTF-8, or with control characters.
     @inline(__always)
     mutating func index(of name: UnsafeRawBufferPointer) -> Int? {
         if last >= 0, isEqual(name, last) { return last }
@@ -56,8 +55,7 @@ struct NodeNames {
         guard (1...maxLength).contains(name.count), let text = String(validating: name, as: UTF8.self) else {
             return nil
         }
-        // Results are also CSV, where a comma would end the name.
-        return text.unicodeScalars.contains { $0 == "," || $0.properties.generalCategory == .control } ? nil : text
+        return text.unicodeScalars.contains { $0.properties.generalCategory == .control } ? nil : text
     }
 
     @inline(__always)

@@ -1,33 +1,3 @@
-/// The four fields of one line. They point into the line and must not outlive it.
-struct Fields {
-    let node, sequence, sent, arrival: UnsafeRawBufferPointer
-
-    private static let comma = UInt8(ascii: ",")
-
-    /// - Returns: nil unless there are exactly four fields.
-    @inline(__always)
-    init?(_ line: UnsafeRawBufferPointer) {
-        var commas = (0, 0, 0)
-        var found = 0
-        for index in line.indices where line[index] == Self.comma {
-            switch found {
-            case 0: commas.0 = index
-            case 1: commas.1 = index
-            case 2: commas.2 = index
-            default: return nil
-            }
-            found += 1
-        }
-        guard found == 3 else { return nil }
-        node = UnsafeRawBufferPointer(rebasing: line[..<commas.0])
-        sequence = UnsafeRawBufferPointer(rebasing: line[(commas.0 + 1)..<commas.1])
-        sent = UnsafeRawBufferPointer(rebasing: line[(commas.1 + 1)..<commas.2])
-        arrival = UnsafeRawBufferPointer(rebasing: line[(commas.2 + 1)...])
-    }
-
-    static func count(in line: UnsafeRawBufferPointer) -> Int { line.count { $0 == comma } + 1 }
-}
-
 /// Parses decimal digits, with a leading `-` for negative numbers.
 ///
 /// `Int64(_: Substring)` gives the same result at ten times the cost. Three of these numbers make up most of a line.

@@ -1,0 +1,107 @@
+import Basics
+
+/// Watches the arrivals of a file for results that cannot be meant.
+struct Plausibility {
+    /// What was guessed, and so may be the cause.
+    struct Guesses {
+        var node = false
+        var unit = false
+    }
+    /// Steps in one direction, from an arrival of a node to its next one in the file.
+    private struct Steps {
+        var count = 0
+        var sum = 0.0  // ns
+        var longest: (length: Double, line: Int) = (0, 0)
+
+        @inline(__always) mutating func add(_ length: Double, in line: Int) {
+            count += 1
+            sum += length
+            if length > longest.length { longest = (length, line) }
+        }
+        var mean: Double { sum / Double(max(1, count)) }
+    }
+
+    private(set) var rows = 0
+    private var last: [Int64] = []  // ns, by node
+    private var latest: Int64 = 0  // ns, of the row before
+    private var forwards = Steps()
+    private var backwards = Steps()
+    private var hasFractions = false  // of seconds
+
+    /// - Parameter node: New nodes get the next index.
+    @inline(__always) mutating func note(_ arrival: Int64, of node: Int, in line: Int) {
+        rows += 1
+        latest = arrival
+        guard node < last.count else { return last.append(arrival) }
+        let before = last[node]
+        last[node] = arrival
+        if arrival > before {
+            forwards.add(Double(UInt64(truncatingIfNeeded: arrival &- before)), in: line)
+        } else if arrival < before {
+            backwards.add(Double(UInt64(truncatingIfNeeded: before &- arrival)), in: line)
+        }
+        if !hasFractions, arrival % 1_000_000_000 != 0 { hasFractions = true }
+    }
+
+    func isFractionOfLast(_ arrival: Int64) -> Bool {
+        rows > 0 && backwards.count == 0 && arrival >= 0 && arrival < latest / 5
+    }
+
+    /// Adds warnings to the summary.
+    ///
+    /// - Parameter isOwnFormat: Such a file says what it means. Only one without arrivals is refused.
+    func check(_ summary: inout TraceSummary, guesses: Guesses, isOwnFormat: Bool) throws(MalformedLine) {
+        guard rows > 0 else {
+            let advice = summary.columns?.status.map {
+                " (by the column \(quoted($0)); --status-column none keeps them)"
+            }
+            let cause = summary.droppedRows.map { ", and dropped: \($0)" + (advice ?? "") } ?? ""
+            throw MalformedLine("the file has no heartbeats: read as \(summary.title)\(cause)")
+        }
+        if summary.format == "table" {
+            for (reason, what) in [(DropReason.noTime, "time"), (.noNode, "node")] {
+                guard let count = summary.dropped[reason], count * 10 > rows else { continue }
+                summary.warnings.append(
+                    "\(count) of \(count + rows) rows have no \(what) and were dropped: check --\(what)-column")
+            }
+        }
+        let gaps = rows - last.count
+        if rows >= 10, gaps < rows / 10 {
+            let column = summary.columns.flatMap(\.node.first).map { " in the column \(quoted($0))" } ?? ""
+            let finding = "the file has \(last.count) nodes\(column) for \(rows) heartbeats"
+            guard !guesses.node else {
+                throw MalformedLine("\(finding): name the right column with --node-column, or none")
+            }
+            summary.warnings.append("\(finding), so most nodes have no interval")
+        }
+        let simultaneous = gaps - forwards.count - backwards.count
+        if gaps >= 3, simultaneous * (isOwnFormat ? 10 : 3) >= gaps * (isOwnFormat ? 9 : 1) {
+            let finding =
+                "\(simultaneous) of \(rows) heartbeats have the same time as the one before of their node: the times may be "
+                + "rounded to too few digits"
+                + (summary.columns == nil ? "" : ", or the columns wrong (--time-column, --node-column)")
+            guard simultaneous < gaps || isOwnFormat else {
+                throw MalformedLine("the interval is 0, because " + finding)
+            }
+            summary.warnings.append(finding)
+        }
+        let (usual, other) = forwards.count >= backwards.count ? (forwards, backwards) : (backwards, forwards)
+        if other.count > 0, other.count * 4 <= usual.count, other.longest.length > 5 * usual.mean {
+            summary.warnings.append(
+                "the times of a node jump by \((other.longest.length / 1e9).formattedDuration) against the order of the file "
+                    + "in line \(other.longest.line), and the rows were sorted: if a clock was set back or started again, "
+                    + "split the file there; for summer time, use --timezone")
+        }
+        if usual.longest.length > 3650 * 86_400e9, usual.count >= 3, usual.longest.length > 0.9 * usual.sum {
+            summary.warnings.append(
+                "the times of a node jump by more than ten years in line \(usual.longest.line): "
+                    + "remove the rows from before its clock was set")
+        }
+        // Counters of milliseconds are whole numbers.
+        if guesses.unit, usual.mean >= (hasFractions ? 95e9 : 9.5e9) {
+            summary.warnings.append(
+                "the times name no unit and were read as seconds, which gives an interval of "
+                    + "\((usual.mean / 1e9).formattedDuration): if that is wrong, use --unit")
+        }
+    }
+}

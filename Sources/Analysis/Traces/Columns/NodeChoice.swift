@@ -1,0 +1,207 @@
+/// Chooses what says whose heartbeat a row is: a node is what repeats.
+struct NodeChoice {
+    enum Nodes: Equatable {
+        /// The cells of these columns, joined by slashes. Without any, all rows belong to one node.
+        case cells([Int])
+        /// Each of these columns is a node, which is heard in the rows where it has a value.
+        case headers([Int], zeroFails: Bool)
+    }
+
+    private(set) var nodes = Nodes.cells([])
+    /// The node of each row of the sample; nil if there is one, or each column is one.
+    private(set) var codes: [Int?]?
+    private(set) var isGuess = false
+    private(set) var warnings: [String] = []
+
+    private struct Candidate {
+        var cells: TableSample.Column
+        var rhythm: Rhythm
+        var title: String { quoted(cells.title) }
+    }
+
+    init(_ sample: TableSample, time: TimeChoice, options: TraceOptions) throws(MalformedLine) {
+        if options.nodeColumn == "headers", sample.index(named: "headers") == nil {
+            useHeaders(sample, time)
+        } else if let text = options.nodeColumn {
+            use(try sample.columns(text, of: "--node-column", atMost: 8))
+        } else if let index = sample.fields.roles[.node] {
+            use([sample.column(index)])
+            if sample.column(index).values.count == 1 { warnOfOtherNodes(than: index, sample, time) }
+        } else {
+            isGuess = true
+            let named = [options.sequenceColumn, options.statusColumn].compactMap { $0.flatMap(sample.index(named:)) }
+            let taken = time.taken.union(named).union(sample.fields.roles.values)
+            try guess(among: sample.guessable.filter { !taken.contains($0.index) }, sample, time)
+        }
+    }
+
+    private mutating func use(_ columns: [TableSample.Column]) {
+        nodes = .cells(columns.map(\.index))
+        guard let first = columns.first else { return }
+        var known: [[Int?]: Int] = [:]
+        codes =
+            columns.count == 1
+            ? first.codes
+            : first.codes.indices.map { row in
+                let key = columns.map { $0.codes[row] }
+                if known[key] == nil { known[key] = known.count }
+                return known[key]
+            }
+    }
+
+    private mutating func useHeaders(_ sample: TableSample, _ time: TimeChoice) {
+        let names = sample.fields.names
+        let columns = names.indices.filter { !time.taken.contains($0) && !names[$0].isEmpty }
+        nodes = .headers(columns, zeroFails: sample.guessable.allSatisfy { !columns.contains($0.index) || $0.isBinary })
+    }
+
+    private mutating func guess(
+        among columns: [TableSample.Column], _ sample: TableSample, _ time: TimeChoice
+    ) throws(MalformedLine) {
+        let rows = SampleTimes(time.times, consecutive: sample.consecutive)
+        let filled = columns.filter { $0.filled * 2 >= sample.count || $0.nodeHint == .plain }
+        let repeating = filled.filter { $0.values.count > 1 && Self.repeats($0, sample) }
+            .map { Candidate(cells: $0, rhythm: rows.rhythm(nodes: $0.codes)) }
+        let constant = filled.filter { $0.values.count == 1 && $0.nodeHint > .none }.max {
+            $0.nodeHint < $1.nodeHint
+        }
+        let plain = repeating.filter { $0.cells.nodeHint == .plain }
+        let weak = repeating.filter { found in
+            found.cells.nodeHint == .weak && (constant?.nodeHint != .plain || found.rhythm.isNoWorseThanTogether)
+        }
+        // Without a telling name, only the rhythm speaks for a column.
+        let unnamed = repeating.filter { found in
+            found.cells.nodeHint <= .none && found.cells.values.count * 3 <= found.cells.filled
+                && found.rhythm.isConcurrent && !found.cells.hasFractions
+                && (found.rhythm.isClearlyBetterThanTogether || found.cells.nodeHint == .none)
+        }.sorted {
+            ($0.rhythm.irregularity.tenths, $1.cells.values.count) < (
+                $1.rhythm.irregularity.tenths, $0.cells.values.count
+            )
+        }
+        if let first = plain.first ?? weak.first {
+            let rivals = plain.isEmpty ? weak : plain
+            let best = rivals.first { $0.rhythm.isClearlyBetter(than: first.rhythm) } ?? first
+            let better = (weak + unnamed).filter { $0.rhythm.isClearlyBetter(than: best.rhythm) }
+            return choose(best.cells, despite: rivals + better)
+        }
+        let fitting = unnamed.filter { $0.rhythm.isNoWorseThanTogether }
+        let safe = fitting.filter { found in
+            found.cells.nodeHint == .none && found.rhythm.irregularity <= 0.3
+                && (found.rhythm.isClearlyBetterThanTogether
+                    || (!found.cells.isNumeric && constant == nil && found.rhythm.isBalanced))
+        }
+        if let best = safe.first { return choose(best.cells, despite: safe) }
+        if let unique = filled.first(where: { $0.nodeHint == .plain && $0.values.count > 1 }), constant == nil {
+            return use([unique])  // the number of its nodes is checked after the last row
+        }
+        if let constant { return choose(constant, despite: fitting + repeating.filter { $0.cells.nodeHint == .weak }) }
+        // Several senders cannot be told from one irregular sender with several states.
+        if let doubtful = unnamed.first(where: {
+            !$0.cells.isNumeric && $0.cells.nodeHint == .none && $0.rhythm.irregularityTogether > 0.3
+        }) {
+            throw MalformedLine(
+                "the column \(doubtful.title) repeats, and may name the nodes: say so with --node-column, "
+                    + "or use --node-column none if all rows belong to one node")
+        }
+        // Very many nodes have too few rows in the sample to show a rhythm.
+        let many = repeating.filter {
+            $0.cells.values.count > 5000 && $0.cells.nodeHint == .none && !$0.cells.isNumeric
+        }
+        if !guessHeaders(columns, sample, time), let doubtful = (fitting + many).first {
+            warnings.append(
+                "all rows were read as one node: if the column \(doubtful.title) names the nodes, say so with --node-column"
+            )
+        }
+    }
+
+    /// The one sender that a format knows may be a proxy or a collector.
+    private mutating func warnOfOtherNodes(than index: Int, _ sample: TableSample, _ time: TimeChoice) {
+        let rows = SampleTimes(time.times, consecutive: sample.consecutive)
+        let others = sample.guessable.filter { cells in
+            !time.taken.contains(cells.index) && cells.values.count > 1 && cells.values.count * 3 <= cells.filled
+        }.map { Candidate(cells: $0, rhythm: rows.rhythm(nodes: $0.codes)) }
+        choose(
+            sample.column(index),
+            despite: others.filter { $0.rhythm.isConcurrent && $0.rhythm.isNoWorseThanTogether })
+    }
+
+    private mutating func choose(_ cells: TableSample.Column, despite rivals: [Candidate]) {
+        use([cells])
+        guard let rival = rivals.first(where: { !$0.cells.divides(like: cells) }) else { return }
+        warnings.append(
+            "the nodes were read from the column \(quoted(cells.title)), but \(rival.title) divides the rows in another way: "
+                + "choose one or both with --node-column")
+    }
+
+    /// A dashboard exports a column for each node, which is empty or 0 while the node is silent.
+    ///
+    /// - Returns: Whether the table may be of that kind.
+    private mutating func guessHeaders(_ columns: [TableSample.Column], _ sample: TableSample, _ time: TimeChoice)
+        -> Bool
+    {
+        let named = columns.filter {
+            !$0.name.isRowNumber || (!sample.fields.names[$0.index].isEmpty && $0.name.isAnonymous)
+        }
+        guard named.count >= 2, named.allSatisfy({ $0.isNumeric && $0.name.sequence == .none }) else { return false }
+        let rows = time.times.count { $0 != nil }
+        let hasGaps = named.contains { $0.filled < rows }
+        guard hasGaps || named.allSatisfy(\.isBinary) else { return false }
+        let kinds = Set(named.map { $0.name.words.filter { !$0.allSatisfy(\.isNumber) } })
+        if kinds.count == 1, named.count == columns.count, hasGaps || named.contains(where: { $0.values.count > 1 }) {
+            useHeaders(sample, time)
+            warnings.append("each column was read as a node: if all belong to one node, use --node-column none")
+        } else {
+            warnings.append(
+                "all rows were read as one node: if each column, such as \(quoted(named[0].title)), is a node, "
+                    + "use --node-column headers")
+        }
+        return true
+    }
+
+    private static func repeats(_ cells: TableSample.Column, _ sample: TableSample) -> Bool {
+        if cells.values.count * 2 <= cells.filled { return true }
+        // So few rows cannot contradict a name.
+        if sample.count < 10 {
+            return cells.nodeHint > .none && (cells.values.count < cells.filled || !cells.isNumeric)
+        }
+        // With very many nodes, those of the first rows come again only later.
+        let early = cells.codes.prefix(sample.consecutive).compactMap(\.self).max() ?? 0
+        let later = cells.codes.dropFirst(sample.consecutive).compactMap(\.self)
+        return later.count { $0 < early } * 50 > later.count
+    }
+}
+
+extension TableSample.Column {
+    /// Addresses speak for a column whose name says nothing.
+    fileprivate var nodeHint: ColumnName.Hint {
+        let hint = name.node
+        return hint == .none && values.count > 1 && share(where: Self.isAddress) > 0.4 ? .weak : hint
+    }
+
+    /// Whether it is like `10.0.0.1`, `web.example.org`, `8c:13:e2:03:32:57`, or a URL.
+    private static func isAddress(_ text: UnsafeRawBufferPointer) -> Bool {
+        guard !text.contains(where: \.isPadding), !NumberStyle.isNumber(text) else { return false }
+        let (points, colons) = (text.count { $0 == UInt8(ascii: ".") }, text.count { $0 == UInt8(ascii: ":") })
+        return points >= (text.first?.isDecimalDigit == true ? 3 : 2) || colons >= 3
+            || text.firstIndex(of: "://") != nil
+    }
+
+    var isNumeric: Bool { share(where: NumberStyle.isNumber) >= 0.9 }
+    fileprivate var hasFractions: Bool { isNumeric && share { NumberStyle.wholeNumber($0) == nil } > 0.1 }
+    /// Whether all its values are 0 or 1.
+    var isBinary: Bool {
+        values.count <= 4 && share { [0, 1].contains(NumberStyle.wholeNumber($0)) } == 1
+    }
+
+    /// Whether rows have the same value in it exactly if they have in the other.
+    fileprivate func divides(like other: Self) -> Bool {
+        let pairs = zip(codes, other.codes).compactMap { own, other in own.flatMap { own in other.map { [own, $0] } } }
+        let count = Set(pairs).count
+        return count == Set(pairs.map { $0[0] }).count && count == Set(pairs.map { $0[1] }).count
+    }
+}
+
+extension Double {
+    fileprivate var tenths: Int { Int(self * 10) }
+}

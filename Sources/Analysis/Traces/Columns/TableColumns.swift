@@ -1,0 +1,137 @@
+/// The columns that were chosen from a table. They turn its rows into arrivals.
+struct TableColumns {
+    private var time: TimeColumn
+    private var sent: TimeColumn?
+    private let nodes: NodeChoice.Nodes
+    private let sequence: Int?
+    private var status: StatusColumn?
+    private let titles: [String]
+    private let headers: [[UInt8]]
+    private let isNodeGuessed: Bool
+    private var doubts: [String]
+    private var joined: [UInt8] = []
+
+    /// A few rows that cannot be read are dropped. The first one is named, in a warning or in an error.
+    private var unreadable = 0
+    private var firstUnreadable: TraceError?
+    /// Those before the last row that could be read. The others may be a footer.
+    private var unreadableAmongRows = 0
+    private var readable = 0
+
+    private static let onlyNode: StaticString = "node"
+
+    /// - Parameter sample: With at least one row.
+    init(_ sample: TableSample, options: TraceOptions) throws(MalformedLine) {
+        let times = try TimeChoice(sample, options: options)
+        let node = try NodeChoice(sample, time: times, options: options)
+        let numbers = try SequenceChoice(sample, time: times, node: node, options: options)
+        (time, sent, nodes, sequence) = (times.arrival, times.sent, node.nodes, numbers.column)
+        doubts = times.warnings + node.warnings + numbers.warnings
+        isNodeGuessed = node.isGuess
+        titles = sample.fields.names.indices.map(sample.title)
+        headers = sample.fields.names.map { Array($0.utf8) }
+        let taken = times.taken.union(nodes.columns + [sequence].compactMap(\.self))
+        status = try StatusColumn.chosen(sample, apartFrom: taken, options: options, warnings: &doubts)
+    }
+
+    /// Passes the arrivals of the present row to the intake.
+    @inline(__always)
+    mutating func read(_ records: borrowing some RecordSource, into intake: inout RowIntake) throws(TraceError) {
+        let fields = records.fields
+        guard !fields[time.column].isMissingValue else { return intake.drop(.noTime) }
+        var found = RecordedArrival(node: .empty, sequence: nil, sent: nil, arrival: 0)
+        do throws(TimeColumn.Failure) {
+            found.arrival = try time.nanoseconds(in: fields)
+            if let column = status?.column, status?.isFailure(fields[column]) == true {
+                readable += 1
+                return intake.drop(.failedCheck)
+            }
+            if let column = sent?.column, !fields[column].isMissingValue {
+                found.sent = try sent?.nanoseconds(in: fields)
+            }
+            if let sequence, !fields[sequence].isMissingValue {
+                found.sequence = NumberStyle.wholeNumber(fields[sequence])
+                guard found.sequence != nil else {
+                    throw .init(reason: "the sequence number must be a whole number, found \(quoted(fields[sequence]))")
+                }
+            }
+        } catch {
+            return try drop(error, records, &intake)
+        }
+        readable += 1
+        unreadableAmongRows = unreadable
+        switch nodes {
+        case .cells(let columns):
+            found.node = name(columns, fields)
+            guard !found.node.isEmpty else { return intake.drop(.noNode) }
+            try intake.add(found, of: records)
+        case .headers(let columns, let zeroFails):
+            for column in columns where !fields[column].isMissingValue {
+                found.node = fields.copy(headers[column])
+                let fails = zeroFails && NumberStyle.wholeNumber(fields[column]) == 0
+                if fails { intake.drop(.failedCheck) } else { try intake.add(found, of: records) }
+            }
+        }
+    }
+
+    @inline(__always) private mutating func name(_ columns: [Int], _ fields: RecordFields) -> UnsafeRawBufferPointer {
+        guard let first = columns.first else {
+            return UnsafeRawBufferPointer(start: Self.onlyNode.utf8Start, count: Self.onlyNode.utf8CodeUnitCount)
+        }
+        guard columns.count > 1 else { return fields[first] }
+        joined.removeAll(keepingCapacity: true)
+        for column in columns where !fields[column].isEmpty {
+            if !joined.isEmpty { joined.append(UInt8(ascii: "/")) }
+            joined += fields[column]
+        }
+        return fields.copy(joined)
+    }
+
+    private mutating func drop(
+        _ failure: TimeColumn.Failure, _ records: borrowing some RecordSource, _ intake: inout RowIntake
+    ) throws(TraceError) {
+        let error = records.error(failure.reason)
+        if failure.isFatal, !records.mayBeTorn { throw error }
+        unreadable += 1
+        let first = firstUnreadable ?? error
+        firstUnreadable = first
+        if unreadable > 1000 + readable { throw first }
+        intake.drop(records.mayBeTorn ? .incomplete : .unreadable)
+    }
+
+    /// Adds the columns, and the doubts about them, after the last row.
+    ///
+    /// - Throws: If too many rows could not be read.
+    func finish(_ summary: inout TraceSummary) throws(TraceError) {
+        if let first = firstUnreadable {
+            guard unreadable * 2 <= readable, unreadableAmongRows * 10 <= readable, unreadable <= 20 + readable / 100
+            else {
+                throw first
+            }
+            let place = first.line.map { "line \($0): " } ?? ""
+            let count = unreadable == 1 ? "1 row was dropped;" : "\(unreadable) rows were dropped; the first is"
+            summary.warnings.append("\(count) \(place)\(first.reason)")
+        }
+        let times = time.columns
+        let used = Set(times + nodes.columns + (sent?.columns ?? []) + [sequence, status?.column].compactMap(\.self))
+        summary.columns = TraceSummary.Columns(
+            time: times.map { titles[$0] }, node: nodes.columns.map { titles[$0] },
+            sequence: sequence.map { titles[$0] },
+            sent: sent.map { titles[$0.column] }, status: status.map { titles[$0.column] },
+            ignored: titles.indices.filter { !used.contains($0) }.map { titles[$0] })
+        summary.unit = time.unit
+        summary.warnings += doubts + time.warnings
+    }
+
+    var guesses: Plausibility.Guesses {
+        Plausibility.Guesses(node: isNodeGuessed && nodes.columns.count == 1, unit: time.isUnitAssumed)
+    }
+}
+
+extension NodeChoice.Nodes {
+    fileprivate var columns: [Int] {
+        switch self {
+        case .cells(let columns), .headers(let columns, _): columns
+        }
+    }
+}

@@ -1,0 +1,79 @@
+/// Phi's own trace format: CSV with any number of nodes and whole nanoseconds.
+struct OwnFormat: LineFormat {
+    static let header = "node,seq,sent_ns,arrival_ns"
+    static var mayHaveFields: Bool { false }
+    private static let comma = UInt8(ascii: ",")
+
+    var description: FormatDescription { FormatDescription(key: "csv", title: "Phi's CSV", hasFields: false) }
+
+    static func isAnnounced(by line: UnsafeRawBufferPointer) -> Bool { line.elementsEqual(header.utf8) }
+
+    init() {}
+
+    /// With anything but comments above its header, or with other columns by an option, it is read as a table.
+    init?(head: TraceHead, options: TraceOptions) {
+        let first = head.lines.first { !$0.isEmpty && $0.first != UInt8(ascii: "#") }
+        guard options.columnOption == nil, first?.elementsEqual(Self.header.utf8) == true else { return nil }
+    }
+
+    @inline(__always)
+    mutating func read(_ line: Line, into fields: RecordFields) throws(MalformedLine) -> Record {
+        if let arrival = Self.plainRow(line.bytes) { return .arrival(arrival) }
+        return try Self.unusualRow(line.bytes, fields)
+    }
+
+    /// A row exactly as Phi writes it, unless its name is in quotes.
+    @inline(__always) private static func plainRow(_ line: UnsafeRawBufferPointer) -> RecordedArrival? {
+        var commas = (0, 0, 0)
+        var found = 0
+        for index in line.indices where line[index] == comma {
+            switch found {
+            case 0: commas.0 = index
+            case 1: commas.1 = index
+            default: commas.2 = index
+            }
+            found += 1
+        }
+        guard found == 3, commas.0 > 0, line[0] != UInt8(ascii: "\""), !line[0].isPadding,
+            !line[commas.0 - 1].isPadding,
+            let sequence = wholeNumber(UnsafeRawBufferPointer(rebasing: line[(commas.0 + 1)..<commas.1])),
+            let arrival = wholeNumber(UnsafeRawBufferPointer(rebasing: line[(commas.2 + 1)...]))
+        else { return nil }
+        let sent = wholeNumber(UnsafeRawBufferPointer(rebasing: line[(commas.1 + 1)..<commas.2]))
+        guard sent != nil || commas.1 + 1 == commas.2 else { return nil }
+        return RecordedArrival(
+            node: UnsafeRawBufferPointer(rebasing: line[..<commas.0]), sequence: sequence, sent: sent, arrival: arrival)
+    }
+
+    private static func unusualRow(_ line: UnsafeRawBufferPointer, _ fields: RecordFields) throws(MalformedLine)
+        -> Record
+    {
+        fields.clear()
+        guard !TableFormat.isComment(line), !isAnnounced(by: line) else { return .nothing }
+        var splitter = CellSplitter(separator: .byte(comma))
+        var row = splitter.split(line, into: fields)
+        if row.isOpen {
+            splitter.honoursQuotes = false  // the quote is a part of the name
+            row = splitter.split(line, into: fields)
+        }
+        guard row.filled > 0 else { return .nothing }
+        guard row.count >= 4, row.filled <= 4 else {
+            throw MalformedLine("the line must have the 4 fields \(header), found \(row.count)")
+        }
+        let sequence = try number(fields[1], "seq", mustBe: "a whole number")
+        let sent =
+            fields[2].isMissingValue
+            ? nil : try number(fields[2], "sent_ns", mustBe: "empty or a whole number of nanoseconds")
+        let arrival = try number(fields[3], "arrival_ns", mustBe: "a whole number of nanoseconds")
+        return .arrival(RecordedArrival(node: fields[0], sequence: sequence, sent: sent, arrival: arrival))
+    }
+
+    private static func number(
+        _ text: UnsafeRawBufferPointer, _ field: StaticString, mustBe right: StaticString
+    ) throws(MalformedLine) -> Int64 {
+        if let number = NumberStyle.wholeNumber(text) { return number }
+        let digits = text.first == UInt8(ascii: "-") ? text.dropFirst() : text[...]
+        let range = !digits.isEmpty && digits.allSatisfy(\.isDecimalDigit) ? " from \(Int64.min) to \(Int64.max)" : ""
+        throw MalformedLine("\(field) must be \(right)\(range), found \(quoted(text))")
+    }
+}

@@ -1,0 +1,86 @@
+/// The columns of a file, and the cells that its present record has in them.
+final class RecordFields {
+    static let maxColumns = 4096
+    /// Of the cells of one record that were copied.
+    static let maxCopiedBytes = 1 << 20
+
+    /// The names of the columns so far. A name may be empty.
+    private(set) var names: [String] = []
+    /// The columns whose meaning the format knows.
+    private(set) var roles: [ColumnRole: Int] = [:]
+    /// The units of numeric times that the format knows, by column.
+    private(set) var units: [Int: TimeUnit] = [:]
+
+    private let cells = UnsafeMutableBufferPointer<UnsafeRawBufferPointer>.allocate(capacity: maxColumns)
+    private let copies = UnsafeMutableRawBufferPointer.allocate(byteCount: maxCopiedBytes, alignment: 1)
+    private var copied = 0  // bytes
+    private var filled = 0  // the cells from here on are empty
+    private var known = NodeNames()
+    private var columnOfKnown: [Int] = []
+
+    init() { cells.initialize(repeating: .empty) }
+    deinit {
+        cells.deallocate()
+        copies.deallocate()
+    }
+
+    /// The column of this name, which is added if it is new. A known name costs no allocation.
+    ///
+    /// - Returns: Nil if there are too many columns, or the name is empty, too long, or has control characters.
+    func column(named name: UnsafeRawBufferPointer) -> Int? {
+        guard names.count < Self.maxColumns else { return known.index(ofKnown: name).map { columnOfKnown[$0] } }
+        guard let index = known.index(of: name) else { return nil }
+        if index == columnOfKnown.count { columnOfKnown.append(addColumn(known.names[index]) ?? 0) }
+        return columnOfKnown[index]
+    }
+
+    /// Adds a column, even if another has the same name.
+    ///
+    /// - Returns: Nil if there are too many.
+    @discardableResult func addColumn(_ name: String) -> Int? {
+        guard names.count < Self.maxColumns else { return nil }
+        names.append(name)
+        return names.count - 1
+    }
+
+    /// Says what a column means. Only an option overrides that.
+    func assign(_ role: ColumnRole, to column: Int, unit: TimeUnit? = nil) {
+        roles[role] = column
+        units[column] = unit
+    }
+
+    /// Empty where the record has no cell. The bytes must stay valid until the next record is read.
+    subscript(column: Int) -> UnsafeRawBufferPointer {
+        @inline(__always) get { cells[column] }
+        @inline(__always) set {
+            cells[column] = newValue
+            if column >= filled { filled = column + 1 }
+        }
+    }
+
+    /// A copy that is valid until the next record is read, and ends where there is no more room.
+    func copy(_ bytes: some Sequence<UInt8>) -> UnsafeRawBufferPointer {
+        let start = copied
+        var end = start
+        for byte in bytes where end < copies.count {
+            copies[end] = byte
+            end += 1
+        }
+        copied = end
+        return UnsafeRawBufferPointer(rebasing: copies[start..<end])
+    }
+
+    /// Empties all cells. The reader does that before each record.
+    @inline(__always) func clear() {
+        for column in 0..<filled { cells[column] = .empty }
+        filled = 0
+        copied = 0
+    }
+}
+
+/// What a column can mean.
+enum ColumnRole: Hashable { case time, node, sequence, sent, status }
+
+extension UnsafeRawBufferPointer {
+    static var empty: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: nil, count: 0) }
+}

@@ -1,0 +1,91 @@
+/// A format of text that has one record on a line, with the state that its parser keeps between lines.
+///
+/// It is a value: the reader keeps a copy from the start, with which it can read the file again.
+protocol LineFormat {
+    /// False saves the time to clear cells that are never filled.
+    static var mayHaveFields: Bool { get }
+
+    /// Whether this line alone shows the format. The head then ends with it, so a slow pipe gets an early answer.
+    static func isAnnounced(by line: UnsafeRawBufferPointer) -> Bool
+
+    /// - Returns: Nil if the file has another format.
+    init?(head: TraceHead, options: TraceOptions) throws(MalformedLine)
+
+    var description: FormatDescription { get }
+
+    /// Reads one line. It is given all lines, from the first one.
+    mutating func read(_ line: Line, into fields: RecordFields) throws(MalformedLine) -> Record
+
+    /// - Throws: If the file must not end here.
+    func finish() throws(MalformedLine)
+}
+
+extension LineFormat {
+    static var mayHaveFields: Bool { true }
+    static func isAnnounced(by line: UnsafeRawBufferPointer) -> Bool { false }
+    func finish() throws(MalformedLine) {}
+}
+
+/// A format that is no text.
+protocol BinaryFormat {
+    /// - Parameter magic: The first bytes of the file, unpacked: 512, unless it is shorter or a pipe has no more yet.
+    /// - Returns: Nil if the file has another format.
+    init?(magic: UnsafeRawBufferPointer, options: TraceOptions) throws(MalformedLine)
+
+    var description: FormatDescription { get }
+
+    /// Reads one record. The first call finds the bytes at the start of the file.
+    ///
+    /// - Returns: Nil at the end.
+    mutating func read(_ bytes: ByteReader, into fields: RecordFields) throws(MalformedLine) -> Record?
+}
+
+/// What a report says about a format.
+struct FormatDescription {
+    /// For programs, such as `json_lines`.
+    var key: String
+    /// For people, such as “JSON Lines”.
+    var title: String
+    /// Whether the records are `fields`, among which columns are chosen, or else `arrival`s.
+    var hasFields: Bool
+    /// What the user should know about this file. They are asked for after the last record.
+    var warnings: [String] = []
+}
+
+/// What one line or packet contains.
+enum Record {
+    /// No row of data, such as a comment.
+    case nothing
+    /// The cells are in `RecordFields`.
+    case fields
+    case arrival(RecordedArrival)
+    /// A row of data that is no heartbeat.
+    case dropped(DropReason)
+}
+
+/// An arrival as its file has it.
+struct RecordedArrival {
+    var node: UnsafeRawBufferPointer  // valid until the next record is read
+    var sequence: Int64?  // nil: the arrivals of the node are counted
+    var sent: Int64?  // ns
+    var arrival: Int64  // ns
+}
+
+/// Why a row is no heartbeat.
+package enum DropReason: String, Hashable, Sendable, CaseIterable {
+    case failedCheck = "failed_check"
+    case noTime = "no_time"
+    case noNode = "no_node"
+    /// Another kind of record, such as a packet without a sender.
+    case otherKind = "other_kind"
+    /// The last record of a file whose writer was stopped.
+    case incomplete
+    case unreadable
+}
+
+/// Why a record is invalid: what it must be, and what was found.
+struct MalformedLine: Error {
+    var reason: String
+
+    init(_ reason: String) { self.reason = reason }
+}

@@ -1,0 +1,185 @@
+import CivilTime
+
+/// Where the header and the rows of a table are, and what separates its cells.
+///
+/// Rows are recognised by a column that has a time or a number in most lines. What lies above them is a header or a title.
+struct TableLayout {
+    let separator: CellSplitter.Separator
+    /// Empty without a header.
+    private(set) var header: [String] = []
+    /// The index of the line below the header, or else of the first row.
+    private(set) var start = 0
+    private(set) var width = 0
+    /// The column that tells rows from other lines; nil if no line is a row.
+    private(set) var key: Int?
+
+    private var strength = Content.text
+    private var regularity = 0.0  // share of the lines that have the usual number of cells
+
+    /// What a cell can be, from the least to the most telling.
+    private enum Content: Comparable { case text, number, instant }
+    private struct Row {
+        var line: Int
+        var cells: [String]
+        var contents: [Content]
+        var isComment: Bool
+
+        func content(_ column: Int) -> Content { column < contents.count ? contents[column] : .text }
+        var namesTime: Bool { cells.contains { ColumnName($0).time > .none } }
+    }
+    /// Of a wide table, these are looked at.
+    private static let maxColumns = 64
+
+    /// - Returns: Nil if the lines are no table with times or numbers.
+    init?(_ head: TraceHead, notation: TimeNotation) {
+        let reader = TimeReader(notation)
+        func layouts(_ separators: [CellSplitter.Separator]) -> [TableLayout] {
+            separators.compactMap { TableLayout(Self.rows(of: head, $0, reader), $0) }
+        }
+        var found = layouts(Self.declaredSeparator(in: head).map { [$0] } ?? [])
+        if found.isEmpty { found = layouts("\t;|,".utf8.map { .byte($0) } + [.none]) }
+        if !found.contains(where: { $0.key != nil }) { found += layouts([.blanks]) }
+        if found.contains(where: { $0.separator == .none }), Self.hasDecimalCommas(head) {
+            found.removeAll { $0.separator == .byte(UInt8(ascii: ",")) && $0.header.isEmpty }
+        }
+        // Among equals, `max` gives the first.
+        guard let best = found.max(by: { $0.rank < $1.rank }) else { return nil }
+        self = best
+    }
+
+    private var rank: (Int, Content, Int, Int) {
+        // A header that cannot be split is that of one column only if it names a time.
+        let hasHeader = header.count > 1 || header.contains { ColumnName($0).time > .none }
+        return (key == nil ? 0 : 1, strength, hasHeader ? 1 : 0, Int(regularity * 4 + 0.5))
+    }
+
+    private init?(_ all: [Row], _ separator: CellSplitter.Separator) {
+        self.separator = separator
+        let lines = all.filter { !$0.isComment }
+        guard let (key, strength) = Self.key(of: lines) else {
+            // A header alone, or times that cannot be read: the reader of columns names the cause.
+            guard let names = lines.first(where: { $0.cells.contains { ColumnName($0).time == .plain } }),
+                names.cells.count > 1 || separator == .none, separator != .blanks
+            else { return nil }
+            (header, start, width) = (names.cells, names.line + 1, names.cells.count)
+            regularity = Double(min(width, 2))
+            return
+        }
+        func isRow(_ row: Row) -> Bool { row.content(key) >= strength }
+        let counts = lines.filter(isRow).map(\.cells.count).sorted()
+        width = counts[counts.count / 2]
+        guard width > 1 || separator == .none else { return nil }
+        (self.key, self.strength) = (key, strength)
+        regularity = Double(lines.count { $0.cells.count >= width }) / Double(lines.count)
+        let run = lines.indices.first { lines[$0...].prefix(3).allSatisfy(isRow) && $0 + 3 <= lines.count }
+        guard let first = (run ?? lines.firstIndex(where: isRow)).map({ lines[$0] }) else { return nil }
+        let above = all.filter { $0.line < first.line }
+        guard let names = Self.header(among: above, over: first, key: key, isRow: isRow, separator) else {
+            let fitting = above.filter { !$0.isComment && isRow($0) && $0.cells.count >= width }
+            start = (fitting.first ?? first).line
+            return
+        }
+        (header, start) = (names.cells, names.line + 1)
+        // R writes no name for the column of its row numbers.
+        if header.count + 1 == first.cells.count, first.cells.first == "1", key > 0 { header.insert("", at: 0) }
+        for row in above where row.line >= start && !isRow(row) && !row.isComment {
+            guard !row.cells.contains(where: { $0.contains(where: \.isNumber) }) else { break }
+            appendUnits(row.cells)
+            start = row.line + 1
+        }
+        width = max(header.count, separator == .blanks ? width : 0)
+    }
+
+    /// A second line of the header may have units.
+    private mutating func appendUnits(_ cells: [String]) {
+        for (index, cell) in cells.enumerated().prefix(header.count) where ColumnName(cell).isUnit {
+            header[index] += " (\(cell))"
+        }
+    }
+
+    /// The column with the most telling content in most of the last lines.
+    private static func key(of lines: [Row]) -> (column: Int, content: Content)? {
+        let last = lines.suffix(max(8, lines.count / 2))
+        let columns = 0..<(last.map(\.contents.count).max() ?? 0)
+        for content in [Content.instant, .number] {
+            let counts = columns.map { column in last.count { $0.content(column) >= content } }
+            // A tiny table may consist mostly of a title, its header, and a footer.
+            guard let most = counts.max(), most > 0, most * 2 >= last.count || lines.count <= 5 else { continue }
+            return counts.firstIndex(of: most).map { ($0, content) }
+        }
+        return nil
+    }
+
+    /// The nearest line above the rows that is as wide as they are, or rather the nearest that names a time.
+    private static func header(
+        among above: [Row], over first: Row, key: Int, isRow: (Row) -> Bool, _ separator: CellSplitter.Separator
+    ) -> Row? {
+        let filled = first.cells.count { !$0.isEmpty }
+        let fitting = above.filter { row in
+            let names = row.cells.count { !$0.isEmpty }
+            guard !isRow(row), !row.contents.contains(.instant), row.cells.count >= key, names * 2 > filled else {
+                return names * 2 == filled && !row.isComment && !isRow(row) && row.namesTime && row.cells.count > key
+            }
+            // Any sentence has blanks, and any comment is one cell.
+            if separator == .blanks || row.isComment { return row.cells.count == first.cells.count && filled > 1 }
+            return true
+        }
+        let plain = fitting.filter { !$0.isComment }
+        if let named = plain.last(where: \.namesTime) ?? fitting.last(where: \.namesTime) { return named }
+        guard let nearest = plain.last else { return nil }
+        // Between rows, it is a damaged row.
+        let before = above.last { $0.line < nearest.line && !$0.isComment }
+        return before.map { isRow($0) && $0.contents == first.contents } == true ? nil : nearest
+    }
+
+    private static func rows(of head: TraceHead, _ separator: CellSplitter.Separator, _ reader: TimeReader) -> [Row] {
+        let (fields, splitter) = (RecordFields(), CellSplitter(separator: separator))
+        var isInsideQuotes = false
+        return head.lines.enumerated().compactMap { number, line in
+            line.withUnsafeBytes { line -> Row? in
+                if isInsideQuotes {
+                    isInsideQuotes = line.count { $0 == UInt8(ascii: "\"") } % 2 == 0
+                    return nil
+                }
+                guard !TableFormat.isRule(line) else { return nil }
+                let isComment =
+                    TableFormat.isComment(line) && line.dropFirst().first.map(CellSplitter.Separator.byte) != separator
+                fields.clear()
+                let text = isComment ? UnsafeRawBufferPointer(rebasing: line.dropFirst()) : line
+                let row = splitter.split(text, into: fields)
+                isInsideQuotes = row.isOpen && !isComment
+                guard row.filled > 0 else { return nil }
+                let cells = (0..<min(row.count, RecordFields.maxColumns)).map { fields[$0] }
+                return Row(
+                    line: number, cells: cells.map { String(decoding: $0.prefix(256), as: UTF8.self) },
+                    contents: cells.prefix(maxColumns).map { content(of: $0, reader) }, isComment: isComment)
+            }
+        }
+    }
+
+    private static func content(of cell: UnsafeRawBufferPointer, _ reader: TimeReader) -> Content {
+        guard cell.count <= 128, cell.contains(where: \.isDecimalDigit) else { return .text }
+        for style in NumberStyle.allCases {
+            guard let whole = style.parse(cell, { $0.scaled(by: 0) }) else { continue }
+            return whole.flatMap(TimeColumn.unitSince1970(of:)) == nil ? .number : .instant
+        }
+        if reader.shape(of: cell) != nil { return .instant }
+        return TimeUnit.written(atEndOf: cell) == nil ? .text : .number
+    }
+
+    /// Excel reads `sep=;` on the first line.
+    private static func declaredSeparator(in head: TraceHead) -> CellSplitter.Separator? {
+        guard let line = head.lines.first?.filter({ $0 != UInt8(ascii: "\"") }), line.starts(with: "sep=".utf8),
+            line.count > 4
+        else { return nil }
+        return .byte(line[4])
+    }
+
+    /// In `17,05`, the comma separates no cells: whole numbers do not begin with 0.
+    private static func hasDecimalCommas(_ head: TraceHead) -> Bool {
+        head.lines.contains { line in
+            let parts = line.split(separator: UInt8(ascii: ","))
+            return parts.count == 2 && parts[1].count > 1 && parts[1].first == UInt8(ascii: "0")
+        }
+    }
+}

@@ -1,0 +1,35 @@
+extension UnsafeRawBufferPointer {
+    /// The text without surrounding spaces, tabs, and no-break spaces.
+    @inline(__always) var withoutPadding: UnsafeRawBufferPointer {
+        var (start, end) = (0, count)
+        while start < end {
+            let isWide = self[start] == 0xC2 && start + 1 < end && self[start + 1] == 0xA0
+            guard isWide || self[start].isPadding else { break }
+            start += isWide ? 2 : 1
+        }
+        while start < end {
+            let isWide = self[end - 1] == 0xA0 && start + 1 < end && self[end - 2] == 0xC2
+            guard isWide || self[end - 1].isPadding else { break }
+            end -= isWide ? 2 : 1
+        }
+        return UnsafeRawBufferPointer(rebasing: self[start..<end])
+    }
+
+    /// Whether a cell is empty, or has one of the marks that programs write for a missing value.
+    var isMissingValue: Bool {
+        guard let first else { return true }
+        guard count <= 6, !first.isDecimalDigit else { return false }
+        return missingValues.contains { $0.elementsEqual(self) { $0 == $1.lowercasedASCII } }
+    }
+}
+
+private let missingValues = [
+    "-", "--", "na", "n/a", "#n/a", "nan", "nat", "null", "(null)", "none", "nil", "\\n", "<na>",
+]
+.map { Array($0.utf8) }
+
+extension UInt8 {
+    var isDecimalDigit: Bool { self &- UInt8(ascii: "0") < 10 }
+    var isPadding: Bool { self == UInt8(ascii: " ") || self == UInt8(ascii: "\t") }
+    var lowercasedASCII: UInt8 { self &- UInt8(ascii: "A") < 26 ? self | 0x20 : self }
+}

@@ -1,0 +1,45 @@
+import CivilTime
+
+/// What the user says about a trace. Each value overrides a guess.
+///
+/// A column is given by its name, or by its number from 1. `none` says that the trace has no such column.
+package struct TraceOptions: Sendable {
+    /// The unit of times that are numbers.
+    package var unit: TimeUnit?
+    /// One column, or that of the date and that of the time of day with a comma between them.
+    package var timeColumn: String?
+    /// One column, or several with commas between them; or `headers` if each column is a node.
+    package var nodeColumn: String?
+    package var sequenceColumn: String?
+    package var statusColumn: String?
+    package var timeFormat: TimeFormat?
+    /// That of times without an offset; nil: UTC.
+    package var zone: CivilZone?
+    /// When the file was last changed, in Unix seconds. It gives a year to times without one.
+    var modified: Int64 = 0
+
+    package init(
+        unit: TimeUnit? = nil, timeColumn: String? = nil, nodeColumn: String? = nil, sequenceColumn: String? = nil,
+        statusColumn: String? = nil, timeFormat: TimeFormat? = nil, zone: CivilZone? = nil
+    ) {
+        (self.unit, self.timeFormat, self.zone) = (unit, timeFormat, zone)
+        (self.timeColumn, self.nodeColumn) = (timeColumn, nodeColumn)
+        (self.sequenceColumn, self.statusColumn) = (sequenceColumn, statusColumn)
+    }
+
+    var notation: TimeNotation { TimeNotation(format: timeFormat, zone: zone, now: modified) }
+
+    /// The first option that is set, as it is typed.
+    package var firstOption: String? {
+        columnOption ?? unit.map { _ in "--unit" } ?? timeFormat.map { _ in "--time-format" }
+            ?? zone.map { _ in "--timezone" }
+    }
+
+    /// The first option that names a column, as it is typed.
+    var columnOption: String? {
+        let options = [
+            ("time", timeColumn), ("node", nodeColumn), ("sequence", sequenceColumn), ("status", statusColumn),
+        ]
+        return options.first { $0.1 != nil }.map { "--\($0.0)-column" }
+    }
+}

@@ -1,0 +1,126 @@
+import Basics
+
+/// How a trace was read, so that its user can see whether that is what the file means.
+package struct TraceSummary: Hashable, Sendable {
+    /// Columns by their names, or by their numbers from 1 if they have none.
+    package struct Columns: Hashable, Sendable {
+        /// One, or those of its parts, such as the date and the time of day.
+        package var time: [String]
+        /// None if all rows belong to one node.
+        package var node: [String]
+        package var sequence: String?
+        package var sent: String?
+        package var status: String?
+        package var ignored: [String]
+    }
+
+    package var file: String  // the given path, or “standard input”
+    /// For programs, such as `table`.
+    package var format: String
+    /// For people, such as “table with semicolons”.
+    package var title: String
+    /// Nil if the file is no text.
+    package var encoding: String?
+    /// Nil if the format has none to choose.
+    package var columns: Columns?
+    /// Nil unless the times are numbers in a column.
+    package var unit: TimeUnit?
+    /// The number of arrivals.
+    package var rows = 0
+    package var dropped: [DropReason: Int] = [:]
+    /// Arrivals that are duplicates or out of order, from which detectors learn nothing.
+    package var repeated = 0
+    /// How often a counter started again, other than by turning over.
+    package var restarts = 0
+    package var wasSorted = false
+    /// Each is one sentence.
+    package var warnings: [String]
+
+    init(file: String, _ description: FormatDescription) {
+        (self.file, format, title, warnings) = (file, description.key, description.title, description.warnings)
+    }
+
+    /// The lines of a report.
+    package var facts: [(name: String, value: String)] {
+        let format = title + (encoding.flatMap { $0 == "UTF-8" ? nil : ", \($0)" } ?? "")
+        var used = "\(rows - repeated) used" + (wasSorted ? " after sorting" : "")
+        if let droppedRows { used += "; dropped: \(droppedRows)" }
+        if restarts > 0 { used += "; counters started again \(counted(restarts, "time"))" }
+        guard let columns else { return [("format", format), ("rows", used)] }
+        let roles = [
+            ("time", Self.list(columns.time, " + ") + (unit.map { " in \($0)" } ?? "")),
+            ("node", columns.node.isEmpty ? "none" : Self.list(columns.node)),
+            ("sequence", columns.sequence.map { quoted($0) } ?? "none"), ("sent", columns.sent.map { quoted($0) }),
+            ("status", columns.status.map { quoted($0) }),
+            ("ignored", columns.ignored.isEmpty ? nil : Self.list(columns.ignored)),
+        ]
+        let named = roles.compactMap { role, text in text.map { "\(role) \($0)" } }
+        return [("format", format), ("columns", named.joined(separator: "; ")), ("rows", used)]
+    }
+
+    /// Nil if there are none.
+    var droppedRows: String? {
+        var parts = DropReason.allCases.compactMap { reason in dropped[reason].map(reason.phrase) }
+        if repeated > 0 { parts.append("\(repeated) duplicate or out of order") }
+        return parts.isEmpty ? nil : parts.joined(separator: ", ")
+    }
+
+    private static func list(_ names: [String], _ separator: String = ", ") -> String {
+        names.prefix(6).map { quoted($0) }.joined(separator: separator)
+            + (names.count > 6 ? ", and \(names.count - 6) more" : "")
+    }
+}
+
+extension DropReason {
+    fileprivate func phrase(_ count: Int) -> String {
+        switch self {
+        case .failedCheck: counted(count, "failed check")
+        case .noTime: "\(count) without a time"
+        case .noNode: "\(count) without a node"
+        case .otherKind: "\(count) of another kind"
+        case .incomplete: "\(count) incomplete"
+        case .unreadable: "\(count) unreadable"
+        }
+    }
+}
+
+// Every key is always present.
+extension TraceSummary: Encodable {
+    private enum Keys: String, CodingKey {
+        case file, format, encoding, columns, unit, warnings
+        case used = "rows_used"
+        case dropped = "rows_dropped"
+        case restarts = "counter_restarts"
+        case wasSorted = "sorted"
+    }
+
+    package func encode(to encoder: any Encoder) throws {
+        var object = encoder.container(keyedBy: Keys.self)
+        try object.encode(file, forKey: .file)
+        try object.encode(format, forKey: .format)
+        try object.encode(encoding, forKey: .encoding)
+        try object.encode(columns, forKey: .columns)
+        try object.encode(unit?.rawValue, forKey: .unit)
+        try object.encode(rows - repeated, forKey: .used)
+        let counts =
+            DropReason.allCases.map { ($0.rawValue, dropped[$0] ?? 0) } + [("duplicate_or_out_of_order", repeated)]
+        try object.encode(Dictionary(uniqueKeysWithValues: counts), forKey: .dropped)
+        try object.encode(restarts, forKey: .restarts)
+        try object.encode(wasSorted, forKey: .wasSorted)
+        try object.encode(warnings, forKey: .warnings)
+    }
+}
+
+extension TraceSummary.Columns: Encodable {
+    private enum Keys: String, CodingKey { case time, node, sequence, sent, status, ignored }
+
+    package func encode(to encoder: any Encoder) throws {
+        var object = encoder.container(keyedBy: Keys.self)
+        try object.encode(time, forKey: .time)
+        try object.encode(node, forKey: .node)
+        try object.encode(sequence, forKey: .sequence)
+        try object.encode(sent, forKey: .sent)
+        try object.encode(status, forKey: .status)
+        try object.encode(ignored, forKey: .ignored)
+    }
+}

@@ -1,0 +1,53 @@
+import Foundation
+import Testing
+
+extension SystemTests {
+    @Suite struct `A command that reads a trace` {
+        @Test func `gives the same result in any order, and from a pipe`() async throws {
+            try await TestBed.run { bed in
+                let lines = madeUpTrace().split(separator: "\n")
+                let reversed = ([lines[0]] + lines.dropFirst().reversed()).joined(separator: "\n") + "\n"
+                try madeUpTrace().write(toFile: bed.path("sorted.csv"), atomically: false, encoding: .utf8)
+                try reversed.write(toFile: bed.path("reversed.csv"), atomically: false, encoding: .utf8)
+                try #require(mkfifo(bed.path("pipe"), 0o600) == 0)
+                let pipe = bed.path("pipe")
+                Thread.detachNewThread {
+                    try? FileHandle(forWritingAtPath: pipe)?.write(contentsOf: Data(reversed.utf8))
+                }
+                var reports: [[String]] = []
+                for file in ["sorted.csv", "reversed.csv", "pipe"] {
+                    let replay = try bed.phi("replay", file)
+                    #expect(try await replay.exit() == 0 && replay.errors == [], "\(replay.errors)")
+                    let used = file == "sorted.csv" ? "588 used" : "588 used after sorting"
+                    #expect(replay.output.contains { $0.hasPrefix("rows") && $0.hasSuffix(used) }, "\(replay.output)")
+                    reports.append(Array(replay.output.dropFirst(3)))
+                }
+                #expect(reports[0].count > 5 && reports.allSatisfy { $0 == reports[0] })
+            }
+        }
+
+        @Test(arguments: [
+            ["replay", "--json"], ["compare", "--check-budgets", "--json"], ["fit", "--name", "own", "-o", "own.json"],
+            ["plan", "--no-timing", "--warm-up", "10", "--heartbeats", "10", "--every", "1s", "--policy", "phi=3"],
+        ]) func `takes the options, and says what it read`(arguments: [String]) async throws {
+            try await TestBed.run { bed in
+                let rows = (0..<1100).map { "\($0);\($0 * 1000 + $0 * 7 % 13);web;x\n" }.joined() + "Total;all;;\n"
+                try ("a;b;c;d\n" + rows).write(toFile: bed.path("t.csv"), atomically: false, encoding: .utf8)
+                let options = ["--time-column", "b", "--unit", "ms", "--node-column", "3", "--sequence-column", "a"]
+                let command = try bed.phi(arguments + ["t.csv"] + options)
+                #expect(try await command.exit() == 0, "\(command.errors)")
+                #expect(
+                    command.errors.count == 1 && command.errors[0].hasPrefix("phi: t.csv: 1 row was dropped; line 1102")
+                )
+                let facts =
+                    arguments.contains("--json")
+                    ? [#""inputs":[{"#, #""time":["b"]"#, #""unit":"ms""#, #""rows_used":1100"#, #""unreadable":1"#]
+                    : [
+                        #"time "b" in milliseconds; node "c"; sequence "a"; ignored "d""#,
+                        "1100 used; dropped: 1 unreadable",
+                    ]
+                for fact in facts { #expect(command.output.joined().contains(fact), "\(command.output)") }
+            }
+        }
+    }
+}
