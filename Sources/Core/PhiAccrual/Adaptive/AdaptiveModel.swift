@@ -268,7 +268,7 @@ package struct AdaptiveModel: ArrivalModel {
         deviation = min(deviation, deviationBefore.value) * factor
         excess = min(excess, excessBefore.value) * factor
         drift.rescale(to: Double(interval))
-        (unit, meanGap) = (interval, interval)
+        (unit, meanGap, assumedInterval) = (interval, interval, ShortFloat(assumedInterval.value * factor))
         intervalChange.end()
         needsChoice = true
     }

@@ -73,6 +73,16 @@ import Testing
 }
 
 @Suite struct `An interval that is announced anew` {
+    @Test(arguments: [10, 55, 62]) func `by a young node leaves nothing of the first one`(gaps: Int) throws {
+        var node = IsolatedNode(levels: Level.standard.map(\.policy), announcedInterval: .seconds(4))
+        for _ in 0..<gaps { node.observe(.seconds(4)) }
+        node.scaleInterval(by: 0.25)
+        for _ in 0..<70 {
+            node.observe(.seconds(1))
+            #expect(try #require(node.timeout()) > .seconds(3))
+        }
+    }
+
     @Test(arguments: [0.1, 0.5, 3, 60]) func `counts from that heartbeat on`(factor: Double) throws {
         var node = IsolatedNode(levels: Level.standard(for: .adaptive(.init())).map(\.policy))
         for second in 0..<500 as Range<Int64> { node.observe(.seconds(1) + .milliseconds(second % 5 - 2)) }
