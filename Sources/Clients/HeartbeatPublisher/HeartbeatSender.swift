@@ -78,6 +78,12 @@ package struct HeartbeatSender: ~Copyable {
     /// Whether any detector wants heartbeats, as far as that is known.
     package var hasSubscribers: Bool { !subscriptions.isEmpty }
 
+    /// Whether one wants those of this node. Detectors that share a fleet each subscribe to a part of the keys.
+    func hasSubscribers(for key: NodeKey) -> Bool {
+        let magic = HeartbeatFrame.magic
+        return subscriptions.prefixes.contains { $0.count <= magic.count || $0[magic.count] == key.firstByte }
+    }
+
     package var connectsToNames: Bool { connector.hasNames }
 
     /// Whether a detector may be about to subscribe for the first time: a connection is under way, or none has come to a bound endpoint.
@@ -97,6 +103,8 @@ package struct HeartbeatSender: ~Copyable {
             try frame.span.withUnsafeBytes { (bytes) throws(ZeroMQError) in _ = try socket.send(bytes) }
         }
     }
+
+    borrowing func send(_ reason: FailureReason) throws(ZeroMQError) { try socket.send(reason.frame) }
 
     /// Gives the last heartbeats 500 ms to leave after the socket is closed.
     package borrowing func lingerOnClose() throws(ZeroMQError) { try socket.set(.linger, to: 500) }

@@ -12,9 +12,10 @@ package struct NodeHeartbeats: ~Copyable {
         var nextAnnouncement = Int64.min
 
         /// Whether the heartbeat sent last still speaks for the node: the next one is not due yet. Without an interval that is
-        /// unknown, and a detector would learn a wrong one from a late copy.
+        /// unknown, and a detector would learn a wrong one from a late copy. A goodbye holds until the node is removed.
         func isCurrent(at now: Int64) -> Bool {
-            heartbeat.sent.map { now.subtractingSaturated($0) < heartbeat.announcedInterval } ?? false
+            guard !heartbeat.isLeaving else { return true }
+            return heartbeat.sent.map { now.subtractingSaturated($0) < heartbeat.announcedInterval } ?? false
         }
     }
     private var sender: HeartbeatSender
@@ -86,6 +87,9 @@ package struct NodeHeartbeats: ~Copyable {
         nodes[number] = node
         try sender.send(node.heartbeat, announcing: announces ? node.announcement : nil)
     }
+
+    /// Says why a probe of a node failed.
+    package func send(_ reason: FailureReason) throws(ZeroMQError) { try sender.send(reason) }
 
     /// Removes a node.
     /// - Parameter isFailure: Whether its silence from now on is a failure. Otherwise it says goodbye.

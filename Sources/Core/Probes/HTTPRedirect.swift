@@ -1,6 +1,6 @@
 /// What follows from the answer to an HTTP probe.
 ///
-/// Kubelet follows up to ten redirects within the host that it asked first. A redirect to another host counts as a success, with a warning.
+/// Kubelet follows redirects within the host that it asked first, and fails at the tenth. A redirect to another host counts as a success, with a warning.
 /// Source: Kubernetes, pkg/probe/http/http.go.
 package enum HTTPOutcome: Hashable, Sendable {
     case success(warning: String?)
@@ -19,7 +19,7 @@ package enum HTTPOutcome: Hashable, Sendable {
             self = .failure("status \(status)")
             return
         }
-        guard let redirect, (300..<400).contains(status) else {
+        guard let redirect, [301, 302, 303, 307, 308].contains(status) else {
             self = .success(warning: nil)
             return
         }
@@ -28,6 +28,7 @@ package enum HTTPOutcome: Hashable, Sendable {
             return
         }
         self =
-            redirects < Self.maxRedirects ? .follow(redirect.url) : .failure("more than \(Self.maxRedirects) redirects")
+            redirects + 1 < Self.maxRedirects
+            ? .follow(redirect.url) : .failure("stopped after \(Self.maxRedirects) redirects")
     }
 }

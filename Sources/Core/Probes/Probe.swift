@@ -1,3 +1,4 @@
+import HeartbeatFormat
 import PhiAccrual
 
 /// How a target is probed. Names, defaults, and meanings are those of `Probe` in the API of Kubernetes (core v1).
@@ -5,11 +6,12 @@ package struct Probe: Hashable, Sendable {
     package enum Check: Hashable, Sendable {
         case http(HTTPCheck)
         case tcp(TCPCheck)
+        case grpc(GRPCCheck)
         /// A program and its arguments. Exit status 0 is a success.
         case exec([String])
     }
     package var check: Check
-    /// Time from the start of the prober to the first probe.
+    /// For how long failures do not count, from the instant at which the prober takes up the target.
     package var initialDelay: Duration = .zero
     package var period: Duration = .seconds(10)
     /// A probe that takes longer has failed.
@@ -29,7 +31,16 @@ package struct HTTPCheck: Hashable, Sendable {
         package var value: String
         package init(name: String, value: String) { (self.name, self.value) = (name, value) }
     }
+    /// For basic authentication. No way of printing it shows them.
+    package struct Credentials: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
+        package var user: String
+        package var password: String
+        package init(user: String, password: String) { (self.user, self.password) = (user, password) }
+        package var description: String { "***" }
+        package var customMirror: Mirror { Mirror(self, children: []) }
+    }
     package var isSecure = false
+    package var credentials: Credentials?
     /// Nil: the host of the target.
     package var host: String?
     package var port: UInt16
@@ -53,6 +64,15 @@ package struct TCPCheck: Hashable, Sendable {
     package init(port: UInt16) { self.port = port }
 }
 
+/// A call of `grpc.health.v1.Health/Check`, without TLS. The answer `SERVING` is a success.
+package struct GRPCCheck: Hashable, Sendable {
+    package var port: UInt16
+    /// Empty: the server as a whole.
+    package var service = ""
+
+    package init(port: UInt16) { self.port = port }
+}
+
 /// What is probed, as one node.
 package struct ProbeTarget: Hashable, Sendable {
     package var identity: NodeIdentity
@@ -62,7 +82,7 @@ package struct ProbeTarget: Hashable, Sendable {
     package var probe: Probe
     /// Runs before `probe`, until it succeeds.
     package var startup: Probe?
-    /// Whether the target counts as failed until it succeeds: the rule for readiness probes. Liveness probes begin with trust.
+    /// Whether `probe` is a readiness probe. Its initial delay ends when the target is ready.
     package var isReadiness = false
 
     package init(identity: NodeIdentity, host: String, probe: Probe) {
@@ -74,6 +94,7 @@ package struct ProbeTarget: Hashable, Sendable {
         switch check {
         case .http(let check): check.host ?? host
         case .tcp(let check): check.host ?? host
+        case .grpc: host
         case .exec: nil
         }
     }
@@ -112,12 +133,23 @@ package struct ProbeDiscovery: Hashable, Sendable {
             target.probe.check.setPort(port)
             target.startup?.check.setPort(port)
         }
-        let name = target.probe.check.port.map { host.contains(":") ? "[\(host)]:\($0)" : "\(host):\($0)" } ?? host
+        let name = target.probe.check.port.map { "\(host.inURL):\($0)" } ?? host
         // As for a target that is configured: its second node is that of the readiness probe.
         let suffix = template.identity.name.hasSuffix(".ready") ? ".ready" : ""
         guard let identity = try? NodeIdentity(group: template.identity.group, name: name + suffix) else { return nil }
         target.identity = identity
         return target
+    }
+
+    /// Stands for the name itself while it lists no target. Nil if the name has characters that no node may have.
+    var placeholder: ProbeTarget? {
+        let kind = if case .services = query { "srv" } else { "dns" }
+        let name = "\(kind):\(query.name)".prefix(bytes: 64)
+        return (try? NodeIdentity(group: template.identity.group, name: name)).map { identity in
+            var target = ProbeTarget(identity: identity, host: template.host, probe: template.probe)
+            (target.labels, target.probe.check) = (template.labels, .exec([]))
+            return target
+        }
     }
 }
 
@@ -127,6 +159,7 @@ extension Probe.Check {
         switch self {
         case .http(let check): check.port
         case .tcp(let check): check.port
+        case .grpc(let check): check.port
         case .exec: nil
         }
     }
@@ -139,6 +172,9 @@ extension Probe.Check {
         case .tcp(var check):
             check.port = port
             self = .tcp(check)
+        case .grpc(var check):
+            check.port = port
+            self = .grpc(check)
         case .exec: break
         }
     }

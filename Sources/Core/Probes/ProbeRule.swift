@@ -1,67 +1,96 @@
+import PhiAccrual
+
 /// What the results of one target's probes mean: the rule of kubelet, and what to report to a detector.
 ///
-/// Kubelet counts results of the same kind in a row. A target has failed after `failureThreshold` failures, and works again after
-/// `successThreshold` successes. Source: Kubernetes, pkg/kubelet/prober/worker.go, `doProbe`.
+/// A target has failed after `failureThreshold` failures in a row, and works again after `successThreshold` successes in a row. Source:
+/// Kubernetes, pkg/kubelet/prober/worker.go, `doProbe`.
+///
+/// Kubelet starts the container, and so knows its first state and its age. A prober knows neither. It sends no heartbeat until the
+/// target has passed its probe, and it probes during the initial delay, where only successes count.
 ///
 /// There are two ways to report:
-/// - `adaptive`: each success is a heartbeat, and the detector decides about the silence. Only a target that never succeeded is
-///   reported as failed, since a detector knows nothing of it.
+/// - `adaptive`: each success is a heartbeat, and the detector decides about the silence.
 /// - `fixed`: there is a heartbeat for each slot until the rule says that the target has failed, and then a report of the failure. So
 ///   the detector's verdict is that of the rule.
 package struct ProbeRule: Hashable, Sendable {
     package enum Mode: Hashable, Sendable { case adaptive, fixed }
-    package enum Report: Hashable, Sendable { case heartbeat, failure }
+    package enum Report: Hashable, Sendable {
+        case heartbeat
+        case failure
+        /// Only for a detector that lacks the target's last heartbeat, and so has no silence to judge.
+        case failureIfUnheard
+    }
     private enum State: Hashable { case unknown, working, failed }
 
     private let probe: Probe
-    private let startup: Probe?
+    /// Nil once it has succeeded.
+    private var startup: Probe?
     private let mode: Mode
     private let isReadiness: Bool
-    private var state: State
-    /// Whether it ever succeeded.
-    private var hasSucceeded = false
-    private var isStarting: Bool
-    private var last: Bool?
-    /// Number of results like the last one, in a row.
-    private var run = 0
+    private var state = State.unknown
+    private var hasWorked = false
+    /// Whether the present probe ever failed.
+    private var hasFailed = false
+    /// In a row.
+    private var successes = 0
+    /// Since the target last worked: one that never gets enough successes in a row has failed, too.
+    private var failures = 0
+    /// Probes since the last success that the prober could not make.
+    private var omissions = 0
 
     package init(_ target: ProbeTarget, mode: Mode) {
         (probe, startup, self.mode, isReadiness) = (target.probe, target.startup, mode, target.isReadiness)
-        isStarting = target.startup != nil
-        state = isStarting ? .unknown : target.isReadiness ? .failed : .working
     }
 
     /// The probe that runs now.
-    package var present: Probe { isStarting ? startup ?? probe : probe }
+    package var present: Probe { startup ?? probe }
+    /// Whether the target works, and its last probe succeeded. Only then may it say goodbye, which would end a suspicion.
+    package var isSound: Bool { state == .working && successes > 0 }
+    /// Whether failures count against the target that were not reported yet.
+    var isFailing: Bool { state != .failed && failures > 0 && omissions == 0 }
+    /// Whether only further successes are missing for the first heartbeat. To wait periods for them would look like silence.
+    var isPromising: Bool { state != .working && !hasFailed }
 
     /// A slot begins, whether or not the probe of an earlier one still runs.
+    /// - Parameter age: Time since the prober took up the target.
     /// - Returns: What to report now.
-    package func reachedSlot() -> Report? { mode == .fixed && state == .working ? .heartbeat : nil }
+    package func reachedSlot(age: Duration) -> Report? {
+        guard state == .working, omissions < probe.failureThreshold else { return nil }
+        return mode == .fixed || isInDelay(age) ? .heartbeat : nil
+    }
 
     /// A probe ended.
+    /// - Parameters:
+    ///   - age: When it began.
+    ///   - isExtra: Whether it ran between the slots. Its failure does not count, or a target would get less time than from kubelet.
     /// - Returns: What to report now.
-    package mutating func ended(_ isSuccess: Bool) -> Report? {
-        run = last == isSuccess ? run + 1 : 1
-        last = isSuccess
-        let present = present
-        if run >= (isSuccess ? present.successThreshold : present.failureThreshold) {
-            let wasWorking = state == .working
-            state = isSuccess ? .working : .failed
-            if isSuccess, isStarting {
-                (isStarting, last, run) = (false, nil, 0)
-                // It has started, and is not ready yet.
-                if isReadiness {
-                    state = .failed
-                    return nil
-                }
-            }
-            if mode == .fixed { return state == .failed ? .failure : wasWorking ? nil : .heartbeat }
+    package mutating func ended(_ outcome: ProbeOutcome, age: Duration, isExtra: Bool = false) -> Report? {
+        if case .unknown = outcome {
+            omissions += 1
+            // Without a heartbeat before, the detector would see no silence either.
+            return !hasWorked && !isInDelay(age) && omissions >= present.failureThreshold ? .failure : nil
         }
-        guard mode == .adaptive else { return nil }
-        if isSuccess, state == .working {
-            hasSucceeded = true
-            return .heartbeat
-        }
-        return !isSuccess && run >= present.failureThreshold && !hasSucceeded ? .failure : nil
+        guard !outcome.isSuccess else { return succeeded() }
+        (successes, hasFailed) = (0, true)
+        guard !isExtra, !isInDelay(age) else { return nil }
+        failures += 1
+        guard failures >= present.failureThreshold else { return nil }
+        state = .failed
+        return mode == .adaptive && hasWorked ? .failureIfUnheard : .failure
     }
+
+    private mutating func succeeded() -> Report? {
+        omissions = 0
+        guard startup == nil else {
+            // That it has started does not say that it works.
+            (startup, failures, hasFailed) = (nil, 0, false)
+            return nil
+        }
+        successes += 1
+        guard state == .working || successes >= probe.successThreshold else { return nil }
+        (state, hasWorked, failures) = (.working, true, 0)
+        return .heartbeat
+    }
+
+    private func isInDelay(_ age: Duration) -> Bool { age < present.initialDelay && !(isReadiness && hasWorked) }
 }

@@ -2,47 +2,139 @@ import PhiAccrual
 
 extension ProbeTarget {
     /// Reads a target such as `http://10.0.0.5:8080/healthz` or `tcp://db-1:5432`. Its name is the host and port.
-    /// - Throws: `InvalidTarget`, or `InvalidName` if the host is no valid name of a node.
+    /// - Throws: `InvalidTarget`, or `InvalidName` if the group is no valid name.
     package init(url: String, group: String) throws {
         guard let colon = url.firstRange(of: "://") else { throw InvalidTarget(url: url, reason: "it has no scheme") }
         let scheme = url[..<colon.lowerBound]
-        let standardPorts: [Substring: UInt16?] = ["http": 80, "https": 443, "tcp": nil]
+        let standardPorts: [Substring: UInt16?] = ["http": 80, "https": 443, "tcp": nil, "grpc": nil]
         guard let standardPort = standardPorts[scheme] else {
-            throw InvalidTarget(url: url, reason: "the scheme is not http, https, or tcp")
+            throw InvalidTarget(url: url, reason: "the scheme is not http, https, tcp, or grpc")
         }
         let rest = url[colon.upperBound...]
-        let place = rest.prefix { $0 != "/" && $0 != "?" }
-        let path = rest[place.endIndex...]
+        let authority = rest.prefix { $0 != "/" && $0 != "?" }
+        let path = rest[authority.endIndex...]
+        let login = authority.lastIndex(of: "@").map { authority[..<$0] }
+        let place = login.map { authority[$0.endIndex...].dropFirst() } ?? authority
         // An IPv6 address is in brackets.
         let hostEnd =
             place.hasPrefix("[") ? place.lastIndex(of: "]").map(place.index(after:)) : place.lastIndex(of: ":")
         let host = place[..<(hostEnd ?? place.endIndex)].filter { $0 != "[" && $0 != "]" }
         let portText = hostEnd.map { place[$0...].dropFirst() } ?? ""
+        // A password with a raw '/' or '?' ends the authority early, and parts of it would become the name.
+        if path.contains("@"), login != nil || hostEnd != nil && UInt16(portText) == nil {
+            throw InvalidTarget(
+                url: url, reason: "its password or path needs %2F for '/', %3F for '?', and %40 for '@'")
+        }
         guard let port = portText.isEmpty ? standardPort : UInt16(portText), port > 0 else {
             throw InvalidTarget(url: url, reason: "it has no port from 1 to 65535")
         }
-        guard !host.isEmpty, !host.contains("@") else { throw InvalidTarget(url: url, reason: "it has no host") }
-        let check: Probe.Check
-        if scheme == "tcp" {
-            guard path.isEmpty else { throw InvalidTarget(url: url, reason: "tcp has no path") }
-            check = .tcp(TCPCheck(port: port))
-        } else {
+        guard !host.isEmpty else { throw InvalidTarget(url: url, reason: "it has no host") }
+        guard login == nil || scheme.hasPrefix("http") else {
+            throw InvalidTarget(url: url, reason: "\(scheme) has no user or password")
+        }
+        guard scheme != "tcp" || path.isEmpty else { throw InvalidTarget(url: url, reason: "tcp has no path") }
+        self.init(
+            identity: try NodeIdentity(group: group, name: "\(host.inURL):\(port)"), host: host,
+            probe: Probe(Probe.Check(scheme: scheme, login: login, port: port, path: path)))
+    }
+
+    /// What a check asks, for people. It leaves out what may be secret: user, password, query, headers, and arguments.
+    package func description(of check: Probe.Check) -> String {
+        let place = "\((host(of: check) ?? host).hidingPassword.inURL):\(check.port ?? 0)"
+        let text =
+            switch check {
+            case .http(let check): String(check.url(at: (check.host ?? host).hidingPassword).prefix { $0 != "?" })
+            case .tcp: "tcp://\(place)"
+            case .grpc(let check): "grpc://\(place)\(check.service.isEmpty ? "" : "/")\(check.service)"
+            case .exec(let arguments): "exec \(Self.program(in: arguments).hidingPassword)"
+            }
+        return text.escapingControls
+    }
+
+    /// Without variables that `env` sets, and without the rest of a whole command line that stands in its place.
+    private static func program(in arguments: [String]) -> String {
+        String((arguments.first { $0 != "env" && !$0.contains("=") } ?? "env").prefix { !$0.isWhitespace })
+    }
+}
+
+extension Probe.Check {
+    fileprivate init(scheme: Substring, login: Substring?, port: UInt16, path: Substring) {
+        switch scheme {
+        case "tcp": self = .tcp(TCPCheck(port: port))
+        case "grpc":
+            var call = GRPCCheck(port: port)
+            call.service = path.prefix { $0 != "?" }.dropFirst().percentDecoded
+            self = .grpc(call)
+        default:
             var request = HTTPCheck(port: port)
             (request.isSecure, request.path) = (scheme == "https", path.hasPrefix("/") ? String(path) : "/" + path)
-            check = .http(request)
+            request.credentials = login.map { login in
+                let user = login.prefix { $0 != ":" }
+                return .init(user: user.percentDecoded, password: login[user.endIndex...].dropFirst().percentDecoded)
+            }
+            self = .http(request)
         }
-        self.init(
-            identity: try NodeIdentity(group: group, name: "\(host.contains(":") ? "[\(host)]" : host):\(port)"),
-            host: host,
-            probe: Probe(check))
+    }
+}
+
+extension HTTPCheck {
+    /// Without the credentials. As in kubelet, the path is percent-encoded where it is not yet.
+    package func url(at host: String) -> String {
+        let encoded = path.utf8.map { byte in
+            let isAllowed = (0x21...0x7E).contains(byte) && !"\"<>\\^`{|}".utf8.contains(byte)
+            return isAllowed
+                ? String(UnicodeScalar(byte)) : (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+        }
+        return "\(isSecure ? "https" : "http")://\(host.inURL):\(port)\(path.hasPrefix("/") ? "" : "/")"
+            + encoded.joined()
+    }
+}
+
+extension String {
+    /// A host as URLs write it: an IPv6 address is in brackets.
+    package var inURL: String { contains(":") ? "[\(self)]" : self }
+
+    /// A URL, however malformed, with `***` for all that may be a user and password, and for its query.
+    package var hidingPassword: String {
+        let scheme = prefix { $0.isASCII && $0.isLetter }
+        let start = self[scheme.endIndex...].hasPrefix("://") ? scheme + "://" : ""
+        var rest = dropFirst(start.count)
+        if let at = rest.utf8.lastIndex(of: UInt8(ascii: "@")) {
+            // The '@' may belong to a secret in the query.
+            rest = rest[..<at].contains("?") ? "***" : "***" + rest[at...]
+        }
+        if let query = rest.firstIndex(of: "?") { rest = rest[...query] + "***" }
+        return String(start + rest)
+    }
+}
+
+extension Substring {
+    /// A '%' without two hexadecimal digits stands for itself.
+    var percentDecoded: String {
+        var (bytes, rest) = ([UInt8](), Array(utf8)[...])
+        while let byte = rest.popFirst() {
+            let digits = rest.prefix(2).compactMap { Character(UnicodeScalar($0)).hexDigitValue }
+            if byte == UInt8(ascii: "%"), digits.count == 2 {
+                bytes.append(UInt8(digits[0] << 4 | digits[1]))
+                rest = rest.dropFirst(2)
+            } else {
+                bytes.append(byte)
+            }
+        }
+        return String(decoding: bytes, as: UTF8.self)
     }
 }
 
 /// A text names nothing that can be probed.
 package struct InvalidTarget: Error, Hashable, Sendable, CustomStringConvertible {
+    /// Without its password.
     package let url: String
     package let reason: String
+
+    init(url: String, reason: String) { (self.url, self.reason) = (url.hidingPassword, reason) }
+
     package var description: String {
-        "cannot probe \"\(url.escapingControls)\": \(reason); write http://HOST:PORT/PATH, https://HOST:PORT/PATH, or tcp://HOST:PORT"
+        "cannot probe \"\(url.escapingControls)\": \(reason); write http://HOST:PORT/PATH, https://HOST:PORT/PATH, "
+            + "tcp://HOST:PORT, or grpc://HOST:PORT/SERVICE"
     }
 }

@@ -140,7 +140,8 @@ struct RelayRun: ~Copyable {
             // The announcement at the end of a long frame is left to the detector, which parses it only when it
             // changes.
             key = try message.withUnsafeBytes { (bytes) throws(MalformedHeartbeat) in
-                try HeartbeatFrame.decode(bytes).heartbeat.key
+                if let reason = FailureReason(decoding: bytes) { return NodeKey(of: reason.node) }
+                return try HeartbeatFrame.decode(bytes).heartbeat.key
             }
             if try gate?.admits(message, of: key) == false { return }
         } catch { return malformed.dropped(for: error, at: now, logger: logger) }

@@ -3,7 +3,7 @@ import PhiAccrual
 import Platform
 import Probes
 
-/// HTTP and HTTPS probes on their way, as transfers of libcurl that share one event loop.
+/// HTTP, HTTPS, and gRPC probes on their way, as transfers of libcurl that share one event loop.
 final class HTTPChecks {
     /// One probe, with the redirects that it follows.
     private final class Transfer {
@@ -11,10 +11,18 @@ final class HTTPChecks {
         let host: String
         var redirects = 0
         var received = 0
+        /// Nil unless it is a gRPC probe.
+        var answer: GRPCAnswer?
         /// libcurl needs them until the transfer ends.
         var lists: [UnsafeMutablePointer<curl_slist>?] = []
         init(_ ticket: ProbeTicket, host: String) { (self.ticket, self.host) = (ticket, host) }
         deinit { for list in lists { curl_slist_free_all(list) } }
+
+        func list(of lines: [String]) -> UnsafeMutablePointer<curl_slist>? {
+            let list = lines.reduce(nil) { list, line in curl_slist_append(list, line) }
+            lists.append(list)
+            return list
+        }
     }
     private let files: ReadinessSet
     private let handle: UnsafeMutableRawPointer?
@@ -60,21 +68,49 @@ final class HTTPChecks {
         files.watch(descriptor, for: interest, as: ReadyFile.http(descriptor: descriptor).token)
     }
 
-    /// - Parameters:
-    ///   - host: As in the URL.
-    ///   - address: Where to connect.
     /// - Returns: How the probe ended, if it did at once.
-    func begin(_ check: HTTPCheck, _ ticket: ProbeTicket, host: String, at address: InternetAddress) -> ProbeOutcome? {
+    func begin(_ check: HTTPCheck, for request: ProbeRequest) -> ProbeOutcome? {
+        let headers = check.headers.map { $0.value.isEmpty ? "\($0.name);" : "\($0.name): \($0.value)" }
+        return begin(request, url: check.url(at: request.host), headers: headers, verifies: check.verifies) { easy, _ in
+            guard let credentials = check.credentials else { return }
+            phi_curl_set_pointer(easy, CURLOPT_USERNAME, credentials.user)
+            phi_curl_set_pointer(easy, CURLOPT_PASSWORD, credentials.password)
+        }
+    }
+
+    /// - Returns: How the probe ended, if it did at once.
+    func begin(_ check: GRPCCheck, for request: ProbeRequest) -> ProbeOutcome? {
+        guard Self.hasHTTP2 else { return .failure("libcurl lacks HTTP/2: use exec with grpc_health_probe") }
+        return begin(request, url: check.url(at: request.host), headers: GRPCCheck.headers) { easy, transfer in
+            transfer.answer = GRPCAnswer()
+            phi_curl_set(easy, CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE))
+            let body = check.request
+            phi_curl_set(easy, CURLOPT_POSTFIELDSIZE, body.count)
+            phi_curl_set_pointer(easy, CURLOPT_COPYPOSTFIELDS, body)
+            // libcurl passes trailers like headers.
+            let read: curl_write_callback = { bytes, size, count, context in
+                guard let context else { return 0 }
+                let line = String(decoding: UnsafeRawBufferPointer(start: bytes, count: size * count), as: UTF8.self)
+                Unmanaged<Transfer>.fromOpaque(context).takeUnretainedValue().answer?.read(header: line)
+                return size * count
+            }
+            phi_curl_set_pointer(easy, CURLOPT_HEADERFUNCTION, unsafeBitCast(read, to: UnsafeRawPointer.self))
+            phi_curl_set_pointer(easy, CURLOPT_HEADERDATA, Unmanaged.passUnretained(transfer).toOpaque())
+        }
+    }
+    private static let hasHTTP2 = curl_version_info(CURLVERSION_FIRST).pointee.features & CURL_VERSION_HTTP2 != 0
+
+    private func begin(
+        _ request: ProbeRequest, url: String, headers: [String], verifies: Bool = false,
+        configure: (UnsafeMutableRawPointer, Transfer) -> Void
+    ) -> ProbeOutcome? {
         guard let easy = idle.popLast() ?? curl_easy_init() else { return .unknown("no memory for a request") }
-        let transfer = Transfer(ticket, host: host)
+        let transfer = Transfer(request.ticket, host: request.host)
         curl_easy_reset(easy)
-        let name = host.contains(":") ? "[\(host)]" : host
-        let path = check.path.hasPrefix("/") ? check.path : "/" + check.path
-        let url = "\(check.isSecure ? "https" : "http")://\(name):\(check.port)\(path)"
         phi_curl_set_pointer(easy, CURLOPT_URL, url)
         for (option, value) in [
             (CURLOPT_NOSIGNAL, 1), (CURLOPT_FRESH_CONNECT, 1), (CURLOPT_FORBID_REUSE, 1),
-            (CURLOPT_SSL_VERIFYPEER, check.verifies ? 1 : 0), (CURLOPT_SSL_VERIFYHOST, check.verifies ? 2 : 0),
+            (CURLOPT_SSL_VERIFYPEER, verifies ? 1 : 0), (CURLOPT_SSL_VERIFYHOST, verifies ? 2 : 0),
             // Only HTTP and HTTPS, also after redirects.
             (CURLOPT_PROTOCOLS, 3), (CURLOPT_REDIR_PROTOCOLS, 3),
         ] { phi_curl_set(easy, option, value) }
@@ -83,26 +119,21 @@ final class HTTPChecks {
         phi_curl_set_pointer(easy, CURLOPT_CAPATH, nil)
         phi_curl_set_pointer(easy, CURLOPT_PROXY, "")  // none, whatever the environment says
         phi_curl_set_pointer(easy, CURLOPT_USERAGENT, "phi-probe")
-        if !check.headers.isEmpty {
-            let list = check.headers.reduce(nil) { list, header in
-                curl_slist_append(list, header.value.isEmpty ? "\(header.name);" : "\(header.name): \(header.value)")
-            }
-            transfer.lists.append(list)
-            phi_curl_set_pointer(easy, CURLOPT_HTTPHEADER, list)
-        }
-        let place = "\(address)".contains(":") ? "[\(address)]" : "\(address)"
-        let route = curl_slist_append(nil, "::\(place):")  // any host, and the port of the URL
-        transfer.lists.append(route)
-        phi_curl_set_pointer(easy, CURLOPT_CONNECT_TO, route)
+        phi_curl_set_pointer(easy, CURLOPT_HTTPHEADER, transfer.list(of: headers))
+        // For any host, and the port of the URL.
+        phi_curl_set_pointer(easy, CURLOPT_CONNECT_TO, transfer.list(of: ["::\(request.address.inURL):"]))
         phi_curl_set_write(
             easy,
-            { _, size, count, context in
+            { bytes, size, count, context in
                 guard let context else { return 0 }
                 let transfer = Unmanaged<Transfer>.fromOpaque(context).takeUnretainedValue()
                 transfer.received += size * count
-                return transfer.received > HTTPChecks.maxBody ? 0 : size * count  // 0 ends the transfer
+                guard transfer.received <= HTTPChecks.maxBody else { return 0 }  // ends the transfer
+                transfer.answer?.body += UnsafeRawBufferPointer(start: bytes, count: size * count)
+                return size * count
             }, Unmanaged.passUnretained(transfer).toOpaque())
-        (transfers[easy], handles[ticket]) = (transfer, easy)
+        configure(easy, transfer)
+        (transfers[easy], handles[request.ticket]) = (transfer, easy)
         curl_multi_add_handle(handle, easy)
         return nil
     }
@@ -137,41 +168,48 @@ final class HTTPChecks {
         var code = CURLE_OK
         while let easy = phi_curl_next_ended(handle, &code) {
             guard let transfer = transfers[easy] else { continue }
-            let outcome = outcome(of: easy, transfer, code)
-            if case .follow(let url) = outcome {
-                transfer.redirects += 1
-                transfer.received = 0
-                curl_multi_remove_handle(handle, easy)
-                phi_curl_set_pointer(easy, CURLOPT_URL, url)
-                curl_multi_add_handle(handle, easy)
+            guard let outcome = failure(of: easy, transfer, code) ?? proceed(afterAnswerTo: easy, transfer) else {
                 continue
             }
             release(easy)
-            switch outcome {
-            case .success(let warning): return (transfer.ticket, .success(warning: warning))
-            case .failure(let reason): return (transfer.ticket, .failure(reason))
-            case .follow: continue
-            }
+            return (transfer.ticket, outcome)
         }
         return nil
     }
 
-    private func outcome(of easy: UnsafeMutableRawPointer, _ transfer: Transfer, _ code: CURLcode) -> HTTPOutcome {
+    /// Nil if there was an answer.
+    private func failure(of easy: UnsafeMutableRawPointer, _ transfer: Transfer, _ code: CURLcode) -> ProbeOutcome? {
         let isLongBody = code == CURLE_WRITE_ERROR && transfer.received > Self.maxBody
-        guard code == CURLE_OK || isLongBody else {
-            var system = 0
-            phi_curl_get(easy, CURLINFO_OS_ERRNO, &system)
-            let isConnecting = code == CURLE_COULDNT_CONNECT && system != 0
-            let reason =
-                isConnecting ? String(cString: strerror(Int32(system))) : String(cString: curl_easy_strerror(code))
-            return .failure(reason.lowercased())
+        guard code != CURLE_OK, !isLongBody, transfer.answer?.isComplete != true else { return nil }
+        var reason = String(cString: curl_easy_strerror(code)).lowercased()
+        guard code == CURLE_COULDNT_CONNECT else {
+            return .failure(transfer.answer == nil ? reason : "no gRPC answer: \(reason)")
         }
+        var system = 0
+        phi_curl_get(easy, CURLINFO_OS_ERRNO, &system)
+        if system != 0 { reason = String(cString: strerror(Int32(system))).lowercased() }
+        return transfer.redirects == 0 ? .unreachable(reason) : .failure(reason)
+    }
+
+    /// Nil if it follows a redirect.
+    private func proceed(afterAnswerTo easy: UnsafeMutableRawPointer, _ transfer: Transfer) -> ProbeOutcome? {
         var status = 0
         phi_curl_get(easy, CURLINFO_RESPONSE_CODE, &status)
+        if let answer = transfer.answer { return answer.outcome(status: status) }
         var url: UnsafeMutablePointer<CChar>?
         phi_curl_get_text(easy, CURLINFO_REDIRECT_URL, &url)
         let redirect = url.map { String(cString: $0) }.flatMap { url in Self.host(of: url).map { (url, $0) } }
-        return HTTPOutcome(status: status, redirect: redirect, host: transfer.host, redirects: transfer.redirects)
+        switch HTTPOutcome(status: status, redirect: redirect, host: transfer.host, redirects: transfer.redirects) {
+        case .success(let warning): return .success(warning: warning)
+        case .failure(let reason): return .failure(reason)
+        case .follow(let url):
+            transfer.redirects += 1
+            transfer.received = 0
+            curl_multi_remove_handle(handle, easy)
+            phi_curl_set_pointer(easy, CURLOPT_URL, url)
+            curl_multi_add_handle(handle, easy)
+            return nil
+        }
     }
 
     /// The host of a URL, without brackets; nil for a text that is no URL.

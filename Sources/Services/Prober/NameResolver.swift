@@ -3,35 +3,15 @@ import PhiAccrual
 import Platform
 import Probes
 
-/// Follows what DNS says about names: it asks again whenever an answer is no longer valid.
-///
-/// While a name cannot be resolved, its last answer stays: that DNS fails, or lost a name, says nothing about the hosts.
+/// Asks DNS about names, and again whenever an answer is no longer valid.
 final class NameResolver {
-    /// A host and port of a service, from an SRV record.
-    struct Service: Hashable, Comparable {
-        var host: String
-        var port: UInt16
-        static func < (a: Service, b: Service) -> Bool { (a.host, a.port) < (b.host, b.port) }
-    }
-    enum Answer: Hashable {
-        /// Sorted, those of IPv4 first: many hosts have no route for IPv6.
-        case addresses([String])
-        case services([Service])
-    }
-    struct Name: Hashable {
-        /// The last one; nil if there was none.
-        var answer: Answer?
-        /// Why there is no newer one.
-        var failure: String?
-    }
-    private var names: [ProbeDiscovery.Query: Name] = [:]
-    private var pending: [Int: ProbeDiscovery.Query] = [:]
-    private var next = 0
-    private var followers: [ProbeDiscovery.Query: Int] = [:]
+    private var followed: Set<ProbeDiscovery.Query> = []
+    /// Number of lookups that wait for an answer.
+    private var pending = 0
     private var due: [ProbeDiscovery.Query: Int64] = [:]
     /// No name is due before; nil if none is.
     private var firstDue: Int64?
-    private var changed: [ProbeDiscovery.Query] = []
+    private var answers: [(ProbeDiscovery.Query, NameAnswer)] = []
     private let files: ReadinessSet
     private var channel: ares_channel?
 
@@ -68,33 +48,23 @@ final class NameResolver {
 
     deinit { if let channel { ares_destroy(channel) } }
 
-    /// Follows a name until `followNoLonger` was called as often.
     func follow(_ query: ProbeDiscovery.Query) {
-        followers[query, default: 0] += 1
-        guard names[query] == nil else { return }
-        names[query] = Name()
+        followed.insert(query)
         (due[query], firstDue) = (.min, .min)
     }
 
     func followNoLonger(_ query: ProbeDiscovery.Query) {
-        guard let count = followers[query] else { return }
-        followers[query] = count > 1 ? count - 1 : nil
-        if count <= 1 { (names[query], due[query]) = (nil, nil) }
+        followed.remove(query)
+        due[query] = nil
     }
 
-    /// What is known of a name; nil if it is not followed.
-    subscript(query: ProbeDiscovery.Query) -> Name? { names[query] }
-
-    /// The names of which something else is known than at the last call.
-    func takeChanged() -> [ProbeDiscovery.Query] {
-        defer { changed = [] }
-        return changed
-    }
+    /// The answers since the last call.
+    func dequeueAnswers() -> [(ProbeDiscovery.Query, NameAnswer)] { exchange(&answers, with: []) }
 
     /// When to call `proceed(at:)`; nil if nothing is to be done.
     func wakeUp(at now: Int64) -> Int64? {
         let next = firstDue
-        guard !pending.isEmpty else { return next }
+        guard pending > 0 else { return next }
         var time = timeval()
         guard ares_timeout(channel, nil, &time) != nil else { return next }
         let timeout = now.addingSaturated(Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_usec) * 1000)
@@ -107,7 +77,7 @@ final class NameResolver {
             for (query, instant) in due where instant <= now { lookUp(query) }
             self.firstDue = due.values.min()
         }
-        if !pending.isEmpty { ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD) }
+        if pending > 0 { ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD) }
     }
 
     /// A socket is ready.
@@ -123,17 +93,15 @@ final class NameResolver {
     private final class Lookup {
         unowned let resolver: NameResolver
         let query: ProbeDiscovery.Query
-        let number: Int
-        init(_ resolver: NameResolver, _ query: ProbeDiscovery.Query, _ number: Int) {
-            (self.resolver, self.query, self.number) = (resolver, query, number)
+        init(_ resolver: NameResolver, _ query: ProbeDiscovery.Query) {
+            (self.resolver, self.query) = (resolver, query)
         }
     }
 
     private func lookUp(_ query: ProbeDiscovery.Query) {
         due[query] = nil
-        next += 1
-        pending[next] = query
-        let lookup = Unmanaged.passRetained(Lookup(self, query, next)).toOpaque()
+        pending += 1
+        let lookup = Unmanaged.passRetained(Lookup(self, query)).toOpaque()
         switch query {
         case .addresses(let name):
             var hints = ares_addrinfo_hints()
@@ -146,7 +114,8 @@ final class NameResolver {
                     NameResolver.answered(context, status) { list.map { NameResolver.read($0.pointee) } }
                 }, lookup)
         case .services(let name):
-            ares_query(
+            // With the search domains, as for addresses.
+            ares_search(
                 channel, name, 1, 33,  // IN SRV
                 { context, status, _, bytes, count in
                     NameResolver.answered(context, status) { NameResolver.read(bytes, count) }
@@ -154,57 +123,67 @@ final class NameResolver {
         }
     }
 
-    private static func answered(
-        _ context: UnsafeMutableRawPointer?, _ status: Int32, _ read: () -> (Answer, validity: Int)?
-    ) {
+    private typealias Records = (entries: Set<NameAnswer.Entry>, validity: Int)
+
+    private static func answered(_ context: UnsafeMutableRawPointer?, _ status: Int32, _ read: () -> Records?) {
         guard let context else { return }
         let lookup = Unmanaged<Lookup>.fromOpaque(context).takeRetainedValue()
         // The resolver is going away, and ends its lookups.
         guard status != ARES_EDESTRUCTION else { return }
-        let answer = status == ARES_SUCCESS ? read() : nil
-        let failure = answer == nil ? String(cString: ares_strerror(status)).lowercased() : nil
-        lookup.resolver.note(
-            answer?.0, failure: failure, validity: answer?.validity ?? 0, to: lookup.query, lookup.number)
+        let records = status == ARES_SUCCESS ? read() : nil
+        let answer: NameAnswer =
+            if let entries = records?.entries, !entries.isEmpty {
+                .found(entries.sorted())
+            } else if status == ARES_ENOTFOUND {
+                .missing("the name does not exist")
+            } else if status == ARES_ENODATA || records != nil {
+                .missing("the name has no such record")
+            } else {
+                .unanswered(
+                    String(cString: ares_strerror(status == ARES_SUCCESS ? ARES_EBADRESP : status)).lowercased())
+            }
+        lookup.resolver.note(answer, validity: records?.validity ?? 0, to: lookup.query)
     }
 
-    private func note(
-        _ answer: Answer?, failure: String?, validity: Int, to query: ProbeDiscovery.Query, _ number: Int
-    ) {
-        pending[number] = nil
-        guard names[query] != nil else { return }
+    /// - Parameter validity: In seconds.
+    private func note(_ answer: NameAnswer, validity: Int, to query: ProbeDiscovery.Query) {
+        pending -= 1
+        guard followed.contains(query) else { return }
         let end = SystemClock.monotonic.addingSaturated(
             max(Self.minValidity, Int64(min(validity, 86_400)) * 1_000_000_000))
         (due[query], firstDue) = (end, min(firstDue ?? end, end))
-        let name = Name(answer: answer ?? names[query]?.answer, failure: failure)
-        guard names[query] != name else { return }
-        names[query] = name
-        changed.append(query)
+        answers.append((query, answer))
     }
 
-    private static func read(_ list: ares_addrinfo) -> (Answer, validity: Int) {
-        var (addresses, validity) = (Set<String>(), Int.max)
+    private static func read(_ list: ares_addrinfo) -> Records {
+        var (entries, validity) = (Set<NameAnswer.Entry>(), Int?.none)
         var node = list.nodes
         while let present = node?.pointee {
-            if let address = present.ai_addr.flatMap({ InternetAddress($0) }) { addresses.insert("\(address)") }
-            validity = min(validity, max(0, Int(present.ai_ttl)))
+            if let address = present.ai_addr.flatMap({ InternetAddress($0) }) {
+                entries.insert(.init(host: "\(address)"))
+            }
+            validity = min(validity ?? .max, max(0, Int(present.ai_ttl)))
             node = present.ai_next
         }
-        let sorted = addresses.sorted { ($0.contains(":") ? 1 : 0, $0) < ($1.contains(":") ? 1 : 0, $1) }
-        return (.addresses(sorted), validity)
+        return (entries, validity ?? 0)
     }
 
-    private static func read(_ bytes: UnsafeMutablePointer<UInt8>?, _ count: Int32) -> (Answer, validity: Int)? {
+    private static func read(_ bytes: UnsafeMutablePointer<UInt8>?, _ count: Int32) -> Records? {
         var list: UnsafeMutablePointer<ares_srv_reply>?
-        guard ares_parse_srv_reply(bytes, count, &list) == ARES_SUCCESS else { return nil }
+        let status = ares_parse_srv_reply(bytes, count, &list)
         defer { ares_free_data(list) }
-        var services: Set<Service> = []
+        guard status == ARES_SUCCESS || status == ARES_ENODATA else { return nil }
+        var entries: Set<NameAnswer.Entry> = []
         var reply = list
         while let present = reply?.pointee {
-            if let host = present.host { services.insert(Service(host: String(cString: host), port: present.port)) }
+            // The host "." says that there is no such service (RFC 2782).
+            if let host = present.host.map({ String(cString: $0) }), !host.isEmpty, host != "." {
+                entries.insert(.init(host: host, port: present.port))
+            }
             reply = present.next
         }
         let message = UnsafeRawBufferPointer(start: bytes, count: Int(max(0, count)))
-        return (.services(services.sorted()), DNSAnswer.shortestTTL(in: message) ?? 0)
+        return (entries, DNSAnswer.shortestTTL(in: message) ?? 0)
     }
 }
 

@@ -36,16 +36,16 @@ package final class Prober: Service {
         guard !configuration.connect.isEmpty || !configuration.bind.isEmpty else { throw NoEndpoint() }
         let (count, limit) = (configuration.plan.targets.count, openFileLimit - Self.reservedDescriptors)
         guard count <= limit else { throw TooManyTargets(count: count, limit: limit) }
+        // A target may have a heartbeat, a reason, and a report on their way.
+        let queue = 1000 + 3 * (count + configuration.plan.discoveries.count * ProbeDiscovery.maxTargets)
         let sender = try HeartbeatSender(
-            connect: configuration.connect, bind: configuration.bind, queue: Int32(clamping: 1000 + 2 * count),
-            in: context)
+            connect: configuration.connect, bind: configuration.bind, queue: Int32(clamping: queue), in: context)
         boundEndpoints = sender.boundEndpoints
         let (stopping, progress) = (try WakeUp(), SourceProgress(at: MonotonicClock.now))
         self.progress = progress
-        var run = try ProberRun(
+        let run = try ProberRun(
             configuration.plan, maxTargets: limit, nodes: NodeHeartbeats(sender), until: stopping,
             progress: progress, logger: logger)
-        try run.addTargets()
         thread = try ServiceThread(name: "phi-probe", owning: run, until: stopping) { try $0.run() }
     }
 
@@ -55,7 +55,7 @@ package final class Prober: Service {
         try await thread.run(stoppingWith: stop)
     }
 
-    /// Says goodbye for all targets, and returns when the thread has ended.
+    /// Says goodbye for the targets that work, and returns when the thread has ended.
     package func stop() {
         thread.stop()
     }

@@ -5,6 +5,7 @@ import Probes
 /// TCP probes on their way: at most one for each target.
 struct TCPChecks {
     private struct Connection {
+        let ticket: ProbeTicket
         let descriptor: Int32
         let check: TCPCheck
         var isEstablished = false
@@ -18,25 +19,25 @@ struct TCPChecks {
     init(watching files: ReadinessSet) { self.files = files }
 
     /// - Returns: How the probe ended, if it did at once.
-    mutating func begin(_ check: TCPCheck, of target: Int, at address: InternetAddress) -> ProbeOutcome? {
+    mutating func begin(_ check: TCPCheck, _ ticket: ProbeTicket, at address: InternetAddress) -> ProbeOutcome? {
         let (descriptor, code) = address.beginConnecting(to: check.port)
         if [EMFILE, ENFILE, ENOBUFS, ENOMEM, EADDRNOTAVAIL].contains(code) { return .unknown(Self.reason(code)) }
-        guard descriptor >= 0 else { return .failure(Self.reason(code)) }
-        connections[target] = Connection(descriptor: descriptor, check: check)
-        files.watch(descriptor, for: .write, as: ReadyFile.tcp(target: target).token)
+        guard descriptor >= 0 else { return .unreachable(Self.reason(code)) }
+        connections[ticket.target] = Connection(ticket: ticket, descriptor: descriptor, check: check)
+        files.watch(descriptor, for: .write, as: ReadyFile.tcp(target: ticket.target).token)
         return nil
     }
 
     /// The connection of a target is ready.
     /// - Returns: How its probe ended, if it did.
-    mutating func proceed(_ target: Int) -> ProbeOutcome? {
+    mutating func proceed(_ target: Int) -> (ProbeTicket, ProbeOutcome)? {
         guard var connection = connections[target] else { return nil }
         guard let outcome = proceed(&connection, target) else {
             connections[target] = connection
             return nil
         }
         end(target)
-        return outcome
+        return (connection.ticket, outcome)
     }
 
     /// Closes the connection of a target.
@@ -49,7 +50,7 @@ struct TCPChecks {
     private func proceed(_ connection: inout Connection, _ target: Int) -> ProbeOutcome? {
         guard connection.isEstablished else {
             let code = connectionError(of: connection.descriptor)
-            guard code == 0 else { return .failure(Self.reason(code)) }
+            guard code == 0 else { return .unreachable(Self.reason(code)) }
             guard !connection.check.expect.isEmpty else { return .success() }
             // A new connection has room for so few bytes.
             let text = Array(connection.check.send.utf8)

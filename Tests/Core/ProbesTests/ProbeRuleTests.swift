@@ -2,7 +2,8 @@ import PhiAccrual
 import Probes
 import Testing
 
-/// Each row says what a target answers, one letter a probe, and what the rule tells a detector: `♥` a heartbeat, `✝` a failure.
+/// Each row says what a target answers, one letter a probe, and what the rule tells a detector: `♥` a heartbeat, `✝` a failure, `†` one
+/// for a detector that has not heard the target.
 struct `The rule of probes` {
     private func target(failures: Int = 3, successes: Int = 1, isReadiness: Bool = false, startup: Int? = nil) throws
         -> ProbeTarget
@@ -19,23 +20,23 @@ struct `The rule of probes` {
         return target
     }
 
+    /// - Parameter results: One a second: `s` a success, `f` a failure, `?` the prober could not ask.
     private func reports(_ target: ProbeTarget, _ mode: ProbeRule.Mode, _ results: String) -> String {
         var rule = ProbeRule(target, mode: mode)
-        func sign(_ report: ProbeRule.Report?) -> String {
-            switch report {
-            case .heartbeat: "♥"
-            case .failure: "✝"
-            case nil: ""
-            }
-        }
-        return results.map { result in
-            let signs = sign(rule.reachedSlot()) + sign(rule.ended(result == "s"))
-            return signs.isEmpty ? "·" : signs
+        let outcomes: [Character: ProbeOutcome] = ["s": .success(), "f": .failure("no")]
+        return results.enumerated().map { second, result in
+            let reports = [
+                rule.reachedSlot(age: .seconds(second)),
+                rule.ended(outcomes[result] ?? .unknown(""), age: .seconds(second)),
+            ]
+            let signs = [(ProbeRule.Report.heartbeat, "♥"), (.failure, "✝"), (.failureIfUnheard, "†")]
+                .filter { reports.contains($0.0) }.map(\.1)
+            return signs.isEmpty ? "·" : signs.joined()
         }.joined()
     }
 
     @Test(arguments: [
-        ("sssfsffssfffffsfs", "♥♥♥·♥··♥♥·····♥·♥"),
+        ("sssfsffssfffffsfs", "♥♥♥·♥··♥♥··†††♥·♥"),
         // A target that never answered is reported, since a detector knows nothing of it.
         ("fffffs", "··✝✝✝♥"),
     ])
@@ -45,29 +46,43 @@ struct `The rule of probes` {
 
     @Test(arguments: [
         ("ssffsfffffss", "♥♥♥♥♥♥♥♥✝✝✝♥♥"),
-        ("fffs", "♥♥♥✝♥"),
+        // It does not vouch for a target that never answered, nor for long for one that it cannot ask.
+        ("fffs", "··✝♥"), ("???s", "··✝♥"), ("s????fs", "♥♥♥♥··♥"),
     ])
-    func `follows kubelet exactly if it is fixed`(results: String, expected: String) throws {
+    func `follows kubelet if it is fixed`(results: String, expected: String) throws {
         #expect(reports(try target(), .fixed, results) == expected)
     }
 
     @Test func `trusts a failed target only after successThreshold successes`() throws {
         let target = try target(failures: 2, successes: 3, isReadiness: true)
-        // It begins as failed. One failure alone changes nothing.
-        #expect(reports(target, .adaptive, "ssssfsffssfsss") == "··♥♥·♥·······♥")
+        #expect(reports(target, .adaptive, "ssssfsffssfsss") == "··♥♥·♥·†··†··♥")
         #expect(reports(target, .fixed, "ssssfsffsss") == "··♥♥♥♥♥♥✝··♥")
+        #expect(reports(target, .adaptive, "sfsfsf") == "···✝·✝", "it is never ready")
     }
 
-    @Test func `waits for the startup probe, and reports one that never succeeds`() throws {
+    @Test func `waits for the startup probe, whose success is no heartbeat`() throws {
         let target = try target(failures: 2, startup: 4)
-        #expect(reports(target, .adaptive, "fffsff") == "···♥··")
-        #expect(reports(target, .adaptive, "fffffs") == "···✝✝♥")
-        #expect(reports(target, .fixed, "fffsffs") == "···♥♥♥✝♥")
-        let readiness = try self.target(isReadiness: true, startup: 4)
-        #expect(reports(readiness, .adaptive, "sfffs") == "···✝♥")
+        #expect(reports(target, .adaptive, "fffsff") == "·····✝")
+        #expect(reports(target, .adaptive, "fffffss") == "···✝✝·♥")
+        #expect(reports(target, .fixed, "fffssffs") == "····♥♥♥✝♥")
         var rule = ProbeRule(target, mode: .adaptive)
         #expect(rule.present.check == .exec(["start"]))
-        _ = rule.ended(true)
+        _ = rule.ended(.success(), age: .zero)
         #expect(rule.present.check == .exec(["true"]))
+    }
+
+    @Test func `counts only successes during the initial delay`() throws {
+        var target = try target(failures: 2)
+        target.probe.initialDelay = .seconds(5)
+        #expect(reports(target, .adaptive, "fffffff") == "······✝")
+        #expect(reports(target, .adaptive, "fsfffff") == "·♥♥♥♥·†")
+        target.isReadiness = true
+        #expect(reports(target, .fixed, "fsfff") == "·♥♥♥✝✝")
+    }
+
+    @Test func `does not count a failure between the slots`() throws {
+        var rule = ProbeRule(try target(failures: 1), mode: .fixed)
+        #expect(rule.ended(.failure("no"), age: .zero, isExtra: true) == nil)
+        #expect(rule.ended(.failure("no"), age: .zero) == .failure)
     }
 }

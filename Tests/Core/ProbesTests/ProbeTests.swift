@@ -11,19 +11,19 @@ struct `The slots of a target` {
 
     @Test func `are a period apart, in a phase of its own`() {
         let slots = slots()
-        #expect(slots.next(at: 0) == 5_300_000_000)
-        #expect(slots.next(at: 5_300_000_000) == 5_300_000_000)
-        #expect(slots.next(at: 5_300_000_001) == 6_300_000_000)
-        #expect(slots.next(at: 99_999_999_999) == 100_300_000_000)
-        #expect(self.slots(1_007_000_000).next(at: 0) == 5_006_000_000)
+        #expect(slots.next(after: 5_000_000_000) == 5_300_000_000)
+        #expect(slots.next(after: 5_300_000_000) == 6_300_000_000)
+        #expect(slots.next(after: 99_999_999_999) == 100_300_000_000)
+        #expect(self.slots(1_007_000_000).next(after: 5_000_000_000) == 5_006_000_000)
     }
 
-    @Test func `are numbered, and the numbers continue when the prober starts again`() {
+    @Test func `continue with their numbers when the prober starts again`() {
         let slots = slots()
         #expect(slots.sequence(at: 5_300_000_000) == 1005 && slots.sequence(at: 6_299_999_999) == 1005)
         #expect(slots.sequence(at: 8_300_000_000) == 1008)
-        // Another process, ten seconds later, whose monotonic clock began anew.
-        #expect(self.slots(from: 0, offset: 1_015_000_000_000).sequence(at: 300_000_000) == 1015)
+        // Another process, 10.1 s later, whose monotonic clock began anew.
+        let later = self.slots(from: 0, offset: 1_015_100_000_000)
+        #expect(later.next(after: 0) == 200_000_000 && later.sequence(at: 200_000_000) == 1015)
     }
 }
 
@@ -37,9 +37,10 @@ struct `An answer to an HTTP probe` {
         for status in [0, 100, 199, 400, 404, 503] { #expect(outcome(status) == .failure("status \(status)")) }
     }
 
-    @Test func `is followed within the host, at most ten times`() {
-        #expect(outcome(302, to: ("http://A:81/x", "A"), after: 9) == .follow("http://A:81/x"))
-        #expect(outcome(302, to: ("http://a/x", "a"), after: 10) == .failure("more than 10 redirects"))
+    @Test func `is followed within the host, and fails at the tenth time`() {
+        #expect(outcome(302, to: ("http://A:81/x", "A"), after: 8) == .follow("http://A:81/x"))
+        #expect(outcome(302, to: ("http://a/x", "a"), after: 9) == .failure("stopped after 10 redirects"))
+        for status in [300, 304] { #expect(outcome(status, to: ("http://a/x", "a")) == .success(warning: nil)) }
         #expect(outcome(301, to: ("http://b/", "b")) == .success(warning: "status 301 leads to another host, b"))
     }
 }
@@ -82,10 +83,40 @@ struct `A URL` {
     }
 
     @Test(arguments: [
-        "", "host:80", "ftp://h:1", "tcp://h", "tcp://h:0", "http://h:65536", "http://:80", "tcp://h:1/x", "http://u@h",
+        "", "host:80", "ftp://h:1", "tcp://h", "tcp://h:0", "http://h:65536", "http://:80", "tcp://h:1/x", "grpc://h",
     ])
     func `is refused if it names no target`(url: String) {
         #expect(throws: InvalidTarget.self) { try target(url) }
+    }
+
+    @Test func `may name a gRPC service`() throws {
+        let target = try target("grpc://[::1]:50051/shop.Cart")
+        #expect(target.description(of: target.probe.check) == "grpc://[::1]:50051/shop.Cart")
+    }
+
+    @Test func `has its path encoded`() {
+        var check = HTTPCheck(port: 80)
+        check.path = "a b/é%20\n?x=1 2"
+        #expect(check.url(at: "::1") == "http://[::1]:80/a%20b/%C3%A9%20%0A?x=1%202")
+    }
+
+    @Test func `may have a password, which nothing shows`() throws {
+        let target = try target("http://me:sec@ret%2F@h:81/up?token=1")
+        guard case .http(let check) = target.probe.check else { throw CancellationError() }
+        #expect(check.credentials == .init(user: "me", password: "sec@ret/"))
+        #expect(target.identity.name == "h:81" && target.description(of: target.probe.check) == "http://h:81/up")
+        #expect(!String(reflecting: target).contains("sec@"))
+        #expect(target.description(of: .exec(["env", "KEY=secret", "check -p secret"])) == "exec check")
+    }
+
+    @Test(arguments: [
+        "me:secret@h", "ftp://me:secret@h", "tcp://me:secret@h:1", "http://me:secret@", "http://me:secret@h:0",
+        "http://me:secret/1@h", "http://me:secret?1@h", "http://me:1@secret/1@h", "http:/me:secret@h", "secret:a://b@h",
+        "http://h:0/?password=secret", "http://h:0/?password=a@secret", "http://me:secret@\u{301}h:0",
+    ])
+    func `is refused without its password`(url: String) {
+        let error = #expect(throws: InvalidTarget.self) { try target(url) }
+        #expect(error?.description.contains("secret") == false)
     }
 
     @Test func `names targets that DNS lists by their host and port`() throws {

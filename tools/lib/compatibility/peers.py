@@ -79,9 +79,9 @@ class Node:
         for socket in self.sockets:
             socket.recv()  # the subscription
 
-    def send(self, flags: int = LONG, step: int = 1) -> None:
+    def send(self, flags: int = LONG, step: int = 1, labels: bytes = b'{"zone":"a"}') -> None:
         self.sequence += step
-        key, labels = hashlib.sha256(self.name.encode()).digest()[:8], b'{"zone":"a"}'
+        key = hashlib.sha256(self.name.encode()).digest()[:8]
         frame = struct.pack("<2s8sBBfIIq", b"PH", key, 1, flags, INTERVAL, self.incarnation, self.sequence, time.monotonic_ns())
         if flags & LONG:
             frame += b"".join(bytes([len(part)]) + part for part in self.name.encode().split(b"/"))

@@ -149,6 +149,8 @@ def events(stage: Stage) -> None:
         up.incarnation += 1
         up.send()
         feed.see(code="restarted")
+        if stage.build.since("0.3.0"):
+            up.send(LONG | 8, step=0, labels=b'{"reason":"status 503"}')  # for the field 'failure'
         up.send(LONG | FAILURE)
         feed.see(node="up", cause="failure-reported")
         detector.process.child.send_signal(signal.SIGSTOP)

@@ -62,6 +62,8 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var heldSeconds: Double?
     /// Heartbeats that arrived since the last valid one and were discarded; nil if there are none.
     public var discarded: TransitionMessage.Discarded?
+    /// Why the last probe failed, such as `status 503`; nil if none did since the last heartbeat.
+    public var failure: String?
 
     package static let verdictLimit = 10
 
@@ -77,7 +79,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
         (self.disconnectedSeconds, self.pause, self.heldSeconds) = (disconnectedSeconds, pause, heldSeconds)
     }
     private enum CodingKeys: String, CodingKey {
-        case at, node, levels, verdicts, pause, discarded
+        case at, node, levels, verdicts, pause, discarded, failure
         case disconnectedSeconds = "disconnected_seconds"
         case heldSeconds = "held_seconds"
     }
@@ -154,6 +156,7 @@ extension ExplainAnswer {
 
     private var circumstances: [String] {
         [
+            failure.map(Explanation.of(failure:)),
             discarded.map { Explanation.discarded(Int($0.count), because: $0.reason) },
             node.restarts.flatMap { $0 == 0 ? nil : "Restarts since the node was first heard: \($0)." },
             disconnectedSeconds.map { "The node's connection closed \($0.formattedDuration) ago." },

@@ -24,6 +24,8 @@ extension TransitionMessage: JSONObject {
         try fields.field("epoch", &place.epoch)
         try fields.field("expected_seconds", &expectedSeconds)
         try fields.field("explanation", &explanation)
+        // Written only for nodes that are probed.
+        if failure != nil || Fields.self == JSONFieldReader.self { try fields.field("failure", &failure) }
         try fields.field("from", &from)
         try fields.field("group", &group)
         try fields.field("hold", &hold)

@@ -197,6 +197,8 @@ public struct TransitionMessage: Hashable, Sendable {
     /// Why the verdict changed: a cause of `Evidence`, such as `connection-closed`; nil where that is plain from the
     /// verdicts.
     public var cause: String?
+    /// Why the last probe of a suspected node failed, such as `status 503`; nil if no prober said so.
+    public var failure: String?
     /// Number of heartbeats that are missing in the silence.
     public var missing: Int64 = 0
     /// By how many seconds the node sent its last heartbeat late; nil if unknown.
@@ -244,6 +246,12 @@ extension TransitionMessage {
     /// A transition without evidence.
     package init(about node: NodeIdentity, level: String) {
         (group, self.node, self.level) = (node.group, node.name, level)
+    }
+
+    /// Adds why the last probe of the node failed.
+    package mutating func quote(failure: String) {
+        self.failure = failure
+        explanation += " " + Explanation.of(failure: failure)
     }
 
     package init(_ transition: Transition, level: String, publishedLate: Duration = .zero, at place: EventPosition) {

@@ -45,6 +45,8 @@ enum Explanation {
         }
     }
 
+    static func of(failure: String) -> String { "The last probe failed: \(failure)." }
+
     private static func lastMessage(_ transition: Transition, _ silence: String) -> String {
         switch transition.from {
         case .new: "The node was never heard."

@@ -493,6 +493,7 @@ components:
         levels: {type: array, items: {$ref: "#/components/schemas/Level"}}
         sentences: {$ref: "#/components/schemas/Texts"}
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
+        failure: {type: string, description: Why the last probe failed}
         has_earlier_arrivals:
           type: boolean
           description: False above 20,000 nodes. Arrivals are then kept from a request until 20 s after the last one
@@ -555,5 +556,6 @@ components:
         from: {$ref: "#/components/schemas/Verdict"}
         to: {$ref: "#/components/schemas/Verdict"}
         cause: {type: [string, "null"]}
+        failure: {type: string, description: Why the last probe failed}
         code: {type: string}
         incident: {$ref: "#/components/schemas/Incident"}

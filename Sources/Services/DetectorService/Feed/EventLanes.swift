@@ -8,6 +8,7 @@ struct EventLanes {
         var event: Event
         /// Of its node.
         var labels: [String: String]
+        var failure: String?
         /// From instants to civil time, in nanoseconds.
         var wallOffset: Int64
         /// When the detector passed it on.
@@ -47,7 +48,8 @@ struct EventLanes {
     mutating func append(_ batch: DetectorEvents) {
         for event in batch.events {
             let pending = PendingEvent(
-                event: event, labels: event.subject.map { batch.labels[$0] } ?? [:], wallOffset: batch.wallOffset,
+                event: event, labels: event.subject.map { batch.labels[$0] } ?? [:],
+                failure: event.subject.flatMap { batch.failures[$0] }, wallOffset: batch.wallOffset,
                 decided: batch.decided)
             if event.isUrgent { verdicts.append(pending) } else { others.append(.event(pending)) }
         }

@@ -191,6 +191,10 @@ struct EventPublisher: ~Copyable {
             return log.nextPlace(on: topic, at: Timestamp(unixNanoseconds: civil))
         }
         if event.subject != nil { message.labels = pending.labels }
+        if let failure = pending.failure, case .transition(var change) = message, change.to == .suspected {
+            change.quote(failure: failure)
+            message = .transition(change)
+        }
         cluster?.add(&message)
         incidents.add(message)
         if isFolded { return }

@@ -9,6 +9,8 @@ struct DetectorEvents: Sendable {
     var events: [Event]
     /// Of their nodes.
     var labels = NodeLabels()
+    /// Why the last probes of suspected nodes failed.
+    var failures: [NodeIdentity: String] = [:]
     /// Offset from instants to civil time, in nanoseconds.
     var wallOffset: Int64
     /// The present instant of the detector loop.

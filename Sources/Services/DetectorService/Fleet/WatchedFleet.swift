@@ -11,6 +11,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     var recorded: RecordingDetector<Model>
     var pauses: SelectionPauses
     private(set) var labels: NodeLabels
+    private(set) var failures = FailureReasons()
     private var expected = ExpectedNodes()
     private var events: [Event] = []
     /// Offset from instants to civil time, in nanoseconds. It changes rarely, and each change is recorded, so that
@@ -45,6 +46,12 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         return true
     }
 
+    mutating func note(_ reason: FailureReason, at now: Instant) {
+        failures.note(reason, at: now, nodeCount: recorded.detector.nodeCount) {
+            recorded.detector.knows(NodeKey(of: $0))
+        }
+    }
+
     /// The events since the last call; nil if there are none.
     mutating func dequeueEvents(at now: @autoclosure () -> Instant) -> DetectorEvents? {
         guard !events.isEmpty else { return nil }
@@ -54,7 +61,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     /// Events with the labels of their nodes. Forgotten nodes then lose their labels.
     mutating func labelled(_ events: [Event], at now: Instant) -> DetectorEvents {
-        let batch = DetectorEvents(events: events, labels: labels.of(events), wallOffset: wallOffset, decided: now)
+        let batch = DetectorEvents(
+            events: events, labels: labels.of(events), failures: failures.texts(for: events), wallOffset: wallOffset,
+            decided: now)
         for case .transition(let transition) in events where transition.to == .forgotten {
             if !detector.hasName(NodeKey(of: transition.node)) { labels.forget(transition.node) }
         }
@@ -89,6 +98,14 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     /// Does nothing if the configuration expects the node.
     mutating func expectNoLonger(_ identity: NodeIdentity, at now: Instant) {
         if !expected.contains(identity) { apply(.noExpectation(NodeKey(of: identity), at: now)) }
+    }
+
+    /// Nil if the node is unknown.
+    func silence(of identity: NodeIdentity, at now: Instant) -> ClusterLink.Silence? {
+        guard let status = detector.status(of: NodeKey(of: identity), at: now) else { return nil }
+        let rules = expected.contains(identity) ? detector.configuration.rules[identity.group] : nil
+        let time = rules?.joinWithin(forInterval: status.expected)
+        return ClusterLink.Silence(status, joinWithin: time.map { .nanoseconds($0) }, at: now)
     }
 
     // MARK: Planned absences

@@ -141,8 +141,18 @@ struct HeartbeatIntake: ~Copyable {
                 announced.append(announcement)
             }
         } catch {
+            if error == .unknownFlags, readReason(hasKeys: hasKeys, for: &fleet) { return }
             malformed.dropped(for: error, at: MonotonicClock.now, logger: links.logger)
         }
+    }
+
+    /// - Returns: Whether the present message says why a probe failed.
+    private mutating func readReason<Model>(hasKeys: Bool, for fleet: inout WatchedFleet<Model>) -> Bool {
+        guard let reason = message.withUnsafeBytes({ FailureReason(decoding: $0) }) else { return false }
+        if !hasKeys || isAuthorized(for: NodeKey(of: reason.node), announced: reason.node, in: &fleet) {
+            fleet.note(reason, at: MonotonicClock.now)
+        }
+        return true
     }
 
     private func announcement(of key: NodeKey) throws(MalformedHeartbeat) -> NodeAnnouncement? {

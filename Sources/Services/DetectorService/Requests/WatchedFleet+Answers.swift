@@ -13,11 +13,13 @@ extension WatchedFleet {
 
     func explain(_ status: NodeStatus, at now: Instant) -> ExplainAnswer {
         let node = describe(status, at: now)
-        return ExplainAnswer(
+        var answer = ExplainAnswer(
             node: node, levels: levelStatuses(status, at: now), verdicts: [],
             at: civilTime(of: now), disconnectedSeconds: status.disconnectedAt.map { (now - $0).nanoseconds.seconds },
             pause: node.pause, heldSeconds: status.heldSince.map { (now - $0).nanoseconds.seconds },
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
+        answer.failure = status.identity.flatMap { failures.text(of: $0, after: status.lastArrival) }
+        return answer
     }
 
     private func levelStatuses(_ status: NodeStatus, at now: Instant) -> [LevelPolicyStatus] {

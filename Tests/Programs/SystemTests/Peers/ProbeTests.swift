@@ -29,7 +29,7 @@ extension SystemTests {
                 node: "late", probe: "httpGet: {port: 1, path: /slow/9}", reason: "no answer within", isSuspected: true),
             Row(node: "endless", probe: "httpGet: {port: 1, path: /endless}", isSuspected: false),
             Row(
-                node: "loop", probe: "httpGet: {port: 1, path: /loop}", reason: "more than 10 redirects",
+                node: "loop", probe: "httpGet: {port: 1, path: /loop}", reason: "stopped after 10 redirects",
                 isSuspected: true),
             Row(
                 node: "away", probe: "httpGet: {port: 1, path: /away}", reason: "leads to another host",
@@ -147,7 +147,7 @@ extension SystemTests {
                 let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)
                 let source = """
-                    printf 'x\\377\\n\\nnothing\\nnoise\\nup: a/b\\n'; head -c 200000 /dev/zero | tr '\\0' x; echo; \
+                    printf '  \\n\\nnothing\\nx\\377\\nup: a/b\\n'; head -c 200000 /dev/zero | tr '\\0' x; echo; \
                     for i in $(seq 100); do printf 'up: one\\r\\nup: two\\n'; sleep 0.2; done
                     """
                 let lines = try beat(bed, source, ["--pattern", "up: (.+)", "--to", detector.heartbeats])
@@ -156,7 +156,7 @@ extension SystemTests {
                 for node in ["one", "two"] { try await watch.transition(of: node, to: .left) }
                 #expect(try await lines.exit() == 0)
                 let problems = [
-                    "not UTF-8", "empty", "does not match a line: \"nothing\"", "invalid node name", "more than 65536",
+                    "empty", "does not match a line: \"nothing\"", "invalid node name", "more than 65536",
                 ]
                 for problem in problems {
                     #expect(lines.errors.count { $0.contains(problem) } == 1, "\(problem): \(lines.errors)")

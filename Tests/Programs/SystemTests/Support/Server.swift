@@ -3,6 +3,7 @@ import TestSupport
 
 /// A server of the system's packages, which a test starts on a free port.
 enum Server: String, Sendable {
+    case etcd = "/usr/bin/etcd"
     case mosquitto = "/usr/sbin/mosquitto"
     case redis = "/usr/bin/redis-server"
 
@@ -15,6 +16,12 @@ enum Server: String, Sendable {
             let port = UInt16.random(in: 20_000..<32_000)
             let arguments =
                 switch self {
+                case .etcd:
+                    [
+                        "--listen-client-urls=http://127.0.0.1:\(port)",
+                        "--advertise-client-urls=http://127.0.0.1:\(port)",
+                        "--listen-peer-urls=http://127.0.0.1:0",
+                    ]
                 case .mosquitto: ["-p", "\(port)"]
                 case .redis:
                     ["--port", "\(port)", "--save", "", "--appendonly", "no", "--notify-keyspace-events", "K$"]

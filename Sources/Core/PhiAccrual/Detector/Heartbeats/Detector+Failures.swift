@@ -12,8 +12,9 @@ extension Detector {
         let interval = nodes.models[slot].expectedGap ?? report.announcedInterval
         let order = nodes[slot].order(report, expectedInterval: interval)
         let before = nodes[slot].state
-        // A prober numbers by the clock, and may have been away for days.
-        guard order == .fresh || order == .implausibleJump && before.phase == .left else { return order }
+        // A prober may have been away for days, and its clock or period may have changed. After a goodbye no silence would show that.
+        let followsGoodbye = before.phase == .left && (order == .implausibleJump || nodes[slot].isProbed(by: report))
+        guard order == .fresh || followsGoodbye || nodes[slot].isRenumbered(by: report) else { return order }
         guard !nodes[slot].flags.contains(.paused) else {
             nodes.coldStates[slot].wasAwayInPause = true
             return .failureReport

@@ -79,7 +79,8 @@ extension Detector {
             if interval > 0, required == WatchedNode.requiredConfirmations,
                 nodes.coldStates[slot].others.contender?.postpone() == true
             {
-                postpone(slot, by: interval, at: now)
+                let isRenumbered = nodes[slot].isRenumbered(by: heartbeat)
+                postpone(slot, by: isRenumbered ? max(interval, heartbeat.announcedInterval) : interval, at: now)
             }
             return false
         }
@@ -99,6 +100,7 @@ extension Detector {
     /// How many heartbeats in order a contender needs; nil if it only repeats what was accepted before. Numbers that were
     /// accepted once revive no node.
     private func requiredHeartbeats(of heartbeat: Heartbeat, from contender: ContendingSender, _ slot: Int) -> UInt8? {
+        if nodes[slot].isRenumbered(by: heartbeat) { return WatchedNode.requiredConfirmations }
         let (newest, former) = (nodes[slot].newest, nodes.coldStates[slot].former)
         let accepted = [newest, former].compactMap(\.self)
         guard accepted.contains(where: { $0.covers(heartbeat) }) else {

@@ -78,6 +78,15 @@ struct WatchedNode: Sendable {
         return ahead > Self.plausibleJump(expectedInterval: expectedInterval) ? .implausibleJump : .fresh
     }
 
+    /// Whether both this node's messages and a further one are from a prober. It has no incarnation, and numbers by the clock.
+    func isProbed(by message: Heartbeat) -> Bool { incarnation == 0 && message.incarnation == 0 }
+
+    /// Whether a prober has another period now. Its numbers then say nothing about the order.
+    func isRenumbered(by message: Heartbeat) -> Bool {
+        isProbed(by: message) && message.announcedInterval > 0 && announcedInterval != .zero
+            && ShortFloat(Float(message.announcedInterval)) != announcedInterval
+    }
+
     /// Whether this is the next heartbeat of an established and trusted node without any rare condition, and announces nothing new.
     @inline(__always) func isContinued(by heartbeat: Heartbeat) -> Bool {
         guard key == heartbeat.key.rawValue, heartbeat.report == .alive else { return false }

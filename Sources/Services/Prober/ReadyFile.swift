@@ -1,28 +1,3 @@
-/// How a probe ended.
-enum ProbeOutcome: Hashable, Sendable {
-    case success(warning: String? = nil)
-    /// With the reason, such as `status 503`.
-    case failure(String)
-    /// The prober could not ask, for this reason. That says nothing about the target.
-    case unknown(String)
-
-    var isSuccess: Bool { if case .success = self { true } else { false } }
-    /// The warning, or the reason of the failure.
-    var note: String? {
-        switch self {
-        case .success(let warning): warning
-        case .failure(let reason), .unknown(let reason): reason
-        }
-    }
-}
-
-/// Identifies one probe of a target: the answer to an earlier one may still come.
-struct ProbeTicket: Hashable, Sendable {
-    /// Number of the target.
-    var target: Int
-    var attempt: UInt32
-}
-
 /// What a ready file belongs to, as the token of `ReadinessSet`.
 enum ReadyFile {
     /// The connection of a target's TCP probe.

@@ -1,0 +1,261 @@
+import HeartbeatFormat
+import PhiAccrual
+
+/// All decisions of a prober: which targets there are, when and where each is probed, and what a detector gets.
+///
+/// It owns no clock, socket, or resolver. After each call, carry out `dequeueActions()`. At `nextInstant()`, call `expire` and
+/// `beginNext`. Instants are nanoseconds of a monotonic clock.
+package struct ProbedFleet: Sendable {
+    let plan: ProbePlan
+    let maxTargets: Int
+    private(set) var nodes: [ProbedNode?] = []
+    /// Two targets under one name would speak for each other.
+    private(set) var numbers: [NodeIdentity: Int] = [:]
+    private(set) var names = KnownNames()
+    /// What was logged about listed targets that are not probed, as long as it is true.
+    var omissions: Set<ProberNote> = []
+    var actions: [ProberAction] = []
+    private var free: [Int] = []
+    private var starts = TimingWheel()
+    private var timeouts = TimingWheel()
+    /// Nodes whose probe waits for the first answer about a name.
+    private var waiting: [ProbeDiscovery.Query: Set<Int>] = [:]
+    private var requests: UInt64 = 0
+    /// The next free instant for a probe between the slots.
+    private var nextExtra = Int64.min
+    /// For how long the prober did not run although it should have.
+    private var pausedTime: Int64 = 0
+    private let civilOffset: Int64
+
+    /// A program is killed at its time limit. If it lives on, its probe has failed after this time, too.
+    private static let killingTime: Int64 = 1_000_000_000  // ns
+    /// Between the successes that a target needs for its first heartbeat.
+    private static let shortPeriod: Int64 = 50_000_000  // ns
+    /// For how long a target is probed after DNS has dropped it. Some name servers list only a part in each answer.
+    static let timeUnlisted: Int64 = 60_000_000_000  // ns
+    /// For how long its goodbye is kept for a detector that was away.
+    private static let timeLeft: Int64 = 600_000_000_000  // ns
+
+    /// - Parameter civilOffset: From the monotonic clock to Unix time.
+    /// - Throws: `LabelsTooLong`.
+    package init(_ plan: ProbePlan, maxTargets: Int, at now: Int64, civilOffset: Int64) throws {
+        (self.plan, self.maxTargets, self.civilOffset) = (plan, maxTargets, civilOffset)
+        for target in plan.targets {
+            guard numbers[target.identity] == nil else {
+                actions.append(.log(.nameInUse(target.identity)))
+                continue
+            }
+            try add(target, origin: .configured, at: now)
+        }
+        for discovery in plan.discoveries {
+            // With the longest name, so that no answer of a name server can bring a target that does not fit.
+            let longest = try NodeIdentity(
+                group: discovery.template.identity.group, name: String(repeating: "n", count: 64))
+            _ = try NodeAnnouncement(identity: longest, labels: discovery.template.labels)
+            names.follow(discovery.query, into: &actions)
+        }
+    }
+
+    package mutating func dequeueActions() -> [ProberAction] { exchange(&actions, with: []) }
+
+    package mutating func nextInstant() -> Int64? {
+        [starts.nextInstant(), timeouts.nextInstant()].compactMap(\.self).min()
+    }
+
+    /// The prober did not run for this time. Answers that came meanwhile are still to be read, so the present probes get as much more.
+    package mutating func notePause(_ time: Int64) { pausedTime += time }
+
+    /// The prober stops on purpose. A target that fails says no goodbye, because its failure counts.
+    package mutating func leave(at now: Int64) {
+        for case let node? in nodes where node.rule.isSound && !node.hasLeft {
+            node.send(.leaving, at: now, into: &actions)
+        }
+    }
+
+    /// Applies what a name server said.
+    package mutating func apply(_ answer: NameAnswer, to query: ProbeDiscovery.Query, at now: Int64) {
+        let isNew = names.apply(answer, to: query, at: now, into: &actions)
+        // A name or a place may have become free.
+        if isNew || !omissions.isEmpty, plan.discoveries.contains(where: { $0.query == query }) {
+            followListings(at: now)
+        }
+        for number in waiting.removeValue(forKey: query)?.sorted() ?? [] { beginOverdue(number, at: now) }
+    }
+
+    // MARK: Targets
+
+    /// Its first probe does not wait for a slot: after a restart of the prober, the detector may be counting the silence.
+    @discardableResult
+    mutating func add(_ target: ProbeTarget, origin: ProbedNode.Origin, at now: Int64) throws(LabelsTooLong) -> Int {
+        let announcement = try NodeAnnouncement(identity: target.identity, labels: target.labels)
+        let number = free.popLast() ?? nodes.count
+        let node = ProbedNode(
+            target, key: announcement.key, number: number, origin: origin, mode: plan.mode, at: now,
+            civilOffset: civilOffset)
+        if number == nodes.count { nodes.append(node) } else { nodes[number] = node }
+        numbers[target.identity] = number
+        actions.append(.add(number, announcement, interval: target.probe.period.nanoseconds))
+        for query in node.queries { names.follow(query, into: &actions) }
+        probeSoon(number, at: now)
+        return number
+    }
+
+    /// Without a goodbye.
+    mutating func remove(_ number: Int) {
+        cancel(number)
+        guard let node = nodes[number].take() else { return }
+        starts.cancel(number)
+        numbers[node.target.identity] = nil
+        free.append(number)
+        for query in node.queries {
+            names.followNoLonger(query, into: &actions)
+            waiting[query]?.remove(number)
+            if waiting[query]?.isEmpty == true { waiting[query] = nil }
+        }
+        actions.append(.remove(number))
+    }
+
+    mutating func sayGoodbye(_ number: Int, at now: Int64) {
+        cancel(number)
+        nodes[number]?.leave(at: now, into: &actions)
+    }
+
+    /// A target that DNS drops is probed at once, to learn whether it outlived its record.
+    mutating func setListed(_ isListed: Bool, _ number: Int, at now: Int64) {
+        guard let node = nodes[number], !node.hasLeft, isListed != (node.listing == .listed) else { return }
+        nodes[number]?.listing = isListed ? .listed : .unlisted(since: now, isDraining: false)
+        if !isListed { probeSoon(number, at: now) }
+    }
+
+    /// Such probes are spaced, so that thousands of them do not make each other time out.
+    private mutating func probeSoon(_ number: Int, at earliest: Int64) {
+        guard let node = nodes[number] else { return }
+        let instant = max(earliest, nextExtra)
+        starts.schedule(number, at: min(instant, node.nextSlot))
+        guard instant < node.nextSlot else { return }
+        nextExtra = instant + (node.rule.present.check.port == nil ? 20_000_000 : 200_000)  // ns
+    }
+
+    /// Ends what has an end: the time of a target that DNS no longer lists, and that of its goodbye.
+    private mutating func retire(_ number: Int, at now: Int64) {
+        guard let node = nodes[number], case .discovered = node.origin else { return }
+        switch node.listing {
+        case .unlisted(let since, let isDraining) where now - since >= Self.timeUnlisted:
+            if isDraining { return sayGoodbye(number, at: now) }
+            // The detector may have only its goodbye from an earlier run of the prober.
+            guard !node.rule.isFailing else { return }
+            actions.append(.log(.dropped(node.target.identity, saidGoodbye: false)))
+            remove(number)
+        case .left(let since, _) where now - since >= Self.timeLeft: remove(number)
+        default: break
+        }
+    }
+
+    // MARK: Probes
+
+    /// Begins the next probe that is due.
+    /// - Returns: False if none is.
+    package mutating func beginNext(at now: Int64) -> Bool {
+        guard let number = starts.popDue(at: now) else { return false }
+        if nodes[number]?.hasLeft == true { retire(number, at: now) }
+        nodes[number]?.takeTurn(at: now, into: &actions)
+        if let next = nodes[number]?.nextSlot { starts.schedule(number, at: next) }
+        beginOverdue(number, at: now)
+        return true
+    }
+
+    private mutating func beginOverdue(_ number: Int, at now: Int64) {
+        guard let node = nodes[number], node.attempt == nil, let turn = node.overdue else { return }
+        var attempt = ProbedNode.Attempt(turn: turn, began: now, pausedBefore: pausedTime)
+        let lookup = addresses(of: node, at: now)
+        guard lookup != .pending else { return }
+        if case .found(let entries) = lookup { attempt.addresses = node.addresses.order(entries.map(\.host))[...] }
+        nodes[number]?.attempt = attempt
+        nodes[number]?.overdue = nil
+        if case .failed(let reason) = lookup { return conclude(number, .failure(reason), at: now) }
+        let probe = node.rule.present
+        let limit = probe.timeout.nanoseconds.addingSaturated(probe.check.port == nil ? Self.killingTime : 0)
+        timeouts.schedule(number, at: now.addingSaturated(limit))
+        request(number)
+    }
+
+    private mutating func addresses(of node: ProbedNode, at now: Int64) -> KnownNames.Lookup {
+        if case .placeholder(let query) = node.origin {
+            let lookup = names.lookUp(query)
+            if case .found = lookup { return .failed("no target of \(query.name) can be probed") }
+            return lookup
+        }
+        guard let host = node.target.host(of: node.rule.present.check) else { return .found([]) }
+        if let fixed = KnownNames.fixedAddresses(of: host) { return .found(fixed.map { .init(host: $0) }) }
+        // The host of a service vanishes from DNS together with its record, but the two answers expire at different times.
+        let instant: Int64 =
+            node.origin == .configured ? .max : node.listing == .listed ? now - Self.timeUnlisted : .min
+        let lookup = names.lookUp(.addresses(host), asOf: instant)
+        if lookup == .pending { waiting[.addresses(host), default: []].insert(node.number) }
+        return lookup
+    }
+
+    private mutating func request(_ number: Int) {
+        requests += 1
+        let ticket = ProbeTicket(target: number, request: requests)
+        nodes[number]?.attempt?.ticket = ticket
+        guard let node = nodes[number] else { return }
+        let probe = node.rule.present
+        let request = ProbeRequest(
+            ticket: ticket, node: node.key, probe: probe, host: node.target.host(of: probe.check) ?? "",
+            address: node.attempt?.addresses.first ?? "")
+        actions.append(.begin(request))
+    }
+
+    /// Applies how a request ended. One that was cancelled is ignored.
+    package mutating func finish(_ ticket: ProbeTicket, _ outcome: ProbeOutcome, at now: Int64) {
+        let number = ticket.target
+        guard nodes.indices.contains(number), var attempt = nodes[number]?.attempt, attempt.ticket == ticket else {
+            return
+        }
+        let address = attempt.addresses.popFirst()
+        switch outcome {
+        case .success, .failure:
+            if let address { nodes[number]?.addresses.answered(at: address) }
+            return conclude(number, outcome, at: now)
+        case .unreachable: attempt.refusal = attempt.refusal ?? outcome
+        case .unknown: break
+        }
+        nodes[number]?.attempt = attempt
+        if attempt.addresses.isEmpty { conclude(number, attempt.refusal ?? outcome, at: now) } else { request(number) }
+    }
+
+    /// Probes whose time is over have failed, unless the prober was paused meanwhile.
+    package mutating func expire(at now: Int64) {
+        while let number = timeouts.popDue(at: now) {
+            guard let node = nodes[number], let attempt = node.attempt else { continue }
+            guard pausedTime <= attempt.pausedBefore else {
+                timeouts.schedule(number, at: now.addingSaturated(pausedTime - attempt.pausedBefore))
+                nodes[number]?.attempt?.pausedBefore = pausedTime
+                continue
+            }
+            if let ticket = attempt.ticket { actions.append(.cancel(ticket)) }
+            if let address = attempt.addresses.first { nodes[number]?.addresses.timedOut(at: address) }
+            let timeout = node.rule.present.timeout.nanoseconds.seconds.formattedDuration
+            conclude(number, .failure("no answer within \(timeout)"), at: now)
+        }
+    }
+
+    private mutating func cancel(_ number: Int) {
+        timeouts.cancel(number)
+        if let ticket = nodes[number]?.attempt.take()?.ticket { actions.append(.cancel(ticket)) }
+    }
+
+    private mutating func conclude(_ number: Int, _ outcome: ProbeOutcome, at now: Int64) {
+        timeouts.cancel(number)
+        guard let attempt = nodes[number]?.attempt.take() else { return }
+        nodes[number]?.conclude(outcome, of: attempt, at: now, into: &actions)
+        if case .unlisted(let since, _) = nodes[number]?.listing, attempt.began >= since { retire(number, at: now) }
+        guard let node = nodes[number] else { return }
+        if outcome.isSuccess {
+            let soon = node.rule.isPromising ? now + Self.shortPeriod : .max
+            starts.schedule(number, at: min(soon, node.nextSlot, starts.instant(of: number)))
+        }
+        beginOverdue(number, at: now)
+    }
+}

@@ -1,0 +1,42 @@
+import HeartbeatFormat
+import PhiAccrual
+
+/// What `ProbedFleet` asks of the sockets, the resolver, and the log. Nodes are given by number.
+package enum ProberAction: Sendable {
+    /// Look a name up, and again whenever the answer expires.
+    case follow(ProbeDiscovery.Query)
+    case followNoLonger(ProbeDiscovery.Query)
+    case begin(ProbeRequest)
+    case cancel(ProbeTicket)
+    /// - Parameter interval: In nanoseconds.
+    case add(Int, NodeAnnouncement, interval: Int64)
+    case send(Int, Heartbeat.Report, sequence: UInt32, sent: Int64)
+    case explain(FailureReason)
+    case remove(Int)
+    case log(ProberNote)
+}
+
+/// One request to one address of a target.
+package struct ProbeRequest: Sendable {
+    package var ticket: ProbeTicket
+    package var node: NodeKey
+    package var probe: Probe
+    /// As configured; empty for a program.
+    package var host: String
+    /// Where to connect; empty for a program.
+    package var address: String
+}
+
+/// What an operator should read in the log.
+package enum ProberNote: Hashable, Sendable {
+    /// A probe ended otherwise than the one before.
+    case changed(NodeIdentity, ProbeOutcome)
+    case unanswered(name: String, reason: String)
+    case missing(name: String, reason: String)
+    /// DNS no longer lists a target, and it is no longer probed.
+    case dropped(NodeIdentity, saidGoodbye: Bool)
+    /// Another target has this name.
+    case nameInUse(NodeIdentity)
+    /// A name has targets beyond a limit, or whose hosts and ports are too long for names of nodes.
+    case omitted(name: String, targets: Int, reason: String)
+}

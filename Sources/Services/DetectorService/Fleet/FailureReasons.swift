@@ -1,0 +1,38 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Why the last probes of nodes failed. A reason speaks for the silence in which it arrived, so heartbeats need not remove it.
+struct FailureReasons: Sendable {
+    private var reasons: [NodeIdentity: (text: String, arrival: Instant)] = [:]
+
+    /// The reason of a node's first report comes before the node. So many are kept beyond the number of nodes.
+    private static let maxUnknown = 1000
+    /// How long before a report its reason may have arrived.
+    private static let lead = Duration.seconds(1)
+
+    var count: Int { reasons.count }
+
+    mutating func note(_ reason: FailureReason, at now: Instant, nodeCount: Int, isKnown: (NodeIdentity) -> Bool) {
+        // In proportion, so that a flood of unknown names costs a constant time for each.
+        if reasons.count >= 2 * nodeCount + Self.maxUnknown { reasons = reasons.filter { isKnown($0.key) } }
+        reasons[reason.node] = (reason.text, now)
+    }
+
+    /// - Parameter lastArrival: Of its last heartbeat; nil if it was never heard.
+    func text(of node: NodeIdentity, after lastArrival: Instant?) -> String? {
+        reasons[node].flatMap { $0.arrival >= lastArrival ?? $0.arrival ? $0.text : nil }
+    }
+
+    /// Those of the suspicions among these events.
+    func texts(for events: [Event]) -> [NodeIdentity: String] {
+        var texts: [NodeIdentity: String] = [:]
+        guard !reasons.isEmpty else { return texts }
+        for case .transition(let transition) in events where transition.to == .suspected {
+            let silence = Duration.nanoseconds(transition.evidence.silence)
+            let span = transition.evidence.cause == .failureReported ? max(silence, Self.lead) : silence
+            texts[transition.node] = text(
+                of: transition.node, after: transition.from == .new ? nil : transition.at - span)
+        }
+        return texts
+    }
+}

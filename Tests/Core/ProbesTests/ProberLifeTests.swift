@@ -1,0 +1,97 @@
+import Foundation
+import HeartbeatFormat
+import PhiAccrual
+import Probes
+import TestSupport
+import Testing
+
+struct `A prober with its detector` {
+    /// `PHI_PROBER_LIVES=2000` runs more.
+    private static let lives = ProcessInfo.processInfo.environment["PHI_PROBER_LIVES"].flatMap(UInt64.init) ?? 32
+
+    @Test(arguments: 0..<lives) func `shows each dead target, blames no living one, and invents no recovery`(
+        seed: UInt64
+    ) throws {
+        var life = try ProberLife(seed: seed)
+        try life.run(episodes: 14)
+        #expect(life.faults == [])
+    }
+
+    private func world(_ urls: [String] = [], names: [String] = []) throws -> ProbedWorld {
+        var plan = ProbePlan()
+        plan.targets = try urls.map { try ProbeTarget(url: $0, group: "g") }
+        let template = try ProbeTarget(url: "http://h:80", group: "g")
+        plan.discoveries = names.map { ProbeDiscovery(query: .addresses($0), template: template) }
+        var world = ProbedWorld(plan)
+        for address in ["10.0.0.1", "10.0.0.2"] { world.servers[address] = .init() }
+        return world
+    }
+    private func node(_ name: String) throws -> NodeIdentity { try NodeIdentity(group: "g", name: name) }
+
+    @Test func `hears a target at once, and not after a period`() throws {
+        var world = try world(["http://10.0.0.1"])
+        world.plan.targets[0].probe.period = .seconds(3600)
+        try world.startProber()
+        world.run(for: .seconds(1))
+        #expect(world.verdict(try node("10.0.0.1:80")) == .learning)
+    }
+
+    @Test func `moves on from an address that falls silent before the target has failed`() throws {
+        var world = try world(["http://shop"])
+        world.plan.mode = .fixed
+        world.zone[.addresses("shop")] = [.init(host: "10.0.0.1"), .init(host: "10.0.0.2")]
+        try world.startProber()
+        world.run(for: .seconds(60))
+        world.servers["10.0.0.1"]?.health = .silent
+        world.run(for: .seconds(120))
+        #expect(world.transitions.map(\.to).filter { $0 != .learning } == [.trusted, .trusted])
+    }
+
+    @Test func `says once that two names list one target, which stays when the first drops it`() throws {
+        var world = try world(names: ["blue", "green"])
+        world.zone = [.addresses("blue"): [.init(host: "10.0.0.1")], .addresses("green"): [.init(host: "10.0.0.1")]]
+        try world.startProber()
+        world.run(for: .seconds(60))
+        #expect(world.notes == [.nameInUse(try node("10.0.0.1:80"))])
+        world.zone[.addresses("blue")] = [.init(host: "10.0.0.2")]
+        world.run(for: .seconds(180))
+        #expect(world.verdict(try node("10.0.0.1:80")) == .trusted)
+        #expect(!world.transitions.contains { $0.to == .left || $0.to == .suspected })
+    }
+
+    @Test func `keeps a target that some answers leave out`() throws {
+        var world = try world(names: ["web"])
+        try world.startProber()
+        for turn in 0..<20 {
+            world.zone[.addresses("web")] = [.init(host: "10.0.0.\(1 + turn % 2)")]
+            world.run(for: .seconds(20))
+        }
+        #expect(Set(world.transitions.map(\.to)) == [.learning, .trusted])
+    }
+
+    @Test func `keeps no more nodes than its limit while addresses come and go, and none for long`() throws {
+        var world = try world(names: ["web"])
+        world.maxTargets = 6
+        try world.startProber()
+        for number in 1...20 {
+            world.servers["10.0.1.\(number)"] = .init()
+            world.zone[.addresses("web")] = [.init(host: "10.0.1.\(number)")]
+            world.run(for: .seconds(40))
+            #expect(try world.nodeCount <= 6 && world.verdict(node("10.0.1.\(number):80")) == .trusted)
+        }
+        world.run(for: .seconds(720))
+        #expect(world.nodeCount == 2, "the last target, and the name")
+    }
+
+    @Test func `gives a probe the time for which the prober was paused`() throws {
+        var fleet = try ProbedFleet(world(["http://10.0.0.1"]).plan, maxTargets: 1, at: 0, civilOffset: .days(1))
+        func reasons(at now: Int64) -> [String] {
+            fleet.expire(at: now)
+            return fleet.dequeueActions().compactMap { if case .explain(let reason) = $0 { reason.text } else { nil } }
+        }
+        let began = fleet.beginNext(at: 0)
+        fleet.notePause(.seconds(2))
+        #expect(began && reasons(at: .seconds(2)) == [])
+        #expect(reasons(at: .seconds(4)) == ["no answer within 1 s"])
+    }
+}
