@@ -81,7 +81,7 @@ struct ClusterLife {
             if let until = node.pausedUntil, until > now { detector.pause(node.identity, until: until, at: now) }
             guard node.isUp, node.knows.contains(name) else { continue }
             detector.receive(heartbeat, of: node.identity, at: now)
-            isHeard = isHeard || detector.isJoined && !detector.isCutFromNodes && !detector.session.member.isNameTaken
+            isHeard = isHeard || detector.takesPart && !detector.isCutFromNodes
             isCut = isCut || detector.isCutFromNodes
         }
         // A lone vote decides.
@@ -160,7 +160,9 @@ struct ClusterLife {
         for _ in 0..<seconds / 4 where broken.isEmpty {
             let revision = server.data.revision
             pass(seconds: 4)
-            if server.data.revision == revision, detectors.values.allSatisfy(\.isJoined), differences.isEmpty { return }
+            if server.data.revision == revision, detectors.values.allSatisfy(\.takesPart), differences.isEmpty {
+                return
+            }
         }
         expect(!broken.isEmpty, differences.first ?? "restless: the detectors never stop writing")
     }

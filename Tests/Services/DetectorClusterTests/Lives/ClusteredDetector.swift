@@ -17,7 +17,7 @@ final class ClusteredDetector {
     }
     let etcd: EtcdConnection
     private(set) var session: ClusterSession<EtcdConnection>
-    private(set) var isJoined = false
+    private var isJoined = false
     private(set) var refusal: String?
     private(set) var shards: Set<UInt8> = []
     /// Whether no heartbeat reaches it.
@@ -93,6 +93,8 @@ final class ClusteredDetector {
     func advance(to now: Instant) { detector.advance(to: now, into: &events) }
 
     // MARK: The cluster
+
+    var takesPart: Bool { isJoined && session.member.isRegistered }
 
     /// - Returns: Whether it has more to do.
     func turn() -> Bool {
