@@ -22,7 +22,6 @@ extension FuzzTarget {
         return try baselines.map { try Fixture.bytes("0.2.0/baselines/\($0).phirec") } + [
             Fixture.bytes("0.1.0/baselines/fixed.phirec"), Fixture.bytes("0.2.0/baselines/fixed.phirec") + inputs,
             Array(Fixture.bytes("0.2.0/recording/phi-20261226T153449Z-000001.phirec").prefix(6000)),
-            Array(Fixture.bytes("0.2.0/recording/phi-20261226T153501Z-000002.phirec").prefix(16_000)),
         ]
     } parse: { bytes in
         try withFile(of: withRightChecksums(bytes)) { path in
@@ -47,7 +46,8 @@ extension FuzzTarget {
     private static let journal = FuzzTarget("journal") {
         try goldenEntries("Tests/Services/StateStoreTests/Golden/journal.txt").map(\.value)
     } parse: { bytes in
-        var reader = BinaryReader(bytes)
+        try withFile(of: bytes) { _ = try EventJournal($0, in: "state").records() }
+        var reader = BinaryReader(bytes.dropFirst(12))  // the length and two checksums
         let record: JournalRecord = try reader.state()
         var writer = BinaryWriter()
         writer.write(record)
@@ -55,18 +55,21 @@ extension FuzzTarget {
         try require((try? reader.state()) == record, "a record can be written again")
     }
 
-    /// The name of a detector, a line feed, and a node or a group as the state store has it.
-    private static let nodeState = FuzzTarget("node-state") {
-        try goldenEntries("Tests/Core/PhiAccrualTests/Golden/detectors.txt").compactMap { name, bytes in
-            let spec = Array(name.prefix { $0 != ":" }.utf8) + [10]
+    private static let goldenDetectors = (try? goldenEntries("Tests/Core/PhiAccrualTests/Golden/detectors.txt")) ?? []
+    private static let checkpoints = goldenDetectors.filter { $0.key.hasSuffix("checkpoint") }
+
+    /// A byte that chooses the detector, and then a checkpoint, or a node or a group as the state store has it.
+    private static let nodeState = FuzzTarget("detector-state", maxSize: 16_384) {
+        try goldenDetectors.filter { !$0.key.hasSuffix("version") }.map { name, bytes in
+            let spec = name.prefix { $0 != ":" }
+            let choice = [UInt8(try accepted(checkpoints.firstIndex { $0.key == "\(spec): checkpoint" }))]
             var groups = BinaryReader(bytes)
-            if name.hasSuffix("persisted groups") { return try spec + groups.bytes() }
-            return name.hasSuffix("persisted node") ? spec + bytes : nil
+            return choice + (name.hasSuffix("groups") ? Array(try groups.bytes()) : bytes)
         }
     } parse: { bytes in
-        let spec = bytes.prefix { $0 != 10 }
-        var restart = Restart(state: Array(bytes.dropFirst(spec.count + 1)))
-        try DetectorSpec(parsing: String(decoding: spec, as: UTF8.self)).open(&restart)
+        let (name, checkpoint) = checkpoints[Int(try accepted(bytes.first)) % checkpoints.count]
+        var restart = Restart(original: checkpoint, state: Array(bytes.dropFirst()))
+        try DetectorSpec(parsing: String(name.prefix { $0 != ":" })).open(&restart)
     }
 
     private static let incidents = FuzzTarget("incident-state", maxSize: 8192) {
@@ -110,26 +113,34 @@ private struct Replay: ModelVisitor {
     }
 }
 
-/// Restores a node or its group, and lets the node beat and fall silent.
+/// Restores a detector, a node, or its group, and lets the node beat and fall silent.
 private struct Restart: ModelVisitor {
     typealias Outcome = Void
 
+    /// The checkpoint of the detector that wrote the seeds.
+    let original: [UInt8]
     let state: [UInt8]
 
     func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
-        let levels = [Level.suspect(), try Level(name: "evict", policy: .phi(12))]
-        var detector = Detector<Model>(.init(levels: levels, model: parameters, capacity: 4))
-        let (identity, key) = (try NodeIdentity(group: "lab", name: "a"), NodeKey(rawValue: 1))
+        var readers = (BinaryReader(original), BinaryReader(state))
+        let writer = try Detector<Model>(model: parameters, from: &readers.0)
+        let whole = try? Detector<Model>(model: parameters, from: &readers.1)
+        var detector = whole ?? Detector(writer.configuration)
         var (now, events) = (Instant(nanoseconds: 5_000_000_000), [Event]())
-        let isGroup = (try? detector.restore(group: "lab", bytes: state)) != nil
-        let isNode = detector.restore(
-            identity, key: key, bytes: state, verdicts: [.trusted, .trusted], incarnation: 1, soonest: now, latest: now,
-            at: now, into: &events)
+        let node = try accepted(
+            writer.persistedNodes(from: 0, limit: 9, at: now).page.first { $0.identity.name == "a" })
+        let key = node.key
+        if whole == nil {
+            let isGroup = (try? detector.restore(group: node.identity.group, bytes: state)) != nil
+            let isNode = detector.restore(
+                node.identity, key: key, bytes: state, verdicts: [.trusted, .trusted], incarnation: 1, soonest: now,
+                latest: now, at: now, into: &events)
+            _ = try accepted(isGroup || isNode ? key : nil)
+        }
         for sequence in 1000..<1004 as Range<UInt32> {
             now = now + .seconds(1)
             _ = detector.receive(Heartbeat(key: key, incarnation: 1, sequence: sequence), at: now, into: &events)
         }
         detector.advance(to: now + .seconds(100_000), into: &events)
-        _ = try accepted(isGroup || isNode ? detector.persistedNode(of: key, at: now) : nil)
     }
 }
