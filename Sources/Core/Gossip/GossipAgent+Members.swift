@@ -32,6 +32,13 @@ extension GossipAgent {
         records[number].changed = Tick(now - .nanoseconds(min(silence, Self.maxRetention)))
     }
 
+    /// Whether a member is forgotten so soon that no peer could tell a newcomer how long it has been silent.
+    func isAboutToEnd(_ key: NodeKey, at now: Instant) -> Bool {
+        guard let number = knownNumber(of: key), !isPresent(number, at: now) else { return false }
+        let left = min(configuration.retention, Self.maxRetention) - records[number].changed.time(until: Tick(now))
+        return left < Self.presentIntervals * interval
+    }
+
     mutating func reportUnheard(at now: Instant, into effects: inout GossipEffects) {
         for number in unheard.dequeue(unheardSince: now - .nanoseconds(Self.unheardIntervals * interval)) {
             if let peer = directory[number] { effects.findings.append(.expected(peer.announcement)) }

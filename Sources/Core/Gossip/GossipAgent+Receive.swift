@@ -122,7 +122,7 @@ extension GossipAgent {
         let before = min(max(room, reserve), Self.maxNameBytes)
         var left = before
         addNames(of: contacts, to: &answer, room: &left)
-        for key in requested { addNames(of: [key], to: &answer, room: &left) }
+        for key in requested where !isAboutToEnd(key, at: now) { addNames(of: [key], to: &answer, room: &left) }
         // No more than a peer with as much room could answer.
         answer.requests = Array(unknown.prefix(min((max(0, left) + 63) / 64, GossipMessage.maxRequests - 1)))
         left -= answer.requests.count * GossipMessage.requestSize
