@@ -17,7 +17,7 @@ struct StatusCommand: AsyncParsableCommand {
             than half of its timeout. It is 'degraded' if its timeout has grown to three times that of its group.
 
             The exit status is 1 if a node that is not paused is suspected at any level, if suspicions are held, if a group \
-            is below its 'min_trusted', or if a limit has refused new nodes within the last minute. If you select nodes, only these count. \
+            is below its 'min_trusted', if no other gossip agent answers this one, or if a limit has refused new nodes within the last minute. If you select nodes, only these count. \
             It is 2 if no detector answers.
 
             With several --from, it shows the opinions of those detectors side by side. The exit status is then 1 if a quorum \
@@ -149,7 +149,8 @@ struct StatusCommand: AsyncParsableCommand {
         let isRefusing = (report.service.limits ?? []).contains {
             $0.isRefusing && ServiceLimit(rawValue: $0.name)?.refusesNodes ?? false
         }
-        return isRefusing || !(report.service.holds ?? []).isEmpty
+        return isRefusing || report.service.gossip?.problem != nil
+            || !(report.service.holds ?? []).isEmpty
             || report.incidents.contains { $0.kind == .group && !$0.isSilenced }
             || report.nodes.contains { node in
                 node.levels.values.contains { $0.state == NodeStatus.State.suspected.rawValue }
@@ -187,6 +188,7 @@ struct StatusCommand: AsyncParsableCommand {
             lines[0] +=
                 " instead of \(gossip.configuredIntervalSeconds.formattedDuration), because --max-bytes is reached"
         }
+        if let problem = gossip.problem { lines.append(Colour.red(problem.escapingControls)) }
         let refused = gossip.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
         if !refused.isEmpty { lines.append("refused messages of agents: \(refused.joined(separator: ", "))") }
         return lines
@@ -224,6 +226,7 @@ struct StatusCommand: AsyncParsableCommand {
         }
         if let gossip = service.gossip { lines += Self.lines(gossip) }
         if let cluster = service.cluster { lines.append(Self.line(cluster)) }
+        if let warning = service.cluster?.warning { lines.append(warning.escapingControls) }
         if let security = service.security { lines += Self.lines(security) }
         if let reason = service.httpFailure { lines.append("no HTTP: \(reason.escapingControls)") }
         for scope in service.holds ?? [] {
