@@ -57,7 +57,8 @@ extension Duration {
         for (unit, size) in units where (nanoseconds / size).rounded() == nanoseconds / size {
             return "\((nanoseconds / size).notation)\(unit)"
         }
-        return "\(nanoseconds.notation)ns"
+        // A larger `Double` would be written with an exponent.
+        return nanoseconds < 0x1p53 ? "\(nanoseconds.notation)ns" : "\(Int64(saturating: nanoseconds))ns"
     }
 }
 

@@ -105,13 +105,13 @@ private struct Parts {
     private func rate(_ name: String, or alternative: String = "") throws(Unreadable) -> MistakeBudget.Rate {
         let parts = (values[name] ?? "").split(separator: "/", omittingEmptySubsequences: false).map(
             \.trimmedSetting)
-        guard parts.count == 2, let count = Double(parts[0]), count > 0, count.isFinite else {
+        guard parts.count == 2, let count = Double(parts[0]), count >= 1e-200, count.isFinite else {
             throw Unreadable(
                 reason: "\(name) must be a number of mistakes per time or per heartbeats, such as 1/30d or 1/10000hb"
                     + alternative)
         }
         if parts[1].hasSuffix("hb") {
-            guard let heartbeats = Double(parts[1].dropLast(2).trimmedSetting), heartbeats.isFinite,
+            guard let heartbeats = Double(parts[1].dropLast(2).trimmedSetting), (heartbeats / count).isFinite,
                 heartbeats >= count
             else {
                 throw Unreadable(
@@ -168,6 +168,7 @@ extension MistakeBudget.Rate: CustomStringConvertible {
     package var description: String {
         switch self {
         case .perHeartbeat(let share): "1/\(Self.reciprocal(share).notation)hb"
+        case .every(let time) where time >= 9e18: "\(86_400e9 / time)/1d"  // beyond the range of durations
         case .every(let time): "1/\(Duration.notation(nanoseconds: time))"
         }
     }
