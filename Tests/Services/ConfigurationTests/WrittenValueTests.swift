@@ -56,6 +56,8 @@ import Testing
         ("record: $HOME/r", "begins with a variable"), ("state: ~no-such-user/a", "unknown home folder"),
         ("limits: {nodes: 10.000}", "must be a whole number"), ("http: [::1]:7780", "put the address in quotes"),
         ("events: tcp://localhost:1,localhost:2", "each endpoint begins with its transport"),
+        ("hold:\n\tshare: 1", "not with tabs"), ("log:\u{A0}json\nstate: a", "no-break space in line 1"),
+        ("```yaml\nlog: json\n```", "Markdown"),
         ("# ours\ra: &a [x]\rb: *a", "phi.yaml:2: anchors"),
     ]) func `is refused with its cause if it is ambiguous`(file: String, cause: String) {
         #expect(problems(file).count == 1 && problems(file)[0].contains(cause), "\(problems(file))")

@@ -193,10 +193,22 @@ struct YAMLReader: ~Copyable {
         let line =
             state.error == YAML_READER_ERROR
             ? input.prefix(state.problem_offset).count { $0 == UInt8(ascii: "\n") } : state.problem_mark.line
-        let lines = input.split(separator: UInt8(ascii: "\n"), maxSplits: line + 1, omittingEmptySubsequences: false)
-        let text = lines.dropFirst(line).first.map { String(decoding: $0.prefix(200), as: UTF8.self) } ?? ""
         let context = state.context.map { " (\(String(cString: $0)))" } ?? ""
-        let advice = text.contains(/: +(\[[0-9A-Fa-f:.]+\]|\*):[0-9*]/) ? "; put the address in quotes" : ""
-        return UnreadableYAML(location(line + 1), "invalid YAML: \(problem)\(context)\(advice)")
+        let advice = problem.contains("tab") ? nil : advice(forLine: line)
+        return UnreadableYAML(location(line + 1), "invalid YAML: \(problem)\(context)\(advice.map { "; \($0)" } ?? "")")
+    }
+
+    /// The likely cause of a syntax error, in the terms of the person who typed or pasted the text.
+    /// - Parameter line: From 0.
+    private func advice(forLine line: Int) -> String? {
+        let lines = input.split(separator: UInt8(ascii: "\n"), maxSplits: line + 1, omittingEmptySubsequences: false)
+            .prefix(line + 1).suffix(20).map { String(decoding: $0.prefix(200), as: UTF8.self) }
+        guard let text = lines.last else { return nil }
+        if text.hasPrefix("```") { return "remove the ``` of Markdown" }
+        if text.prefix(while: \.isWhitespace).contains("\t") { return "indent with spaces, not with tabs" }
+        if text.contains(/: +(\[[0-9A-Fa-f:.]+\]|\*):[0-9*]/) { return "put the address in quotes" }
+        // The parser takes such a space for a part of a word, and fails only later.
+        return lines.reversed().enumerated().first { $0.element.contains("\u{A0}") }
+            .map { "replace the no-break space in line \(line + 1 - $0.offset)" }
     }
 }
