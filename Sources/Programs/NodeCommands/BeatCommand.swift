@@ -31,15 +31,19 @@ package struct BeatCommand: AsyncParsableCommand {
             """)
 
     @Option(
+        name: .customLong("to"),
         help: ArgumentHelp(
             "Endpoint of a detector to send heartbeats to (repeatable; default tcp://127.0.0.1:7710).",
             valueName: "endpoint"))
-    var to: [Endpoint] = []
+    var toLists: [EndpointList] = []
+    var to: [Endpoint] { toLists.flatMap(\.endpoints) }
     @Option(
+        name: .customLong("bind"),
         help: ArgumentHelp(
             "Endpoint to bind; detectors connect to it with 'phi detect --connect' (repeatable).", valueName: "endpoint"
         ))
-    var bind: [Endpoint] = []
+    var bindLists: [EndpointList] = []
+    var bind: [Endpoint] { bindLists.flatMap(\.endpoints) }
     @Option(help: "Group of the node.")
     var group: String
     @Option(help: "Name of the node within its group. Not with --lines.")
@@ -221,7 +225,8 @@ extension BeatCommand {
             } else if !isReported, ContinuousClock.now - missingSince >= waitingTime {
                 Console.note(
                     "no detector receives the heartbeats at \(endpoints.joined(separator: ", ")): check that 'phi detect' runs there, "
-                        + "and that this is its endpoint of heartbeats; still trying")
+                        + "that this is its endpoint of heartbeats, and that no detector of a cluster or shard is left out; still trying"
+                )
                 isReported = true
             }
         }
