@@ -94,7 +94,7 @@ package struct GossipCluster {
     private mutating func agent(_ number: Int, _ start: Start) -> GossipAgent {
         var configuration = configuration
         configuration.seeds = start.seeds.map { peers[$0].address }
-        configuration.readsDigests = start.readsDigests
+        configuration.readsDigests = configuration.readsDigests && start.readsDigests
         let error = Int64.random(in: -network.clockError...network.clockError, using: &random)
         return GossipAgent(
             configuration, as: peers[number], directory: directory, civilTime: Self.epoch + now + error,

@@ -43,8 +43,11 @@ struct GossipCommand: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp("How other agents reach this one, if not at the address of --bind.", valueName: "endpoint"))
     var advertise: Endpoint?
-    @Option(help: ArgumentHelp("Address of any running agent (repeatable).", valueName: "endpoint"))
-    var join: [Endpoint] = []
+    @Option(
+        name: .customLong("join"),
+        help: ArgumentHelp("Address of any running agent (repeatable).", valueName: "endpoint"))
+    var joinLists: [EndpointList] = []
+    var join: [Endpoint] { joinLists.flatMap(\.endpoints) }
     @Option(
         help: ArgumentHelp(
             "Time between two heartbeats of this agent: 100ms to 1h (default 1s).", valueName: "duration"),
@@ -83,6 +86,7 @@ struct GossipCommand: AsyncParsableCommand {
         var gossip = try gossip
         let security = configuration.security
         try [bind].requireLocal(unless: security.key != nil || security.isInsecure)
+        gossip.state = configuration.state
         gossip.settings.retention = configuration.retention.nanoseconds
         gossip.settings.maxNodes = min(gossip.settings.maxNodes, configuration.limits.nodes)
         if let mistake = gossip.mistake { throw ValidationError(mistake) }
