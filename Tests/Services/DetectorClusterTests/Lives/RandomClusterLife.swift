@@ -15,13 +15,16 @@ struct RandomClusterLife {
     private let isCrowded: Bool
     /// So that few lives have each of the faults with the most variants.
     private let first: Fault
+    /// In some lives no detector outlasts the loss of etcd's data, only their state folders.
+    private let restoresAll: Bool
 
     /// A hold, the search for a node that no owner hears, and a lease of 15 s may follow each other.
     private static let maxRecovery = 80
 
     init(seed: UInt64) throws {
         random = SplitMix64(seed: seed)
-        first = [.growth, .restore, .restartOfAll][Int(seed % 3)]
+        restoresAll = seed % 12 == 4
+        first = restoresAll ? .loss : [.growth, .restore, .restartOfAll][Int(seed % 3)]
         isCrowded = seed % 12 == 11
         world = ClusterLife(replicas: [2, 2, 2, 1, 3][Int(seed % 5)], minLease: .seconds(seed % 4 == 3 ? 15 : 1))
         for _ in 0..<draw(2...3) { try addDetector() }
@@ -162,10 +165,10 @@ struct RandomClusterLife {
         if let index = leader() { crash(index) }
         churn(for: draw(5...20))
         world.server.stop()
-        let states = draw(0...2) == 0 ? stop(names, keepsState: true) : []
+        let states = draw(0...2) == 0 || restoresAll ? stop(names, keepsState: true) : []
         churn(for: draw(1...8))
         world.server.data = snapshot
-        let writes = [0, 3, 30, 300, 300][draw(0...4)]
+        let writes = [0, 3, 30, 300, 300][draw(0...(restoresAll ? 0 : 4))]
         world.note("etcd is back at revision \(snapshot.revision), and other programs write \(writes) times")
         for _ in 0..<writes { world.server.data.commit(Transaction(operations: [.put("/other", [])])) }
         world.server.start()
