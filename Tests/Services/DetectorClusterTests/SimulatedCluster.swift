@@ -120,7 +120,7 @@ struct SimulatedCluster {
             (message.from, message.to, message.incarnation) = (isHeard ? .trusted : .new, verdict, start)
             (message.labels, message.threshold.seconds) = (["address": "\(node):\(start)"], level == "suspect" ? 3 : 30)
             message.cause = cause
-            for name in names { members[name]?.receive(.transition(message)) }
+            for name in names { members[name]?.receive(.published([.transition(message)]), at: now) }
         }
     }
 

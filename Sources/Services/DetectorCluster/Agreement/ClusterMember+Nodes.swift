@@ -100,11 +100,17 @@ extension ClusterMember {
             return opinionOnUnheard(node, stored.value, at: now)
         }
         if pauses[node] == .away { opinion.isAway = true }
-        // Before it joined, the detector was down, stopped, or cut off. Its suspicions of that time may be out of date.
-        let upToDate = joined + timeToHear(local.transitions[0]?.threshold.seconds ?? 0)
+        // Before it joined, the detector was down, stopped, or cut off. What it concluded from that time may be out of date.
+        let hasNews = local.newsAt.map { $0 > joined } ?? false
+        let upToDate = hasNews ? now : joined + timeToHear(local.transitions[0]?.threshold.seconds ?? 0)
         guard let record = stored.value else {
             let isEarly = opinion.isHeard && opinion[0].verdict == .suspected && isBefore(upToDate, for: node, at: now)
             return isEarly ? nil : opinion
+        }
+        // A start ends only once, however long ago. A probed node has no incarnation, and may be back.
+        if opinion[0].verdict == .left, opinion.incarnation == record.incarnation, hasNews || record.incarnation != 0 {
+            locals[node]?.missedGoodbye = nil
+            return opinion
         }
         if let began = expected[node] {
             // The detector suspects an expected node at all levels at once.

@@ -67,14 +67,14 @@ struct ClusterMember: Sendable {
 
     mutating func receive(_ report: ClusterLink.Report, at now: Instant) {
         switch report {
-        case .published(let events): for event in events { receive(event) }
-        case .restored(let events): for event in events() { receive(event) }
+        case .published(let events): for event in events { receive(event, at: now) }
+        case .restored(let events): for event in events() { receive(event, at: nil) }
         case .paused(let nodes): for node in nodes where isWatched(node) { pauses.insert(node, at: now) }
         case .silence(let node, let silence): note(silence, of: node)
         }
     }
 
-    mutating func receive(_ event: EventMessage) {
+    private mutating func receive(_ event: EventMessage, at now: Instant?) {
         let names = event.topic.names
         guard let node = try? NodeIdentity(group: names.group ?? "", name: names.node ?? ""), isWatched(node) else {
             return
@@ -84,8 +84,7 @@ struct ClusterMember: Sendable {
             guard let level = levels.firstIndex(of: transition.level),
                 transition.to != .forgotten || locals[node] != nil
             else { return }
-            locals[node, default: LocalNode(levels: levels.count)].apply(
-                transition, level: level)
+            locals[node, default: LocalNode(levels: levels.count)].apply(transition, level: level, at: now)
             if [.learning, .trusted].contains(transition.to) { hearing.noteHeartbeat() }
         case .notice(let notice):
             guard notice.code == Notice.Code.restarted.rawValue else { return }

@@ -9,6 +9,8 @@ struct LocalNode: Sendable {
     private var incarnation: UInt32 = 0
     private var life: UInt32?
     private(set) var isHeard = false
+    /// From when on its verdict rests on more than silence. Nil if this run of the detector has had no such news.
+    private(set) var newsAt: Instant?
     /// The last revision that the detector knew when it heard the node, as far as it has reported that.
     var heardAtRevision: Int64 = 0
     /// Since when a heartbeat is awaited that is newer than this revision.
@@ -35,7 +37,17 @@ struct LocalNode: Sendable {
     }
     var isForgotten: Bool { transitions[0]?.to == .forgotten }
 
-    mutating func apply(_ transition: TransitionMessage, level: Int) {
+    /// - Parameter now: Nil if an earlier run published it.
+    mutating func apply(_ transition: TransitionMessage, level: Int, at now: Instant?) {
+        if level == 0, let now {
+            switch (transition.to, transition.cause.flatMap(Evidence.Cause.init)) {
+            case (_, .restored): break
+            case (.left, _), (.forgotten, _), (.suspected, .failureReported): newsAt = now
+            // The end of a split closes connections, too.
+            case (.suspected, .connectionClosed): newsAt = now - SelfObservation.reconnectionTime
+            default: break
+            }
+        }
         if level == 0, transition.from == .new { isHeard = false }
         // Three heartbeats have two gaps.
         if transition.to == .trusted || transition.from == .trusted || transition.samples >= 2 {
