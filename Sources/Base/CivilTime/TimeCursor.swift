@@ -103,6 +103,15 @@ struct TimeCursor {
         return letter == UInt8(ascii: "p")
     }
 
+    /// Chinese, Japanese, and Korean name the half of the day before the hour. Returns whether it is the afternoon.
+    mutating func leadingMeridiem() -> Bool? {
+        guard peek() >= 0x80 else { return nil }
+        let isAfternoon = skip(word: "下午") || skip(word: "午後") || skip(word: "오후")
+        guard isAfternoon || skip(word: "上午") || skip(word: "午前") || skip(word: "오전") else { return nil }
+        skipSpaces()
+        return isAfternoon
+    }
+
     /// `Z`, `UTC`, `+01:00`, `+0100`, `-05`, `GMT+1`, or mosquitto's `Z+0100`, in seconds.
     mutating func numericZone() -> Int32? {
         guard isLetter else { return signedOffset() }

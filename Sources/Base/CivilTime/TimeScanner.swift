@@ -199,8 +199,10 @@ struct TimeScanner {
     private mutating func timeOfDay(mayBeDigits: Bool) throws(InvalidTime) -> Bool {
         var face = ClockFace()
         var (hasMinutes, hasSeconds) = (true, true)
+        let half = text.leadingMeridiem()
         if let hour = text.small() {
             face.hour = hour
+            if text.skip(word: "時") || text.skip(word: "时") { return try namedParts(after: hour, isAfternoon: half) }
             // Points and dashes, as in the names of files, count only after a date, and with seconds.
             let (sign, isColon) = (text.peek(), text.isAt(":"))
             let mayBeOther = (found.date?.hasYear == true || extent == .timeOfDay) && (text.isAt(".") || text.isAt("-"))
@@ -220,8 +222,22 @@ struct TimeScanner {
         rest.skipSpaces()
         face.isAfternoon = rest.meridiem()
         if face.isAfternoon != nil { text = rest } else if !hasMinutes { return false }
+        face.isAfternoon = face.isAfternoon ?? half
         found.timeOfDay = try face.nanoseconds
         if !text.isAtEnd { zone() }
+        return true
+    }
+
+    /// The rest of `13時05分07秒`.
+    private mutating func namedParts(after hour: Int16, isAfternoon: Bool?) throws(InvalidTime) -> Bool {
+        guard let minute = text.small(), text.skip(word: "分") else { return false }
+        var face = ClockFace(hour: hour, minute: minute, second: 0)
+        if let second = text.small() {
+            (face.second, face.nanosecond) = (second, decimals())
+            guard text.skip(word: "秒") else { return false }
+        }
+        face.isAfternoon = isAfternoon
+        found.timeOfDay = try face.nanoseconds
         return true
     }
 

@@ -12,11 +12,15 @@ struct ColumnName {
     }
 
     let words: [String]
+    /// The metric of a series such as `up{instance="web"}`. Its labels say nothing about the cells.
+    let metric: Substring?
 
     init(_ text: String) {
         var words: [String] = []
         var last: Character = " "
-        for character in text.prefix(256) {
+        let name = text.prefix(256).prefix { $0 != "{" }
+        metric = text.last == "}" && text.contains("=") ? name : nil
+        for character in metric ?? text.prefix(256) {
             defer { last = character }
             guard character.isLetter || character.isNumber else { continue }
             let continues =
@@ -91,6 +95,11 @@ struct ColumnName {
         return Self.others.contains(last) || isStatus || has(Self.roundTrips) || unit != nil ? .against : .none
     }
 
+    /// Whether it is what a check was sent to.
+    var isDestination: Bool { has(Self.destinations) && !has(Self.relays) && !lastWord(in: Self.others) }
+    /// Whether it says nothing about what was measured.
+    var isValue: Bool { isAnonymous || lastWord(in: Self.values) }
+
     var sequence: Hint {
         if words.contains(where: { $0.hasPrefix("seq") || $0 == "fcnt" }) { return .plain }
         guard let last = words.last else { return .none }
@@ -99,13 +108,21 @@ struct ColumnName {
     /// Whether it is what programs call the number of a row.
     var isRowNumber: Bool { words.allSatisfy { Self.rowNumbers.contains($0) || $0.isNumeral } }
 
-    var isStatus: Bool { lastWord(in: Self.statuses) || isSuccess || isFailure || isLoss }
+    var isStatus: Bool {
+        // An `area_code` is none.
+        guard words.last != "code" else { return words.dropLast().last.map(Self.codes.contains) ?? true }
+        return lastWord(in: Self.statuses) || isSuccess || isFailure || isLoss
+    }
+    /// Whether it is the text of an entry in a log.
+    var isMessage: Bool { lastWord(in: Self.messages) }
     /// Whether it is a share of lost packets.
     var isLoss: Bool { words.contains("loss") }
     /// Whether true means that a check succeeded, as for `up`.
     var isSuccess: Bool { lastWord(in: Self.successes) }
     /// Whether true means that a check failed, as for `lost`.
-    var isFailure: Bool { lastWord(in: Self.failures) && words.count <= 2 }
+    var isFailure: Bool {
+        words.count <= 2 && (lastWord(in: Self.failures) || (has(Self.failures) && lastWord(in: Self.explanations)))
+    }
     /// Whether it is a time that only an answer has.
     var isRoundTrip: Bool { has(Self.roundTrips) && !isStatus && sequence == .none && node != .plain }
 
@@ -147,23 +164,28 @@ struct ColumnName {
             + "imei serial topic entity vehicle beacon mote robot publisher gerät geraet knoten rechner dispositivo "
             + "appareil nodo 设备")
     private static let labels = set("id name key uuid guid identifier label tag")
-    private static let destinations = set("dst dest destination receiver gateway gw to")
+    private static let destinations = set("dst dest destination to").union(relays)
+    private static let relays = set("receiver gateway gw")
+    private static let values = set("value val wert valeur valor valore")
     private static let others = set(
         "value values val level type kind message msg payload data protocol info namespace job region group port length "
             + "len size bytes version unit units measurement field metric event reason comment note request session "
-            + "trace method count rssi snr table")
+            + "trace method count rssi snr table code")
 
     private static let numbers = set("number no nr num")
     private static let counters = set("counter count cnt sn n i beat heartbeat tick packet pkt")
     private static let rowNumbers = set("id index idx row line frame no nr unnamed")
 
-    private static let statuses = set("status state result outcome health code zustand estado")
+    private static let statuses = set("status state result outcome health code zustand estado état etat statut stato")
+    private static let codes = set("status state result response resp http exit return error err health")
+    private static let messages = set("message msg log text line raw body")
+    private static let explanations = set("message msg text reason description")
     private static let successes = set(
         "up ok success successful succeeded alive reachable healthy online available connected passed")
     private static let failures = set("down failed failure error lost timeout unreachable offline")
 
     private static let known = [
-        times, arrivals, sendings, durations, nodes, labels, destinations, numbers, statuses, set("seq count"),
+        times, arrivals, sendings, durations, nodes, labels, destinations, numbers, statuses, set("seq count item"),
     ].reduce(Set(units.keys)) { $0.union($1) }
 }
 

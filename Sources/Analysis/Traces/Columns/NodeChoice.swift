@@ -3,6 +3,8 @@ struct NodeChoice {
     enum Nodes: Equatable {
         /// The cells of these columns, joined by slashes. Without any, all rows belong to one node.
         case cells([Int])
+        /// A word of the cells in this column. The first is 1.
+        case word(Int, column: Int)
         /// Each of these columns is a node, which is heard in the rows where it has a value.
         case headers([Int], zeroFails: Bool)
     }
@@ -22,6 +24,8 @@ struct NodeChoice {
     init(_ sample: TableSample, time: TimeChoice, options: TraceOptions) throws(MalformedLine) {
         if options.nodeColumn == "headers", sample.index(named: "headers") == nil {
             useHeaders(sample, time)
+        } else if let (cells, position) = options.nodeColumn.flatMap({ Self.word(named: $0, sample) }) {
+            (nodes, codes) = (.word(position, column: cells.index), cells.codes(ofWord: position))
         } else if let text = options.nodeColumn {
             use(try sample.columns(text, of: "--node-column", atMost: 8))
         } else if let index = sample.fields.roles[.node] {
@@ -33,20 +37,58 @@ struct NodeChoice {
             let taken = time.taken.union(named).union(sample.fields.roles.values)
             try guess(among: sample.guessable.filter { !taken.contains($0.index) }, sample, time)
         }
+        if options.nodeColumn == nil, warnings.isEmpty, Set(codes ?? []).count <= 1 { warnOfWords(sample, time) }
+    }
+
+    /// `message:3` is the third word of the column `message`.
+    private static func word(named text: String, _ sample: TableSample) -> (TableSample.Column, Int)? {
+        guard !sample.fields.names.contains(text), let colon = text.lastIndex(of: ":"),
+            let position = Int(text[colon...].dropFirst()), position > 0,
+            let index = sample.index(named: String(text[..<colon]))
+        else { return nil }
+        return (sample.column(index), position)
+    }
+
+    /// The messages of one program may be about several nodes.
+    private mutating func warnOfWords(_ sample: TableSample, _ time: TimeChoice) {
+        guard let cells = sample.guessable.first(where: { $0.name.isMessage && $0.values.count > 1 }) else { return }
+        let rows = SampleTimes(time.times, of: sample)
+        let position = (1...15).first { position in
+            let codes = cells.codes(ofWord: position)
+            let count = Set(codes.compactMap(\.self)).count
+            guard count > 1, count * 5 <= codes.count else { return false }
+            let rhythm = rows.rhythm(nodes: codes)
+            return rhythm.isConcurrent && rhythm.isNoWorseThanTogether && rhythm.irregularity <= 0.3
+        }
+        guard let position else { return }
+        warnings.append(
+            "all rows were read as one node: if word \(position) in the column \(quoted(cells.title)) names the nodes, "
+                + "use --node-column \(quoted("\(cells.title):\(position)"))")
     }
 
     private mutating func use(_ columns: [TableSample.Column]) {
         nodes = .cells(columns.map(\.index))
         guard let first = columns.first else { return }
-        var known: [[Int?]: Int] = [:]
-        codes =
-            columns.count == 1
-            ? first.codes
-            : first.codes.indices.map { row in
-                let key = columns.map { $0.codes[row] }
-                if known[key] == nil { known[key] = known.count }
-                return known[key]
-            }
+        codes = columns.dropFirst().reduce(first.codes) { Self.joined($0, $1.codes) }
+    }
+
+    /// A code for each pair of codes.
+    private static func joined(_ one: [Int?], _ other: [Int?]) -> [Int?] {
+        var known: [SIMD2<Int>: Int] = [:]
+        return zip(one, other).map { one, other in
+            let key = SIMD2(one ?? -1, other ?? -1)
+            if known[key] == nil { known[key] = known.count }
+            return known[key]
+        }
+    }
+
+    /// The columns that tell apart nodes of the same name, as a site does for its sensors.
+    private static func refining(_ best: Candidate, among others: [Candidate], _ rows: SampleTimes) -> [Candidate] {
+        guard best.rhythm.irregularity > 0.1 else { return [] }
+        return others.filter { $0.cells.nodeHint >= .none && !$0.cells.hasFractions }.prefix(8).filter { other in
+            let codes = joined(best.cells.codes, other.cells.codes)
+            return Set(codes).count * 10 <= codes.count && rows.rhythm(nodes: codes).isClearlyBetter(than: best.rhythm)
+        }
     }
 
     private mutating func useHeaders(_ sample: TableSample, _ time: TimeChoice) {
@@ -58,7 +100,7 @@ struct NodeChoice {
     private mutating func guess(
         among columns: [TableSample.Column], _ sample: TableSample, _ time: TimeChoice
     ) throws(MalformedLine) {
-        let rows = SampleTimes(time.times, consecutive: sample.consecutive)
+        let rows = SampleTimes(time.times, of: sample)
         let filled = columns.filter { $0.filled * 2 >= sample.count || $0.nodeHint == .plain }
         let repeating = filled.filter { $0.values.count > 1 && Self.repeats($0, sample) }
             .map { Candidate(cells: $0, rhythm: rows.rhythm(nodes: $0.codes)) }
@@ -73,7 +115,8 @@ struct NodeChoice {
         let unnamed = repeating.filter { found in
             found.cells.nodeHint <= .none && found.cells.values.count * 3 <= found.cells.filled
                 && found.rhythm.isConcurrent && !found.cells.hasFractions
-                && (found.rhythm.isClearlyBetterThanTogether || found.cells.nodeHint == .none)
+                && (found.rhythm.isClearlyBetterThanTogether || found.cells.nodeHint == .none
+                    || (!found.cells.isNumeric && found.rhythm.isBalanced && found.rhythm.irregularity <= 0.3))
         }.sorted {
             ($0.rhythm.irregularity.tenths, $1.cells.values.count) < (
                 $1.rhythm.irregularity.tenths, $0.cells.values.count
@@ -83,11 +126,13 @@ struct NodeChoice {
             let rivals = plain.isEmpty ? weak : plain
             let best = rivals.first { $0.rhythm.isClearlyBetter(than: first.rhythm) } ?? first
             let better = (weak + unnamed).filter { $0.rhythm.isClearlyBetter(than: best.rhythm) }
-            return choose(best.cells, despite: rivals + better)
+            return choose(best.cells, despite: rivals + better + Self.refining(best, among: repeating, rows))
         }
         let fitting = unnamed.filter { $0.rhythm.isNoWorseThanTogether }
         let safe = fitting.filter { found in
-            found.cells.nodeHint == .none && found.rhythm.irregularity <= 0.3
+            // Where no sender is named, the rows are checks of their destinations.
+            (found.cells.nodeHint == .none || (found.cells.name.isDestination && constant == nil))
+                && found.rhythm.irregularity <= 0.3
                 && (found.rhythm.isClearlyBetterThanTogether
                     || (!found.cells.isNumeric && constant == nil && found.rhythm.isBalanced))
         }
@@ -117,7 +162,7 @@ struct NodeChoice {
 
     /// The one sender that a format knows may be a proxy or a collector.
     private mutating func warnOfOtherNodes(than index: Int, _ sample: TableSample, _ time: TimeChoice) {
-        let rows = SampleTimes(time.times, consecutive: sample.consecutive)
+        let rows = SampleTimes(time.times, of: sample)
         let others = sample.guessable.filter { cells in
             !time.taken.contains(cells.index) && cells.values.count > 1 && cells.values.count * 3 <= cells.filled
         }.map { Candidate(cells: $0, rhythm: rows.rhythm(nodes: $0.codes)) }
@@ -140,15 +185,25 @@ struct NodeChoice {
     private mutating func guessHeaders(_ columns: [TableSample.Column], _ sample: TableSample, _ time: TimeChoice)
         -> Bool
     {
+        // A header may be a number or an address.
+        func kind(_ cells: TableSample.Column) -> [String] { cells.name.words.filter { !$0.allSatisfy(\.isNumber) } }
         let named = columns.filter {
-            !$0.name.isRowNumber || (!sample.fields.names[$0.index].isEmpty && $0.name.isAnonymous)
+            !sample.fields.names[$0.index].isEmpty && (!$0.name.isRowNumber || kind($0).isEmpty)
         }
-        guard named.count >= 2, named.allSatisfy({ $0.isNumeric && $0.name.sequence == .none }) else { return false }
+        let areOutcomes = named.allSatisfy(StatusColumn.hasOnlyOutcomes)
+        let areReadings = named.allSatisfy { cells in
+            let isMeasured =
+                cells.isNumeric
+                || cells.share { NumberStyle.isNumber($0.part(..<($0.firstIndex(of: 0x20) ?? 0))) } >= 0.9
+            return isMeasured && (cells.name.metric != nil || kind(cells).isEmpty || cells.name.sequence == .none)
+        }
+        guard named.count >= 2, areOutcomes || areReadings else { return false }
         let rows = time.times.count { $0 != nil }
         let hasGaps = named.contains { $0.filled < rows }
-        guard hasGaps || named.allSatisfy(\.isBinary) else { return false }
-        let kinds = Set(named.map { $0.name.words.filter { !$0.allSatisfy(\.isNumber) } })
-        if kinds.count == 1, named.count == columns.count, hasGaps || named.contains(where: { $0.values.count > 1 }) {
+        let areSeries = named.allSatisfy { $0.name.metric != nil }
+        guard hasGaps || areOutcomes || areSeries || named.allSatisfy(\.isBinary) else { return false }
+        let varies = hasGaps || areSeries || named.contains { $0.values.count > 1 }
+        if Set(named.map(kind)).count == 1, named.count == columns.count, varies {
             useHeaders(sample, time)
             warnings.append("each column was read as a node: if all belong to one node, use --node-column none")
         } else {
@@ -175,7 +230,7 @@ struct NodeChoice {
 extension TableSample.Column {
     /// Addresses speak for a column whose name says nothing.
     fileprivate var nodeHint: ColumnName.Hint {
-        let hint = name.node
+        let hint = name.metric == nil ? name.node : .against
         return hint == .none && values.count > 1 && share(where: Self.isAddress) > 0.4 ? .weak : hint
     }
 
@@ -185,6 +240,12 @@ extension TableSample.Column {
         let (points, colons) = (text.count { $0 == UInt8(ascii: ".") }, text.count { $0 == UInt8(ascii: ":") })
         return points >= (text.first?.isDecimalDigit == true ? 3 : 2) || colons >= 3
             || text.firstIndex(of: "://") != nil
+    }
+
+    /// For each row, a number for the word at this position.
+    fileprivate func codes(ofWord position: Int) -> [Int?] {
+        var words = NodeNames()
+        return map { words.index(of: LogMessage.word(position, of: $0)) }
     }
 
     var isNumeric: Bool { share(where: NumberStyle.isNumber) >= 0.9 }

@@ -56,11 +56,14 @@ struct Rhythm {
 /// The rows of a sample in order of time. Its first rows and its others have different gaps, so they are kept apart.
 struct SampleTimes {
     private let first: [TimedRow]
+    /// At equal distances from the start of the file to its end. Empty if the first rows are all.
     private let others: [TimedRow]
 
-    init(_ times: [Int64?], consecutive: Int) {
-        let all = TimedRow.sorted(times)
-        (first, others) = (all.filter { $0.index < consecutive }, all.filter { $0.index >= consecutive })
+    init(_ times: [Int64?], of sample: TableSample) {
+        let (all, consecutive) = (TimedRow.sorted(times), sample.consecutive)
+        first = all.filter { $0.index < consecutive }
+        others =
+            sample.count == consecutive ? [] : all.filter { $0.index >= consecutive || $0.index % sample.distance == 0 }
     }
 
     /// In a file that is sorted by node, only the other rows show that the nodes are concurrent.

@@ -8,7 +8,8 @@ struct SequenceChoice {
             column = try sample.columns(text, of: "--sequence-column").first?.index
             return
         }
-        guard case .cells(let nodes) = node.nodes else { return }
+        if case .headers = node.nodes { return }
+        let nodes = node.nodes.columns
         if let index = sample.fields.roles[.sequence] {
             // They count for the nodes that the format knows.
             if options.nodeColumn == nil || nodes == [sample.fields.roles[.node]] { column = index }

@@ -11,9 +11,12 @@ struct StatusColumn {
         case roundTrips
     }
 
-    let column: Int
-    private let numbers: Numbers
-    private let trueFails: Bool
+    private(set) var column = 0
+    private var numbers = Numbers.nothing
+    private var trueFails = false
+    private var missingFails = false
+    /// Whether every word but one of success is a failure.
+    private var unknownFails = false
     /// Words are judged once.
     private var known = NodeNames()
     private var failing: [Bool] = []
@@ -21,7 +24,8 @@ struct StatusColumn {
     private static let maxKnown = 4096
     private static let failures: Set<Substring> = Set(
         ("down fail failed failing failure error err timeout timedout timed unreachable unavailable offline lost loss dead "
-            + "refused unhealthy nok ko notready disconnected inactive").split(separator: " "))
+            + "refused unhealthy nok ko notready disconnected inactive fatal fehler fehlgeschlagen échec erreur "
+            + "errore erro fallo fout").split(separator: " "))
     private static let successes: Set<Substring> = Set(
         "up ok success successful succeeded pass passed alive online reachable available healthy ready connected active"
             .split(separator: " "))
@@ -34,13 +38,13 @@ struct StatusColumn {
             return try sample.columns(text, of: "--status-column").first.map { StatusColumn($0, isStated: true) }
         }
         if let index = sample.fields.roles[.status] { return StatusColumn(sample.column(index), isStated: false) }
-        let columns = sample.guessable.filter { !taken.contains($0.index) }
-        let named = columns.filter { $0.name.isStatus || hasOnlyOutcomes($0) }
+        let columns = sample.guessable.filter { !taken.contains($0.index) && !isSetting($0) }
+        let named = columns.filter { $0.name.isStatus || hasOnlyOutcomes($0) } + columns.filter(hasOnlyLevels)
         let roundTrips = columns.filter { $0.name.isRoundTrip && $0.share(where: NumberStyle.isNumber) >= 0.5 }
         let all = named + (named.contains(where: hasOnlyOutcomes) ? [] : roundTrips)
         for cells in all {
             var status = StatusColumn(cells, isStated: false)
-            let failed = cells.codes.indices.count { row in cells.text(row).withUnsafeBytes { status.isFailure($0) } }
+            let failed = status.failures(in: cells)
             // A round trip that most rows lack is just not always measured.
             guard failed > 0, status.numbers != .roundTrips || failed * 2 <= sample.count else { continue }
             if status.numbers == .roundTrips {
@@ -50,17 +54,22 @@ struct StatusColumn {
             }
             return status
         }
-        let binaries = named.filter { $0.isBinary && $0.name.words.last != "state" } + columns.filter(isMostlyTrue)
-        if let binary = binaries.first(where: { $0.values.count > 1 }) {
+        if let doubtful = columns.first(where: mayMarkFailures) {
             warnings.append(
-                "all rows were read as heartbeats: if the rarer value in the column \(quoted(binary.title)) marks failed "
+                "all rows were read as heartbeats: if the rarer values in the column \(quoted(doubtful.title)) mark failed "
                     + "checks, say so with --status-column")
-            return nil
+        } else if columns.count == 1, columns[0].isNumeric, lacksValues(columns[0], sample, apartFrom: taken) {
+            warnings.append(
+                "all rows were read as heartbeats: if those without a value in the column \(quoted(columns[0].title)) are "
+                    + "none, say so with --status-column")
         }
         // Failures may be so rare that the sample has none.
         return named.first { !$0.isNumeric || StatusColumn($0, isStated: false).numbers != .nothing }
             .map { StatusColumn($0, isStated: false) }
     }
+
+    /// One that knows only words.
+    init() {}
 
     private init(_ cells: TableSample.Column, isStated: Bool) {
         (column, trueFails) = (cells.index, cells.name.isFailure)
@@ -79,8 +88,56 @@ struct StatusColumn {
         } else if cells.name.isSuccess || cells.name.isFailure {
             numbers = trueFails ? .othersFail : .zeroFails
         } else {
-            numbers = !isStated ? .nothing : wholes.count { $0 == 0 } * 2 > wholes.count ? .othersFail : .zeroFails
+            let isMeasured = !cells.isBinary && cells.filled < cells.codes.count
+            numbers =
+                !isStated || isMeasured
+                ? .nothing : wholes.count { $0 == 0 } * 2 > wholes.count ? .othersFail : .zeroFails
         }
+        missingFails = numbers == .roundTrips || (isStated && cells.isNumeric && !trueFails && numbers != .othersFail)
+        guard isStated, Self.isMostlySuccess(cells) else { return }
+        var known = self
+        unknownFails = known.failures(in: cells) == 0
+    }
+
+    private mutating func failures(in cells: TableSample.Column) -> Int {
+        cells.codes.indices.count { row in cells.text(row).withUnsafeBytes { isFailure($0) } }
+    }
+
+    /// Whether it has a usual value that programs write for a success, and rarer ones whose meaning is not known.
+    private static func mayMarkFailures(_ cells: TableSample.Column) -> Bool {
+        guard (2...8).contains(cells.values.count) else { return false }
+        let (name, wholes) = (cells.name, cells.map(NumberStyle.wholeNumber))
+        func isMostly(_ number: Int64) -> Bool { wholes.count { $0 == number } * 2 > cells.filled }
+        if name.isStatus, name.words.last != "state", cells.isBinary || isMostly(0) { return true }
+        if name.isValue, (cells.isBinary && isMostly(1)) || isMostly(200) {
+            return wholes.contains { $0.map { $0 == 0 || (400..<600).contains($0) } ?? false }
+        }
+        return isMostlyTrue(cells) || (isMostlySuccess(cells) && !hasOnlyOutcomes(cells))
+    }
+
+    /// Whether rows that are otherwise complete have no value in it.
+    private static func lacksValues(_ cells: TableSample.Column, _ sample: TableSample, apartFrom taken: Set<Int>)
+        -> Bool
+    {
+        let others = taken.map(sample.column)
+        return cells.codes.indices.count { row in cells.codes[row] == nil && others.allSatisfy { $0.codes[row] != nil }
+        } > 1
+    }
+
+    private static func isMostlySuccess(_ cells: TableSample.Column) -> Bool {
+        cells.map { successes.contains(String(decoding: $0, as: UTF8.self).lowercased()[...]) }.count { $0 == true } * 2
+            > cells.filled
+    }
+
+    /// Whether it is like a `timeout` of `30s` in each row.
+    private static func isSetting(_ cells: TableSample.Column) -> Bool {
+        cells.name.isFailure && cells.filled == cells.codes.count
+            && cells.share { $0[0].isDecimalDigit && NumberStyle.wholeNumber($0) != 0 } == 1
+    }
+
+    /// Whether it has the levels of a log.
+    private static func hasOnlyLevels(_ cells: TableSample.Column) -> Bool {
+        cells.values.count > 1 && cells.share { LogLevel($0, ignoringCase: true) != nil } == 1
     }
 
     private static func isMostlyTrue(_ cells: TableSample.Column) -> Bool {
@@ -90,7 +147,7 @@ struct StatusColumn {
     }
 
     /// Whether it has nothing but words such as `UP` and `DOWN`.
-    private static func hasOnlyOutcomes(_ cells: TableSample.Column) -> Bool {
+    static func hasOnlyOutcomes(_ cells: TableSample.Column) -> Bool {
         guard cells.values.count <= 8 else { return false }
         let words = cells.values.map { String(decoding: $0, as: UTF8.self).lowercased()[...] }
         return words.contains(where: successes.contains)
@@ -98,7 +155,7 @@ struct StatusColumn {
     }
 
     mutating func isFailure(_ cell: UnsafeRawBufferPointer) -> Bool {
-        guard !cell.isMissingValue else { return numbers == .roundTrips }
+        guard !cell.isMissingValue else { return missingFails }
         if numbers == .roundTrips, cell[0].isDecimalDigit { return false }
         if let index = known.index(ofKnown: cell) { return failing[index] }
         let fails = judge(cell)
@@ -118,14 +175,17 @@ struct StatusColumn {
             case .roundTrips: return number < 0
             }
         }
-        let words = String(decoding: cell.prefix(256), as: UTF8.self).lowercased().split { !$0.isLetter }
+        let text = String(decoding: cell.prefix(256), as: UTF8.self)
+        // Both `TimeOut` and `HostUnreachable` name a failure.
+        let words = text.lowercased().split { !$0.isLetter }
+        let parts = ColumnName(text).words.map { $0[...] }
         guard let first = words.first else { return false }
         if words.count == 1, ["true", "yes", "t", "y", "wahr", "vrai"].contains(first) { return trueFails }
         if words.count == 1, ["false", "no", "f", "n", "falsch", "faux"].contains(first) { return !trueFails }
-        let namesFailure = words.contains(where: Self.failures.contains)
+        let namesFailure = (words + parts).contains(where: Self.failures.contains)
         // “No error” is a success, and “no reply” or “not ok” is none.
-        if first == "no" || first == "not" { return !namesFailure }
+        if parts.first == "no" || parts.first == "not" { return !namesFailure }
         // A column of errors has a text only for a failure.
-        return (namesFailure || trueFails) && !Self.successes.contains(first)
+        return (namesFailure || trueFails || unknownFails) && !Self.successes.contains(first)
     }
 }

@@ -5,6 +5,8 @@ struct TableColumns {
     private let nodes: NodeChoice.Nodes
     private let sequence: Int?
     private var status: StatusColumn?
+    /// Judges the cells where each column is a node.
+    private var outcomes = StatusColumn()
     private let titles: [String]
     private let headers: [[UInt8]]
     private let isNodeGuessed: Bool
@@ -65,10 +67,17 @@ struct TableColumns {
             found.node = name(columns, fields)
             guard !found.node.isEmpty else { return intake.drop(.noNode) }
             try intake.add(found, of: records)
+        case .word(let position, let column):
+            found.node = LogMessage.word(position, of: fields[column])
+            guard !found.node.isEmpty else { return intake.drop(.noNode) }
+            try intake.add(found, of: records)
         case .headers(let columns, let zeroFails):
             for column in columns where !fields[column].isMissingValue {
                 found.node = fields.copy(headers[column])
-                let fails = zeroFails && NumberStyle.wholeNumber(fields[column]) == 0
+                let cell = fields[column]
+                let fails =
+                    cell[0] < UInt8(ascii: "A")
+                    ? zeroFails && NumberStyle.wholeNumber(cell) == 0 : outcomes.isFailure(cell)
                 if fails { intake.drop(.failedCheck) } else { try intake.add(found, of: records) }
             }
         }
@@ -129,9 +138,10 @@ struct TableColumns {
 }
 
 extension NodeChoice.Nodes {
-    fileprivate var columns: [Int] {
+    var columns: [Int] {
         switch self {
         case .cells(let columns), .headers(let columns, _): columns
+        case .word(_, let column): [column]
         }
     }
 }

@@ -44,6 +44,8 @@ final class TableSample {
     let fields: RecordFields
     /// The number of rows that come first in the file, without any left out.
     private(set) var consecutive = 0
+    /// From each of the other rows to the next, in the file.
+    private(set) var distance = 1
     private var rows: [Row] = []
     private var made: [Int: Column] = [:]
 
@@ -52,7 +54,7 @@ final class TableSample {
         let fields = records.fields
         self.fields = fields
         var others: [Row] = []
-        var (cells, seen, distance) = (0, 0, 1)
+        var (cells, seen) = (0, 0)
         while let record = try records.next() {
             guard case .fields = record else { continue }
             if consecutive < Self.maxFirstRows, cells < Self.maxCells {
@@ -131,7 +133,9 @@ final class TableSample {
         let names = fields.names
         let words = ColumnName(text).words
         return names.firstIndex(of: text) ?? Int(text).flatMap { $0 >= 1 && $0 <= names.count ? $0 - 1 : nil }
-            ?? names.firstIndex { !words.isEmpty && !text.contains(",") && ColumnName($0).words == words }
+            ?? names.firstIndex {
+                !words.isEmpty && !text.contains { ",{".contains($0) } && ColumnName($0).words == words
+            }
     }
 
     /// The first columns, for a message.

@@ -29,9 +29,10 @@ struct TimeChoice {
         }
 
         var isOrdered: Bool { times.orderliness >= 0.75 }
-        var countsRows: Bool {
-            zip(times.dropFirst(), times).count { abs(Double($0) - Double($1)) == 1e9 } * 2 > times.count
-                && column.isUnitAssumed
+        /// Whether it changes mostly by one, as the number of a row or of a heartbeat does.
+        var isCounter: Bool {
+            let steps = zip(times.dropFirst(), times).map { abs(Double($0) - Double($1)) }.filter { $0 > 0 }
+            return column.isUnitAssumed && steps.count { $0 == 1e9 } * 2 > steps.count
         }
 
         /// How likely it is to be the arrival; nil if it cannot be.
@@ -43,7 +44,7 @@ struct TimeChoice {
             if name.isSending { return isAbsolute ? 3 : name.time == .plain ? 1 : nil }
             if isAbsolute { return name.isArrival ? 8 : isNamed ? 7 : name.time == .against ? 0 : 4 }
             if name.time == .plain { return name.isArrival && name.words.count > 1 ? 6 : 5 }
-            return isNamed || isOnly ? 2 : name.isAnonymous ? (countsRows ? 0 : 1) : nil
+            return isNamed || isOnly ? 2 : name.isAnonymous && !isCounter ? 1 : nil
         }
     }
 

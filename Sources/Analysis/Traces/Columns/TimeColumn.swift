@@ -56,6 +56,11 @@ struct TimeColumn {
             // Some programs leave out the time at midnight.
             form = .written(shapes.contains(.dateAndTime) ? .dateAndTime : shapes.first ?? .dateAndTime)
             for row in cells.codes.indices { cells.text(row).withUnsafeBytes { self.reader.survey($0) } }
+            if form == .written(.timeOfDay), notation.format == nil, Self.mayBeStopwatch(cells) {
+                doubts.append(
+                    "the times in the column \(title) were read as hours and minutes: "
+                        + "if they are minutes and seconds, write the hours before them")
+            }
             return
         }
         guard numbers >= 0.5 else {
@@ -199,6 +204,12 @@ struct TimeColumn {
             throw Failure(
                 reason: "cannot read the time \(found) in the column \(title): \(error.reason)", isFatal: isFatal)
         }
+    }
+
+    /// Whether the times have two parts, and begin at about 0.
+    private static func mayBeStopwatch(_ cells: TableSample.Column) -> Bool {
+        cells.share { $0.count <= 5 } == 1
+            && cells.values.first?.prefix { $0 != 0x3A }.allSatisfy { $0 == 0x30 } == true
     }
 
     // MARK: Numbers

@@ -2,7 +2,7 @@
 enum KnownFormats {
     static var binary: [any BinaryFormat.Type] { [PacketCapture.self, JSONDocument.self, ForeignFormat.self] }
     static var lines: [any LineFormat.Type] {
-        [JSONLines.self, PingFormat.self, CANDump.self, AccessLog.self, LogLines.self]
+        [ContainerLog.self, JSONLines.self, PingFormat.self, CANDump.self, AccessLog.self, LogLines.self]
     }
 }
 

@@ -5,6 +5,7 @@ import CivilTime
 /// ```text
 /// 2025-03-17T13:05:07+0000 fleet/unit-1/state on
 /// Mar 17 13:05:07 unit-1 agent[812]: heartbeat seq=7
+/// [pod/unit-1/agent] 2025-03-17T13:05:07Z heartbeat
 /// time=2025-03-17T13:05:07Z level=info node=unit-1
 /// ```
 struct LogLines: LineFormat {
@@ -54,11 +55,13 @@ struct LogLines: LineFormat {
         message.begin(fields)
         var level: LogLevel?
         if let timeWords {
-            level = LogLevel(skippedIn: &text)
-            guard let stamp = LineStamp(text, times, maxWords: timeWords) else {
+            guard let start = Start(text, times, maxWords: timeWords) else {
                 return .dropped(line.ending == .endOfFile ? .incomplete : .noTime)
             }
-            (fields[0], text) = (stamp.time, stamp.message)
+            (fields[0], text, level) = (start.stamp.time, start.stamp.message, start.level)
+            if !start.source.isEmpty, let column = fields.column(named: ("source" as StaticString).bytes) {
+                fields[column] = start.source
+            }
         }
         message.read(text, isFailure: level == .error, into: fields)
         return .fields
@@ -76,6 +79,31 @@ struct LogLines: LineFormat {
             })
     }
 
+    /// The time of a line, and what may come before it.
+    private struct Start {
+        var level: LogLevel?
+        /// Programs that merge logs write `[source]` or `source |` before each line.
+        var source = UnsafeRawBufferPointer.empty
+        let stamp: LineStamp
+
+        init?(_ line: UnsafeRawBufferPointer, _ times: TimeReader, maxWords: Int = .max) {
+            var line = line
+            level = LogLevel(skippedIn: &line)
+            if let stamp = LineStamp(line, times, maxWords: maxWords) {
+                self.stamp = stamp
+                return
+            }
+            var text = LineScanner(line)
+            guard let word = text.parseWord() else { return nil }
+            text.skip(anyOf: " ")
+            guard word.starts(with: "[") && word.last == UInt8(ascii: "]") || text.skip("| ") else { return nil }
+            (source, line) = (word.stripped(of: "[]"), text.rest)
+            level = LogLevel(skippedIn: &line) ?? level
+            guard let stamp = LineStamp(line, times, maxWords: maxWords) else { return nil }
+            self.stamp = stamp
+        }
+    }
+
     /// What tells a line of a log from a row of a table.
     private struct Look {
         var words, separators: Int
@@ -85,10 +113,10 @@ struct LogLines: LineFormat {
         var isPairs = false
 
         init(_ line: UnsafeRawBufferPointer, _ times: TimeReader) {
-            var line = line
             (words, separators) = (line.wordCount, line.count { $0.isOne(of: ",;\t") })
-            _ = LogLevel(skippedIn: &line)
-            guard let stamp = LineStamp(line, times) else {
+            guard let stamp = Start(line, times)?.stamp else {
+                var line = line
+                _ = LogLevel(skippedIn: &line)
                 var text = LineScanner(line)
                 let first = text.parsePair()
                 text.skip(anyOf: " \t")

@@ -22,7 +22,7 @@ struct LogMessage {
 
     /// - Parameter messages: The first ones of a file.
     init(after messages: [[UInt8]]) {
-        let words = messages.map { $0.split(whereSeparator: \.isPadding) }
+        let words = messages.map { $0.split { $0.isOne(of: " \t;") } }
         let hasTopics = words.allSatisfy {
             $0.first?.contains(UInt8(ascii: "/")) == true && $0.first?.contains(0x3A) == false
         }
@@ -44,7 +44,7 @@ struct LogMessage {
         var before = UnsafeRawBufferPointer.empty
         defer { fields[columns.count] = (isFailure ? "failed" : "ok" as StaticString).bytes }
         while true {
-            text.skip(anyOf: " \t")
+            text.skip(anyOf: " \t;")
             if text.rest.isEmpty { return }
             if text.rest.starts(with: "{") {
                 _ = JSONObject.read(text.rest, into: fields)
@@ -59,9 +59,10 @@ struct LogMessage {
                 if !isLevel, let column = fields.column(named: key) { fields[column] = value }
                 continue
             }
-            var word = Self.bare(text.parse(upTo: " \t"))
+            let written = text.parse(upTo: " \t;")
+            var word = Self.bare(written)
             defer { before = word }
-            if position <= 4, let level = LogLevel(word) {
+            if position <= 4, let level = LogLevel(word, ignoringCase: written.last?.isOne(of: ":]>") == true) {
                 if level == .error { isFailure = true }
                 continue
             }
@@ -84,6 +85,14 @@ struct LogMessage {
         guard word.isAny(of: failures), !before.spells("0"), !before.spells("0%") else { return false }
         var rest = LineScanner(rest)
         return rest.parseWord().map { !$0[0].isDecimalDigit || $0.count { $0 == UInt8(ascii: ".") } > 1 } ?? true
+    }
+
+    /// - Parameter position: From 1.
+    /// - Returns: Empty if the message has fewer words.
+    static func word(_ position: Int, of message: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        var text = LineScanner(message)
+        for _ in 1..<position where text.parseWord() == nil { return .empty }
+        return text.parseWord().map(bare) ?? .empty
     }
 
     /// Without the signs around a word, and without the process id of `sshd[812]:`.
@@ -154,5 +163,5 @@ extension UnsafeRawBufferPointer {
 }
 
 extension StaticString {
-    fileprivate var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: utf8Start, count: utf8CodeUnitCount) }
+    var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: utf8Start, count: utf8CodeUnitCount) }
 }

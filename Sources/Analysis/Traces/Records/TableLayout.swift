@@ -135,6 +135,9 @@ struct TableLayout {
     private static func rows(of head: TraceHead, _ separator: CellSplitter.Separator, _ reader: TimeReader) -> [Row] {
         let (fields, splitter) = (RecordFields(), CellSplitter(separator: separator))
         var isInsideQuotes = false
+        // The names of nodes may begin like comments.
+        let plain = head.lines.indices.filter { head.lines[$0].first.map { $0 != UInt8(ascii: "#") } ?? false }
+        let hasComments = plain != [0]
         return head.lines.enumerated().compactMap { number, line in
             line.withUnsafeBytes { line -> Row? in
                 if isInsideQuotes {
@@ -143,7 +146,8 @@ struct TableLayout {
                 }
                 guard !TableFormat.isRule(line) else { return nil }
                 let isComment =
-                    TableFormat.isComment(line) && line.dropFirst().first.map(CellSplitter.Separator.byte) != separator
+                    hasComments && TableFormat.isComment(line)
+                    && line.dropFirst().first.map(CellSplitter.Separator.byte) != separator
                 fields.clear()
                 let text = isComment ? UnsafeRawBufferPointer(rebasing: line.dropFirst()) : line
                 let row = splitter.split(text, into: fields)
