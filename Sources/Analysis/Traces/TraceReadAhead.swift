@@ -2,8 +2,6 @@ import Platform
 import Synchronization
 
 /// Gives the items of a source, and meanwhile reads the next ones on a second thread.
-///
-/// A pipe is read row by row instead: its next row may come much later.
 package struct TraceReadAhead: ~Copyable {
     /// Names of the nodes in order of first appearance, at least of those in the items so far.
     package private(set) var nodes: [String] = []
@@ -33,7 +31,7 @@ package struct TraceReadAhead: ~Copyable {
         work.wait()
         (block, position) = (source.dequeue(), 0)
         nodes += block.newNodes
-        guard !block.isLast, block.share != nil else { return }
+        guard !block.isLast else { return }
         work.start { [source] in source.prepare() }
     }
 }
@@ -51,7 +49,7 @@ private struct Block {
 
     init() {}
     init(from reader: any ArrivalSource) {
-        let (known, capacity) = (reader.nodes.count, reader.share == nil ? 1 : Self.capacity)
+        let (known, capacity) = (reader.nodes.count, Self.capacity)
         items.reserveCapacity(capacity)
         do {
             while items.count < capacity, let item = try reader.next() { items.append(item) }

@@ -247,6 +247,9 @@ struct TimeColumn {
         if Set(wholes).count >= 20, wholes[wholes.count - 1] - wholes[0] > 200, Self.areClockDigits(cells),
             Set(wholes.map { $0 % 100 }).count >= 5
         {
+            doubts.append(
+                "the numbers in the column \(title) were read as times of day (hhmmss): if they are seconds, use --unit s"
+            )
             return .clockDigits
         }
         isUnitAssumed = true
