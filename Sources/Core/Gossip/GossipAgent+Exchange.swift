@@ -172,9 +172,13 @@ extension GossipAgent {
             ?? records[..<start].indices.first(where: isReachable)
     }
 
-    /// A silent node or a seed.
+    /// A silent node, a seed, or a former member.
     private mutating func lostPeer(at now: Instant) -> GossipEffects.Destination? {
         var seed = configuration.seeds.randomElement(using: &random).map(GossipEffects.Destination.address)
+        // However many they are, they leave half of the tries to the seeds.
+        if !formerMembers.isEmpty, seed == nil || Bool.random(using: &random) {
+            seed = formerMembers.randomElement(using: &random).map { .address($0.known.peer.address) }
+        }
         if case .address(let address) = seed, isHeard(at: address, at: now) { seed = nil }
         if seed != nil, nodeCount == 0 || Bool.random(using: &random) { return seed }
         for _ in 0..<16 where !records.isEmpty {

@@ -2,7 +2,7 @@ import PhiAccrual
 
 /// The last moments of an agent that leaves.
 struct Farewell: Sendable {
-    let end: Instant
+    let start: Instant
     var nextRound: Instant
     /// Numbers of the peers that answered with the goodbye of this agent.
     var confirmers: Set<Int> = []
@@ -23,7 +23,7 @@ extension GossipAgent {
     package mutating func leave(at now: Instant, into effects: inout GossipEffects) {
         guard farewell == nil else { return }
         counter = .goodbye(of: counter.generation)
-        farewell = Farewell(end: now + Self.maxFarewell, nextRound: now)
+        farewell = Farewell(start: now, nextRound: now)
         continueFarewell(at: now, into: &effects)
     }
 
@@ -61,6 +61,8 @@ extension GossipAgent {
         guard let state = farewell else { return }
         let staying = records.indices.count { isReachable($0) && isPresent($0, at: now) }
         let confirmed = state.confirmers.count { isReachable($0) }
-        if now >= state.end || confirmed >= min(configuration.fanout, staying) { farewell?.isOver = true }
+        if now >= state.start + Self.maxFarewell || confirmed >= min(configuration.fanout, staying) {
+            farewell?.isOver = true
+        }
     }
 }

@@ -55,19 +55,23 @@ extension GossipAgent {
     package func saved(at now: Instant) -> SavedMembers {
         var saved = SavedMembers()
         saved.ended = ended.entries
+        let timeLeaving = farewell.map { Tick($0.start).time(until: Tick(now)) } ?? -1
         for (number, record) in records.enumerated() where record.isKnown {
             guard let peer = directory[number] else { continue }
-            if record.isMember {
-                let changed = unixTime(at: now) - record.changed.time(until: Tick(now)) / 1_000_000_000
-                saved.members.append(.init(known: .init(peer: peer, counter: record.counter), changed: changed))
-            } else {
-                saved.ended.append(.init(key: peer.announcement.key, counter: record.counter))
-            }
+            let silence = record.changed.time(until: Tick(now))
+            if !record.isMember { saved.ended.append(.init(key: peer.announcement.key, counter: record.counter)) }
+            // If all agents stop at once, each gets the goodbyes of all others, and none would have an address.
+            guard record.isMember || silence <= timeLeaving else { continue }
+            let changed = unixTime(at: now) - silence / 1_000_000_000
+            saved.members.append(.init(known: .init(peer: peer, counter: record.counter), changed: changed))
+        }
+        if !reachability.wasAnswered {
+            saved.members += formerMembers.filter { knownNumber(of: $0.known.peer.announcement.key) == nil }
         }
         return saved
     }
 
-    /// Continues an earlier run. A member whose retention is over may be long gone, and is only an address to join through.
+    /// Continues an earlier run. A member that left, or whose retention is over, is only an address to join through.
     /// - Returns: The members that the detector may expect from its start.
     package mutating func restore(_ saved: SavedMembers, at now: Instant) -> [NodeIdentity] {
         for entry in saved.ended { ended.insert(entry.key, entry.counter) }
@@ -75,14 +79,15 @@ extension GossipAgent {
         for member in saved.members {
             let (peer, seconds) = (member.known.peer, unixTime(at: now).subtractingSaturated(member.changed))
             guard peer.announcement.key != key, knownNumber(of: peer.announcement.key) == nil,
-                !member.known.counter.isGoodbye, knownCount < configuration.maxNodes
+                knownCount < configuration.maxNodes
             else { continue }
-            if seconds < min(configuration.retention, Self.maxRetention) / 1_000_000_000 {
+            let isRetained = seconds < min(configuration.retention, Self.maxRetention) / 1_000_000_000
+            if isRetained, !member.known.counter.isGoodbye {
                 let number = add(member.known, isRestored: true, at: now)
                 backdate(number, silence: max(0, seconds) * 1_000_000_000, at: now)
                 restored.append(peer.announcement.identity)
             } else if peer.address != me.address {
-                configuration.seeds.append(peer.address)
+                formerMembers.append(member)
             }
         }
         return restored

@@ -21,7 +21,7 @@ extension GossipAgent {
             return refusals.count(.ownAddress)
         }
         guard !hasLeft else { return }
-        reachability.noteMessage(isAnswer: !message.wantsAnswer, at: now)
+        reachability.noteMessage(isAnswer: countsAsAnswer(message), at: now)
         for new in message.newPeers { learn(new, from: message.sender, at: now, into: &effects) }
         var answer = GossipMessage(sender: key)
         var room = max(
@@ -58,6 +58,19 @@ extension GossipAgent {
             }
         }
         send(answer, to: .node(sender), into: &effects)
+    }
+
+    /// Whether a message shows that others hear this agent, and reach it at the address that it advertises.
+    ///
+    /// Agents whose pushes take all their bytes answer rarely, so a push with a recent counter of this agent counts, too. One with the
+    /// name of its sender does not: it may have come to the address in a `--join`.
+    private func countsAsAnswer(_ message: GossipMessage) -> Bool {
+        guard message.wantsAnswer else { return true }
+        return !message.newPeers.contains { $0.peer.announcement.key == message.sender }
+            && message.entries.contains {
+                $0.key == key && $0.counter.generation == counter.generation
+                    && counter.version &- $0.counter.version <= 1
+            }
     }
 
     /// Learns the newer counters of a message, and adds those that are newer here to the answer.

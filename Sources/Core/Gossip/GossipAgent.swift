@@ -83,6 +83,8 @@ package struct GossipAgent: Sendable {
     var random: SplitMix64
     var roster = Roster()
     var unheard = UnheardMembers()
+    /// Members of the last run that are only addresses to join through: they left with this agent, or their retention is over.
+    var formerMembers: [SavedMembers.Member] = []
     var reachability: Reachability
     /// Nil until the agent leaves.
     var farewell: Farewell?

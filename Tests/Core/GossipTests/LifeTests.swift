@@ -10,10 +10,11 @@ import Testing
     /// `PHI_GOSSIP_LIVES` asks for more.
     private static let lives = ProcessInfo.processInfo.environment["PHI_GOSSIP_LIVES"].flatMap { UInt64($0) } ?? 20
 
-    private static func cluster(of size: Int, clockError: Int64 = 10_000_000, retention: Int64 = 86_400) throws
-        -> GossipCluster
-    {
+    private static func cluster(
+        of size: Int, clockError: Int64 = 10_000_000, retention: Int64 = 86_400, maxBytes: Int = 20_000
+    ) throws -> GossipCluster {
         var (configuration, network) = (GossipAgent.Configuration(), GossipNetwork())
+        configuration.maxBytes = maxBytes
         (configuration.retention, network.clockError) = (retention * second, clockError)
         let watching = Detector<AdaptiveModel>.Configuration(levels: Level.standard, model: .init())
         return try GossipCluster(of: size, configuration, detectors: 0, watching: watching, network: network, seed: 1)
@@ -46,6 +47,36 @@ import Testing
         for number in 1..<100 { cluster.leave(number) }
         cluster.run(until: cluster.now + 2 * Self.second)
         #expect(cluster.agents[0].nodeCount == 0)
+    }
+
+    @Test(arguments: [0, 1_000_000, second])
+    func `finds together after all have stopped, also if each first runs alone`(gap: Int64) throws {
+        var cluster = try Self.cluster(of: 4)
+        func run(_ numbers: Range<Int>, seeds: [Int]) {
+            var start = GossipCluster.Start(seeds: seeds)
+            start.keepsState = true
+            for number in numbers { cluster.start(number, start) }
+            cluster.run(until: cluster.now + 20 * Self.second)
+            #expect(numbers.count == 1 || cluster.agents.allSatisfy { $0.nodeCount == 3 })
+            for number in numbers {
+                cluster.leave(number)
+                cluster.run(until: cluster.now + gap)
+            }
+            cluster.run(until: cluster.now + 3 * Self.second)
+        }
+        run(0..<4, seeds: [0])
+        for number in 0..<4 { run(number..<number + 1, seeds: []) }
+        run(0..<4, seeds: [])
+    }
+
+    @Test(arguments: [10, 17, 30]) func `has no isolated agent if pushes leave no bytes for answers`(size: Int) throws {
+        var cluster = try Self.cluster(of: size, maxBytes: 1000)
+        cluster.start(0..<size)
+        let isolated = (1...60).filter { seconds in
+            cluster.run(until: Int64(seconds) * Self.second)
+            return cluster.agents.contains { $0.isolation(at: Instant(nanoseconds: cluster.now)) != nil }
+        }
+        #expect(isolated == [])
     }
 
     /// Whole counters take 24 messages and 3,060 bytes a second.

@@ -79,6 +79,7 @@ import Testing
         #expect(agent.isolation(at: Self.at(9)) == nil && agent.isolation(at: Self.at(10)) == .noMessages)
         var message = try Self.news(of: `An agent that gossips`.peer("b"), version: 5)
         message.wantsAnswer = true
+        message.entries = [.init(key: agent.me.announcement.key, counter: agent.counter)]
         agent.receive(message, at: Self.at(11), into: &effects)
         #expect(agent.isolation(at: Self.at(11)) == .noAnswers)
         message.wantsAnswer = false
