@@ -5,7 +5,7 @@ extension ProbeTarget {
     /// - Throws: `InvalidTarget`, or `InvalidName` if the group is no valid name.
     package init(url: String, group: String) throws {
         guard let colon = url.firstRange(of: "://") else { throw InvalidTarget(url: url, reason: "it has no scheme") }
-        let scheme = url[..<colon.lowerBound]
+        let scheme = url[..<colon.lowerBound].lowercased()[...]
         let standardPorts: [Substring: UInt16?] = ["http": 80, "https": 443, "tcp": nil, "grpc": nil]
         guard let standardPort = standardPorts[scheme] else {
             throw InvalidTarget(url: url, reason: "the scheme is not http, https, tcp, or grpc")
@@ -29,6 +29,9 @@ extension ProbeTarget {
             throw InvalidTarget(url: url, reason: "it has no port from 1 to 65535")
         }
         guard !host.isEmpty else { throw InvalidTarget(url: url, reason: "it has no host") }
+        guard host.mayBeHost else {
+            throw InvalidTarget(url: url, reason: "its host is no name or address")
+        }
         guard login == nil || scheme.hasPrefix("http") else {
             throw InvalidTarget(url: url, reason: "\(scheme) has no user or password")
         }
@@ -78,6 +81,18 @@ extension Probe.Check {
 }
 
 extension HTTPCheck {
+    /// The headers as libcurl takes them. As in kubelet, an empty value removes `Accept` or `User-Agent`, and leaves `Host` as it is.
+    package var headerLines: [String] {
+        headers.compactMap { header in
+            guard header.value.isEmpty else { return "\(header.name): \(header.value)" }
+            switch header.name.lowercased() {
+            case "host": return nil
+            case "accept", "user-agent": return "\(header.name):"
+            default: return "\(header.name);"
+            }
+        }
+    }
+
     /// Without the credentials. As in kubelet, the path is percent-encoded where it is not yet.
     package func url(at host: String) -> String {
         let encoded = path.utf8.map { byte in
@@ -93,6 +108,11 @@ extension HTTPCheck {
 extension String {
     /// A host as URLs write it: an IPv6 address is in brackets.
     package var inURL: String { contains(":") ? "[\(self)]" : self }
+
+    /// False for what people write by mistake where a name or an address belongs: a URL, a login, or a host with its port.
+    package var mayBeHost: Bool {
+        !isEmpty && !contains { "@/#?".contains($0) || $0.isWhitespace } && count { $0 == ":" } != 1
+    }
 
     /// A URL, however malformed, with `***` for all that may be a user and password, and for its query.
     package var hidingPassword: String {

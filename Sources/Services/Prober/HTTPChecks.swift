@@ -70,8 +70,8 @@ final class HTTPChecks {
 
     /// - Returns: How the probe ended, if it did at once.
     func begin(_ check: HTTPCheck, for request: ProbeRequest) -> ProbeOutcome? {
-        let headers = check.headers.map { $0.value.isEmpty ? "\($0.name);" : "\($0.name): \($0.value)" }
-        return begin(request, url: check.url(at: request.host), headers: headers, verifies: check.verifies) { easy, _ in
+        begin(request, url: check.url(at: request.host), headers: check.headerLines, verifies: check.verifies) {
+            easy, _ in
             guard let credentials = check.credentials else { return }
             phi_curl_set_pointer(easy, CURLOPT_USERNAME, credentials.user)
             phi_curl_set_pointer(easy, CURLOPT_PASSWORD, credentials.password)

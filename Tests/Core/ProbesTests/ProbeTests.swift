@@ -79,11 +79,13 @@ struct `A URL` {
         #expect(check.isSecure && check.port == 443 && check.path == "/x?y=1" && !check.verifies)
         #expect(try target("tcp://[::1]:6379").probe.check == .tcp(TCPCheck(port: 6379)))
         #expect(try target("tcp://[::1]:6379").host == "::1")
+        #expect(try target("HTTPS://h") == target("https://h"))
         #expect(try target("http://h").probe.check.port == 80)
     }
 
     @Test(arguments: [
         "", "host:80", "ftp://h:1", "tcp://h", "tcp://h:0", "http://h:65536", "http://:80", "tcp://h:1/x", "grpc://h",
+        "http://h:80:90/", "http://a b/", "http://h#x",
     ])
     func `is refused if it names no target`(url: String) {
         #expect(throws: InvalidTarget.self) { try target(url) }
@@ -98,6 +100,13 @@ struct `A URL` {
         var check = HTTPCheck(port: 80)
         check.path = "a b/é%20\n?x=1 2"
         #expect(check.url(at: "::1") == "http://[::1]:80/a%20b/%C3%A9%20%0A?x=1%202")
+    }
+
+    @Test func `loses a standard header that is given no value`() {
+        var check = HTTPCheck(port: 80)
+        check.headers =
+            ["Accept", "user-agent", "Host", "X"].map { .init(name: $0, value: "") } + [.init(name: "Y", value: "1")]
+        #expect(check.headerLines == ["Accept:", "user-agent:", "X;", "Y: 1"])
     }
 
     @Test func `may have a password, which nothing shows`() throws {

@@ -15,6 +15,14 @@ struct `The options of a prober` {
             ])
     }
 
+    @Test(arguments: [
+        ["--manifest", "https://u:secret@h/pod.yaml"], ["--manifest", "f", "--host", "10.0.0.5:8080"],
+        ["--manifest", "f", "--host", "u:secret@h"],
+    ]) func `refuse what is no file or no host, without a password`(arguments: [String]) throws {
+        let error = try #require(throws: (any Error).self) { try ProbeCommand.parse(arguments) }
+        #expect(!ProbeCommand.message(for: error).contains("secret"))
+    }
+
     @Test func `take several endpoints with commas`() throws {
         let command = try ProbeCommand.parse(["tcp://h:1", "--to", "ipc://a,b, ipc://c", "--to", "ipc://d"])
         #expect(command.to.map(\.address) == ["ipc://a,b", "ipc://c", "ipc://d"])

@@ -75,6 +75,32 @@ struct `A manifest` {
         #expect(try read(list, host: "h").plan.targets.map(\.host) == ["h", "h", "h"])
     }
 
+    @Test(arguments: [
+        "{exec: {command: [check]}}", "{httpGet: {host: 127.0.0.1, port: 1}}",
+        "{tcpSocket: {host: localhost, port: 1}}",
+    ]) func `of listed pods does not ask this machine in their place`(local: String) throws {
+        let spec = "{containers: [{name: c, \(Self.live), readinessProbe: \(local)}]}"
+        let list = "items: [{metadata: {name: p}, spec: \(spec), status: {podIP: 10.0.0.1}}]"
+        #expect(try read(list).plan.targets.map(\.identity.name) == ["c"])
+        #expect(try read(list).warnings.first?.contains("only on the machine of the pod") == true)
+        #expect(try read(list, host: "10.0.0.1").plan.targets.count == 2)
+        let error = #expect(throws: InvalidConfiguration.self) {
+            try read("items: [{spec: \(spec), status: {phase: Pending}}]")
+        }
+        #expect(error?.problems.last?.sentence == "skipped pod: the pod has no address yet")
+    }
+
+    @Test func `may be a stream of JSON objects`() throws {
+        let objects = ["a", "b"].map { "{\n\"metadata\": {\"name\": \"\($0)\"}, \"spec\": \(Self.spec)\n}\r\n" }
+        #expect(try read(objects.joined()).plan.targets.map(\.identity.group) == ["a", "b"])
+    }
+
+    @Test func `may wait for a start as long as Kubernetes allows`() throws {
+        let startup = "{tcpSocket: {port: 1}, failureThreshold: 2147483647, initialDelaySeconds: 2147483647}"
+        let file = try read(Self.pod("\(Self.live), startupProbe: \(startup)"))
+        #expect(file.plan.targets.first?.startup?.failureThreshold == 2_147_483_647 && file.warnings.isEmpty)
+    }
+
     @Test func `gives each target its own name, and says so`() throws {
         let file = try read(
             ["a", "b", "b"].map { Self.pod(Self.live, name: $0) }.joined(separator: "---\n"), group: "g")

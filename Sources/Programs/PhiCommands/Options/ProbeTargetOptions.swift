@@ -36,8 +36,11 @@ struct ProbeTargetOptions: ParsableArguments {
             throw ValidationError("name what to probe: either URLs, or --file, or --manifest")
         }
         guard manifest != nil || host == nil else { throw ValidationError("--host needs --manifest") }
-        if let host, host.isEmpty || host.contains(where: { $0 == "@" || $0 == "/" }) {
+        if let host, !host.mayBeHost {
             throw ValidationError("--host must be a name or an address, found \"\(host.hidingPassword)\"")
+        }
+        if let url = file ?? manifest, url.hasPrefix("http://") || url.hasPrefix("https://") {
+            throw ValidationError("\"\(url.hidingPassword)\" is a URL, not a file: download it first")
         }
         guard file == nil || group == nil else {
             throw ValidationError("--group cannot be combined with --file: write the group into the file")

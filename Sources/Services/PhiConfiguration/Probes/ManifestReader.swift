@@ -17,12 +17,13 @@ struct ManifestReader {
         let namespace: String
         /// Of a pod in a list. A single pod often stands for its successors, or is reached through a forwarded port.
         let address: String?
+        let isListed: Bool
 
         init(_ value: RawValue, isListed: Bool) {
             func text(_ key: String) -> String? {
                 value["metadata"]?[key]?.string.map { TargetNames.fitting($0.escapingControls) }
             }
-            self.value = value
+            (self.value, self.isListed) = (value, isListed)
             (name, namespace) = (text("name") ?? text("generateName") ?? "pod", text("namespace") ?? "default")
             address = isListed ? value["status"]?["podIP"]?.string : nil
         }
@@ -45,6 +46,8 @@ struct ManifestReader {
                 skip(workload.name, at: workload.value.location, "the pod has ended")
             } else if needsAddress, workload.address == nil {
                 skip(workload.name, at: workload.value.location, "unlike the pods of the list, it has no address")
+            } else if host == nil, workload.isListed, phase == "Pending", workload.address == nil {
+                skip(workload.name, at: workload.value.location, "the pod has no address yet")
             } else {
                 for (container, isProbed) in containers { read(container, isProbed: isProbed, of: workload) }
             }
@@ -77,9 +80,9 @@ struct ManifestReader {
         guard !kinds.isEmpty else {
             return skip(title, at: container.location, "it has only a startupProbe, which ends at its first success")
         }
-        let startup = probe("startupProbe", of: container, title)
+        let startup = probe("startupProbe", of: container, title, in: workload)
         for kind in kinds {
-            guard let probe = probe(kind, of: container, title) else { continue }
+            guard let probe = probe(kind, of: container, title, in: workload) else { continue }
             let (group, suffix) = (group ?? workload.name, kind == kinds[0] ? "" : ".ready")
             let qualifier = self.group == nil ? workload.namespace : workload.name
             let claimed = names.claim([name, "\(qualifier).\(name)"], suffix: suffix, in: group)
@@ -99,14 +102,21 @@ struct ManifestReader {
         }
     }
 
-    private mutating func probe(_ kind: String, of container: RawValue, _ title: String) -> Probe? {
+    private mutating func probe(_ kind: String, of container: RawValue, _ title: String, in workload: Workload)
+        -> Probe?
+    {
         var reader = ProbeReader()
         let (probe, subject) = (reader.probe(kind, of: container), "the \(kind) of \(title)")
         for key in reader.unknownKeys { warn(at: key.location, "ignored in \(title): \(key.sentence)") }
         if let problem = reader.problems.first { skip(subject, at: problem.location, problem.sentence) }
         guard var probe, reader.problems.isEmpty else { return nil }
-        guard case .exec(let command) = probe.check else { return probe }
         let location = container[kind]?.location ?? container.location
+        // It would answer for this machine, and whoever can create a pod would choose what runs here.
+        if host == nil, let address = workload.address, !Self.isLoopback(address), Self.isLocal(probe.check) {
+            skip(subject, at: location, "it works only on the machine of the pod; there, add --host")
+            return nil
+        }
+        guard case .exec(let command) = probe.check else { return probe }
         guard let call = ContainerVariables(container).call(command, budget: &expansionBudget) else {
             skip(subject, at: location, "its command is too long with its variables replaced")
             return nil
@@ -117,6 +127,20 @@ struct ManifestReader {
         }
         probe.check = .exec(call.command)
         return probe
+    }
+
+    /// Whether a check asks the machine on which it runs.
+    private static func isLocal(_ check: Probe.Check) -> Bool {
+        switch check {
+        case .exec: true
+        case .http(let check): check.host.map(isLoopback) ?? false
+        case .tcp(let check): check.host.map(isLoopback) ?? false
+        case .grpc: false
+        }
+    }
+
+    private static func isLoopback(_ host: String) -> Bool {
+        host.hasPrefix("127.") || ["localhost", "::1", "0.0.0.0", "::"].contains(host.lowercased())
     }
 
     private mutating func skip(_ subject: String, at location: SourceLocation, _ reason: String) {

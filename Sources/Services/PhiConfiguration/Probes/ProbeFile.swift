@@ -64,10 +64,23 @@ package struct ProbeFile: Sendable {
         }
     }
 
+    /// Makes a document of each object in a stream of JSON, as `jq '.items[]'` writes it and `kubectl` reads it. Lines keep their numbers.
+    private static func separatingObjects(in text: String) -> String {
+        let (open, close) = (UInt8(ascii: "{"), UInt8(ascii: "}"))
+        guard text.utf8.first == open else { return text }
+        var (bytes, lastVisible) = ([UInt8](), open)
+        for byte in text.utf8 {
+            if byte == open, lastVisible == close, bytes.last == UInt8(ascii: "\n") { bytes += "--- ".utf8 }
+            bytes.append(byte)
+            if byte > UInt8(ascii: " ") { lastVisible = byte }
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
     private static func documents(
         in contents: [UInt8], as dialect: YAMLReader.Dialect, named name: String
     ) throws(InvalidConfiguration) -> [RawValue] {
-        let text = String(fileBytes: contents)
+        let text = separatingObjects(in: String(fileBytes: contents))
         do throws(UnreadableYAML) {
             return try YAMLReader.documents(in: text, as: dialect) { .line($0, of: name) }.filter { !$0.isNothing }
         } catch {

@@ -89,17 +89,16 @@ struct ProbeReader {
             }
         guard let check else { return nil }
         var probe = Probe(check)
-        let day = 86_400.0
         // As in Kubernetes, 0 stands for the default. Decimals are ours.
-        func seconds(_ key: String, _ reader: inout Self) -> Duration? {
-            reader.number(value[key], key, in: 0...day).flatMap {
+        func seconds(_ key: String, _ reader: inout Self, upTo limit: Double = 86_400) -> Duration? {
+            reader.number(value[key], key, in: 0...limit).flatMap {
                 $0 > 0 ? .nanoseconds(Int64(saturating: $0 * 1e9)) : nil
             }
         }
-        probe.initialDelay = seconds("initialDelaySeconds", &self) ?? .zero
+        probe.initialDelay = seconds("initialDelaySeconds", &self, upTo: Double(Int32.max)) ?? .zero
         probe.period = max(.milliseconds(10), seconds("periodSeconds", &self) ?? probe.period)
         probe.timeout = max(.milliseconds(1), seconds("timeoutSeconds", &self) ?? probe.timeout)
-        if let count = number(value["failureThreshold"], "failureThreshold", in: 0...1_000_000), count > 0 {
+        if let count = number(value["failureThreshold"], "failureThreshold", in: 0...Int(Int32.max)), count > 0 {
             probe.failureThreshold = count
         }
         if let count = number(value["successThreshold"], "successThreshold", in: 0...1_000_000), count > 0 {
@@ -175,7 +174,7 @@ struct ProbeReader {
     /// A name or an address; nil also for an empty text.
     mutating func host(_ value: RawValue?, _ what: String) -> String? {
         guard let value, let host = text(value, what), !host.isEmpty else { return nil }
-        guard host.contains(where: { $0 == "@" || $0 == "/" }) else { return host }
+        if host.mayBeHost { return host }
         report(
             value.location, "\(what) must be a name or an address, found \"\(host.hidingPassword.escapingControls)\"")
         return nil
