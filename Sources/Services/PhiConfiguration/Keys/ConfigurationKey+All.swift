@@ -50,8 +50,8 @@ extension ConfigurationKey {
                     example: "none")
             ],
             meaning: """
-                File with targets that the detector probes by HTTP, TCP, or a program, because they send no heartbeats, or \
-                `none`. [Probes](probes.md) describes the file.
+                File with targets that the detector probes by HTTP, gRPC, TCP, or a program, because they send no \
+                heartbeats, or `none`. [Probes](probes.md) describes the file.
                 """),
         .init(
             "shard",
