@@ -57,7 +57,7 @@ import Traces
         }
     }
 
-    @Test(arguments: [0, 5, 8192, 20_000]) func `gives the same report without its steps`(rows: Int) throws {
+    @Test(arguments: [1, 5, 8192, 20_000]) func `gives the same report without its steps`(rows: Int) throws {
         var random = SplitMix64(seed: 1)
         let lines = (0..<rows).map {
             "n\($0 % 4),\($0 / 4),,\($0 * 250_000_000 + .random(in: 0..<200_000_000, using: &random))\n"

@@ -15,7 +15,8 @@ extension SystemTests {
                 ]
                 let fit = try bed.phi(arguments + ["depot.json"])
                 #expect(try await fit.exit() == 0, "\(fit.errors)")
-                #expect(fit.output.first?.contains("WITHOUT PROFILE") ?? false && fit.errors == [])
+                #expect(fit.output.first == "Read a.csv: Phi's CSV; rows: 2000 used")
+                #expect(fit.output.contains { $0.contains("WITHOUT PROFILE") } && fit.errors == [])
                 let profile = try JSONDecoder().decode(Profile.self, from: Data(bed.contents("depot.json").utf8))
                 #expect(profile.name == "depot" && profile.kind == "wifi")
                 #expect(profile.provenance.map(\.trace) == ["a.csv", "b.csv"])

@@ -75,7 +75,7 @@ extension SystemTests {
             Misuse("compare good.csv --cold-start --synthetic", says: "--synthetic"),
             Misuse("compare good.csv --check-budgets --hold-out", says: "--hold-out"),
             Misuse("compare good.csv --cold-start --html p.html", says: "--html", "--cold-start"),
-            Misuse("replay good.csv --unit minutes", says: "minutes", "'ms'"),
+            Misuse("replay good.csv --unit minutes", says: "minutes", "--unit"),
             Misuse("replay good.csv --timezone Mars/Olympus", says: "--timezone", "Mars/Olympus"),
             Misuse("plan --node-column host", says: "--node-column", "needs a trace"),
             Misuse("demo --every soon", says: "soon", "250ms"),

@@ -71,7 +71,8 @@ extension SystemTests {
                     try await none.exit() == 64 && none.errors.contains { $0.contains("--nodes must be at least 1") })
                 try bed.write("node,seq,sent_ns,arrival_ns\n", to: "empty.csv")
                 let empty = try bed.phi("plan", "empty.csv")
-                #expect(try await empty.exit() == 2 && empty.errors.contains { $0.contains("empty.csv: cannot plan") })
+                #expect(
+                    try await empty.exit() == 2 && empty.errors.contains { $0.contains("the file has no heartbeats") })
                 let strict = try bed.phi(
                     ["plan", "--profile", "cellular", "--every", "1s", "--nodes", "10", "--policy"]
                         + ["mistakes=1/100000hb,initially=stated,within=1.2x"] + Self.quick)

@@ -168,8 +168,10 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let watch = try await bed.watch(detector)
+                // A detector that gets the first lines at once learns no interval from them, and would wait for minutes.
                 let lines = try beat(
-                    bed, "while [ ! -e done ]; do echo one; sleep 0.2; done", ["--to", detector.heartbeats])
+                    bed, "while [ ! -e done ]; do echo one; sleep 0.2; done",
+                    ["--to", detector.heartbeats, "--every", "200ms"])
                 try await watch.transition(of: "one", to: .trusted)
                 try bed.write("", to: "done")
                 #expect(try await lines.exit() == 0)
