@@ -41,6 +41,7 @@ import Testing
                 phi: nil, silence: 0, expected: nil, timeout: nil, missing: 0, senderLate: nil, ownLate: 0, samples: 0))
         var change = TransitionMessage(transition, level: "suspect", at: place)
         change.scope = .local
+        change.failure = "status 503"
         let message = EventMessage.transition(change)
         #expect(try names(in: ["Fields of all events", "Fields of transitions"]) == keys(of: message))
         let notice = EventMessage(IncidentChange(.opened, Incident())) { _ in place }

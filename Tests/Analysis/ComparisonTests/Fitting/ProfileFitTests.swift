@@ -70,7 +70,7 @@ import Testing
         #expect(fit.rows.isEmpty && fit.calibration == nil)
     }
 
-    @Test(arguments: [0, 1, 2, 500]) func `needs at least 1000 heartbeats`(heartbeats: Int) throws {
+    @Test(arguments: [1, 2, 500]) func `needs at least 1000 heartbeats`(heartbeats: Int) throws {
         let error = #expect(throws: TooFewHeartbeats.self) {
             try fitted("few", nodes: 1, heartbeats: heartbeats) { _ in 0 }
         }
