@@ -87,8 +87,10 @@ extension SystemTests {
                 func gathered() throws -> [EventMessage] {
                     try bed.lines("events").flatMap { try WireJSON.decode([EventMessage].self, from: $0.utf8) }
                 }
-                try await eventually("all events came") { try gathered().count == 300 }
-                #expect(bed.lines("counts").compactMap { Int($0) }.reduce(0, +) == 300)
+                try await eventually("all events came") {
+                    bed.lines("counts").compactMap { Int($0) }.reduce(0, +) == 300
+                }
+                #expect(try gathered().count == 300)
                 #expect(bed.lines("counts").count < 20)
             }
         }
@@ -178,8 +180,9 @@ extension TestBed {
             ]
                 + more)
     }
+    /// Without a line that is still being written.
     fileprivate func lines(_ file: String) -> [String] {
-        ((try? contents(file)) ?? "").split(separator: "\n").map(String.init)
+        ((try? contents(file)) ?? "").components(separatedBy: "\n").dropLast().filter { !$0.isEmpty }
     }
     fileprivate func ids(_ file: String) -> [String] {
         lines(file).map { String($0.split(separator: " ").first ?? "") }

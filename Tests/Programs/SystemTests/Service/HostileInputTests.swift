@@ -27,7 +27,9 @@ extension SystemTests {
                         "\(reason)")
                 }
                 for (fate, count) in expected.heartbeats {
-                    #expect(status.service.heartbeats[fate] == count, "\(fate)")
+                    let counted = try #require(status.service.heartbeats[fate], "\(fate)")
+                    // The good node repeats a heartbeat when the detector subscribes, which may have received it.
+                    #expect(fate == "duplicate" ? counted >= count : counted == count, "\(fate)")
                 }
                 let states = status.nodes.map { "\($0.node ?? $0.key) \($0.levels["suspect"]?.state ?? "-")" }
                 #expect(states.sorted() == ["absurd left", "good trusted", "last left"])
