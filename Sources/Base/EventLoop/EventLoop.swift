@@ -45,16 +45,15 @@ package struct EventLoop: ~Copyable {
 
     /// Waits until a slot is readable, the thread should stop, or `instant` is reached; nil sets no end.
     ///
+    /// - Parameter rest: Until then, the sockets that were just emptied do not end the wait. Everything else does.
     /// - Throws: `poll`, which `isTerminated` if the context of one of the sockets was shut down.
-    package mutating func wait(until instant: Instant?) throws(ZeroMQError) {
-        guard let timerSlot else {
-            try poller.wait(timeoutMilliseconds: instant.map(Self.milliseconds(until:)))
-            return
+    package mutating func wait(until instant: Instant?, restingUntil rest: Instant? = nil) throws(ZeroMQError) {
+        if let timerSlot {
+            // Only now, and not when it fired: callers read the clock first when a wait ends.
+            if poller.isReadable(timerSlot) { timer?.clear() }
+            timer?.arm(at: instant)
         }
-        // Only now, and not when it fired: callers read the clock first when a wait ends.
-        if poller.isReadable(timerSlot) { timer?.clear() }
-        timer?.arm(at: instant)
-        try poller.wait(timeoutMilliseconds: nil)
+        try poller.wait(until: timerSlot == nil ? instant : nil, restingUntil: rest)
     }
 
     /// Finds out what is ready, without waiting.
@@ -65,10 +64,4 @@ package struct EventLoop: ~Copyable {
 
     /// Whether the last wait found something in a slot.
     package func isReadable(_ slot: Int) -> Bool { poller.isReadable(slot) }
-
-    /// Rounded up: a wait that ends too early would be repeated until the instant is reached.
-    private static func milliseconds(until instant: Instant) -> Int {
-        let left = (instant - MonotonicClock.now).nanoseconds
-        return left > 0 ? Int(left / 1_000_000) + 1 : 0
-    }
 }

@@ -44,7 +44,9 @@ package enum TrialHandshake: Hashable, Sendable {
         poller.add(socket)
         let end = MonotonicClock.now + time
         /// The connection, and bytes of it. No bytes mean that it opened or closed.
-        func receive() throws -> [[UInt8]]? { try poller.wait(until: end) ? socket.receiveMultipart() : nil }
+        func receive() throws -> [[UInt8]]? {
+            try MonotonicClock.now < end && poller.wait(until: end) > 0 ? socket.receiveMultipart() : nil
+        }
 
         guard let connection = try receive()?.first else { return nil }
         // The signature and the major version make the peer send its whole greeting.
@@ -79,16 +81,7 @@ extension Monitor {
     package borrowing func next(within time: Duration) throws(ZeroMQError) -> Events? {
         var poller = Poller()
         poller.add(self)
-        _ = try poller.wait(until: MonotonicClock.now + time)
+        try poller.wait(until: MonotonicClock.now + time)
         return try next()?.event
-    }
-}
-
-extension Poller {
-    /// Returns whether something can be read before `end`.
-    fileprivate mutating func wait(until end: Instant) throws(ZeroMQError) -> Bool {
-        let left = (end - MonotonicClock.now).nanoseconds / 1_000_000
-        guard left > 0 else { return false }
-        return try wait(timeoutMilliseconds: Int(left)) > 0
     }
 }

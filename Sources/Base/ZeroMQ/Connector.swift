@@ -67,6 +67,8 @@ package final class Connector {
 
     /// What a poller waits for; nil without a monitor.
     package var reader: SocketHandle? { monitor?.monitor.reader.handle }
+    /// After a wait of its poller: whether `advance` has nothing to do.
+    package var isQuiet: Bool { (reader?.isQuiet ?? true) && (wakeUp.map { $0 > .now } ?? true) }
     package var hasNames: Bool { links.contains { $0.name != nil } }
 
     /// Number of endpoints with a connection. It needs a monitor.

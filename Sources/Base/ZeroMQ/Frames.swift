@@ -82,10 +82,11 @@ extension Socket {
         let storage = message.storage
         let result = uninterrupted { zmq_msg_recv(storage, handle.pointer, ZMQ_DONTWAIT) }
         switch result {
-        case 0...: return true
-        case -EAGAIN: return false
+        case 0...: handle.hasDelivered = true
+        case -EAGAIN: handle.isQuiet = true
         default: throw ZeroMQError(code: -result, operation: .receive)
         }
+        return result >= 0
     }
 
     /// Receives all frames of the next message without waiting.

@@ -64,9 +64,6 @@ extension Socket.Option {
     /// 1: queue messages only for peers whose connection is complete.
     package static let immediate = Self("ZMQ_IMMEDIATE", ZMQ_IMMEDIATE, takes: "0 or 1")
 
-    /// What the socket can do now without waiting. It can only be read.
-    static let events = Self("ZMQ_EVENTS", ZMQ_EVENTS, takes: "none")
-
     // Connections.
 
     /// 1: the next bind or connect uses IPv6.

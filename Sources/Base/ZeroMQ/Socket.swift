@@ -91,7 +91,10 @@ package struct Socket: ~Copyable {
     }
 
     /// Whether a message waits to be received.
-    var hasInput: Bool { get throws(ZeroMQError) { try value(of: .events) & ZMQ_POLLIN != 0 } }
+    var hasInput: Bool { get throws(ZeroMQError) { try handle.hasInput() } }
+
+    /// After a wait of its poller: whether that wait found nothing, so that receiving is not worth its system calls.
+    package var isQuiet: Bool { handle.isQuiet }
 
     /// It is no error if libzmq has given the endpoint up already.
     borrowing func disconnect(from endpoint: Endpoint) {

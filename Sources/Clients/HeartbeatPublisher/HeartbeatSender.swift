@@ -57,10 +57,12 @@ package struct HeartbeatSender: ~Copyable {
     }
 
     /// Reads the subscriptions, and looks after the connections.
-    package mutating func update(at now: Int64) throws(ZeroMQError) {
+    ///
+    /// - Parameter isAfterWait: Whether a loop has just waited for this sender. What it found quiet is not asked again.
+    package mutating func update(at now: Int64, isAfterWait: Bool = false) throws(ZeroMQError) {
         nextPoll = now.addingSaturated(Self.subscriptionPollInterval)
-        let (added, removed) = try subscriptions.update(from: socket)
-        try connector.advance(socket)
+        let (added, removed) = isAfterWait && socket.isQuiet ? (0, 0) : try subscriptions.update(from: socket)
+        if !isAfterWait || !connector.isQuiet { try connector.advance(socket) }
         if added > 0 {
             newSubscribersUntil = now.addingSaturated(10_000_000_000)
             repetitions.request()

@@ -186,7 +186,8 @@ package struct LinePattern {
 
     func name(in line: String) -> String? {
         guard let expression else {
-            return line.lastIndex { !$0.isWhitespace }.map { String(line[...$0].drop(while: \.isWhitespace)) }
+            let name = line.trimmedSetting
+            return name.isEmpty ? nil : name
         }
         guard let match = try? expression.firstMatch(in: line) else { return nil }
         let part = match.output.count > 1 ? match.output[1].substring : match.output[0].substring

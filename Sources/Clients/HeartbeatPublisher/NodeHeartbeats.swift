@@ -43,7 +43,7 @@ package struct NodeHeartbeats: ~Copyable {
 
     /// Looks after the connections, and repeats the current heartbeats for a detector that has subscribed, as `HeartbeatLoop` does.
     package mutating func advance(to now: Instant) throws(ZeroMQError) {
-        try sender.update(at: now.nanoseconds)
+        try sender.update(at: now.nanoseconds, isAfterWait: true)
         if unrepeated.isEmpty, sender.repetitions.admit(at: now) { unrepeated = nodes.indices }
         guard !unrepeated.isEmpty, now >= nextBatch else { return }
         for case let node? in nodes[unrepeated.prefix(Self.batch.size)] where node.isCurrent(at: now.nanoseconds) {

@@ -22,6 +22,7 @@ struct ProberRun: ~Copyable {
     /// From the numbers of `fleet` to those of `nodes`.
     private var senders: [Int: Int] = [:]
     private var loop: EventLoop
+    private let slots: (files: Int, commands: Int)
     private let files: ReadinessSet
     private let http: HTTPChecks
     private var tcp: TCPChecks
@@ -53,8 +54,7 @@ struct ProberRun: ~Copyable {
         self.nodes = nodes
         (self.fleet, self.progress, self.logger, self.files) = (fleet, progress, logger, files)
         (http, tcp) = (HTTPChecks(watching: files), TCPChecks(watching: files))
-        loop.add(fileDescriptor: files.fileDescriptor)
-        loop.add(commands)
+        slots = (loop.add(fileDescriptor: files.fileDescriptor), loop.add(commands))
         self.nodes.add(to: &loop)
     }
 
@@ -103,7 +103,7 @@ struct ProberRun: ~Copyable {
         let now = Self.now
         if let wakeUp = http.wakeUp, wakeUp <= now { http.proceed() }
         while let (ticket, outcome) = http.nextOutcome() { fleet.finish(ticket, outcome, at: now) }
-        for result in commands.drain() {
+        for result in loop.isReadable(slots.commands) ? commands.drain() : [] {
             running.remove(result.request.node)
             fleet.finish(result.request.ticket, result.outcome, at: now)
         }

@@ -8,6 +8,7 @@
 #endif
 
 #if defined(__linux__)
+#include <poll.h>
 #include <spawn.h>
 #include <stdint.h>
 #include <sys/prctl.h>
@@ -24,6 +25,11 @@ static inline void phi_set_time_slice(int32_t niceness, uint64_t nanoseconds) {
         uint64_t runtime, deadline, period;
     } attributes = {.size = sizeof attributes, .flags = 0x08 /* SCHED_FLAG_KEEP_POLICY */, .niceness = niceness, .runtime = nanoseconds};
     syscall(SYS_sched_setattr, 0, &attributes, 0);
+}
+
+// ppoll(2), which Swift does not see.
+static inline int phi_poll_exactly(struct pollfd *files, unsigned long count, struct timespec timeout) {
+    return (int)syscall(SYS_ppoll, files, count, &timeout, NULL, 0UL);
 }
 
 // Swift cannot call prctl(2), which has a variable number of arguments.
