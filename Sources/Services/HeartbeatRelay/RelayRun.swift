@@ -8,7 +8,7 @@ import ZeroMQ
 
 /// The thread of a relay: it owns all sockets.
 ///
-/// One turn: wait, forward everything that has arrived, sleep while more heartbeats gather. libzmq writes to a
+/// One turn: wait, forward everything that has arrived, rest while more heartbeats gather. libzmq writes to a
 /// connection whatever is pending for it, so heartbeats that are forwarded together are sent together.
 struct RelayRun: ~Copyable {
     /// Frames per turn, so that subscriptions and a stop are handled.
@@ -29,7 +29,7 @@ struct RelayRun: ~Copyable {
     private let resets: Mailbox<Void>
     private let resetSlot: Int
     private let senders: [RelaySender]
-    private let gather: timespec
+    private var rests: RestRule
     private let published: PublishedCounts
     private let delivered: DeliveredBytes
     /// Received in this turn, by descriptor, while this is counted.
@@ -58,23 +58,23 @@ struct RelayRun: ~Copyable {
         self.receiver = receiver
         (self.resets, gate, audit) = (resets, RelayGate(access), access.audit)
         (self.senders, self.published, self.delivered, self.logger) = (senders, published, delivered, logger)
-        self.gather = timespec(
-            tv_sec: Int(gather.nanoseconds / 1_000_000_000), tv_nsec: Int(gather.nanoseconds % 1_000_000_000))
+        rests = RestRule(longest: gather, at: MonotonicClock.now)
         counts = published.counts.withLock { $0 }
     }
 
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
     mutating func run() throws(ZeroMQError) {
+        var restEnd: Instant?
         while true {
-            try loop.wait(until: receiver.isBound ? repetitions.due : MonotonicClock.now + Self.bindingInterval)
+            let due = receiver.isBound ? repetitions.due : MonotonicClock.now + Self.bindingInterval
+            try loop.wait(until: due, restingUntil: restEnd)
             let now = MonotonicClock.now
             if loop.isReadable(resetSlot) { resetReceiver(at: now) }
             if !receiver.isBound { _ = receiver.bindAgain(at: now) }
             try forwardSubscriptions(at: now)
-            let isEmpty = try forward(at: now)
-            try logRefusals(at: now)
+            restEnd = rests.rest(after: try forward(at: now), since: now)
+            if !receiver.areConnectionsQuiet { try logRefusals(at: now) }
             if loop.isStopped { return }
-            if isEmpty { waitForMore() }
         }
     }
 
@@ -84,12 +84,6 @@ struct RelayRun: ~Copyable {
         // Without a file descriptor for another socket, this one stays.
         guard (try? receiver.reset(at: now, in: &loop)) != nil else { return }
         logger.warning("closed the connections of all nodes, which filled the memory; they connect again")
-    }
-
-    private func waitForMore() {
-        guard gather.tv_sec > 0 || gather.tv_nsec > 0 else { return }
-        var time = gather
-        nanosleep(&time, nil)  // a sleep that a signal ends is only shorter
     }
 
     /// A detector that subscribes does not know the nodes yet.
@@ -107,16 +101,13 @@ struct RelayRun: ~Copyable {
         if repetitions.admit(at: now) { try receiver.send(Self.subscription) }
     }
 
-    /// Forwards pending frames. Returns whether these were all.
-    private mutating func forward(at now: Instant) throws(ZeroMQError) -> Bool {
+    /// Forwards pending frames. Returns their number.
+    private mutating func forward(at now: Instant) throws(ZeroMQError) -> Int {
         let before = counts.detectors
-        var isEmpty = false
+        var frames = 0
         received = delivered.isCounting ? [:] : nil
-        for _ in 0..<Self.framesPerTurn {
-            guard let frame = try receiver.receive(into: &message) else {
-                isEmpty = true
-                break
-            }
+        while frames < Self.framesPerTurn, let frame = try receiver.receive(into: &message) {
+            frames += 1
             if received != nil { message.count(in: &received) }
             switch frame {
             case .whole: try forwardFrame(at: now)
@@ -131,7 +122,7 @@ struct RelayRun: ~Copyable {
         }
         counts.malformed = malformed.counts
         published.counts.withLock { $0 = counts }
-        return isEmpty
+        return frames
     }
 
     private mutating func forwardFrame(at now: Instant) throws(ZeroMQError) {

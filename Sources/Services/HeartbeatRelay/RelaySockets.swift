@@ -39,6 +39,7 @@ final class RelaySender {
 
     /// Reads the detector's changed subscriptions. Returns whether one was added.
     func drainSubscriptions() throws(ZeroMQError) -> Bool {
+        guard !socket.isQuiet || !connector.isQuiet else { return false }
         let (added, removed) = try subscriptions.update(from: socket)
         try connector.advance(socket)
         if added + removed > 0 { noteWanted() }

@@ -32,6 +32,10 @@ package struct NodeListener: ~Copyable {
 
     package var bound: [Endpoint] { listening.bound }
     package var isBound: Bool { listening.isBound }
+    /// Whether the last wait found no frame.
+    package var isQuiet: Bool { listening.socket.isQuiet }
+    /// Whether it found no event of a connection.
+    package var areConnectionsQuiet: Bool { monitor.reader.isQuiet }
 
     package borrowing func add(to loop: inout EventLoop) {
         loop.add(listening.socket)

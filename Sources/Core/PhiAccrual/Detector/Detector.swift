@@ -48,6 +48,8 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     /// node that are received at one instant are learned as one, so that a sender with an excessive rate costs the
     /// other nodes little. Choices of timeouts are left for later.
     package var hasBacklog = false
+    /// Of the nodes that were heard since `dequeueShortestInterval`. No verdict depends on it.
+    private var shortestInterval = Int64.max  // ns
 
     let levelCount: Int
     var plans: PolicyInterner
@@ -160,7 +162,16 @@ package struct Detector<Model: ArrivalModel>: Sendable {
         let isRoutine = acceptRoutine(heartbeat, slot, at: now, into: &events)
         let outcome = isRoutine ? .fresh : apply(heartbeat, at: now, into: &events)
         heartbeatCounts.count(outcome)
+        if outcome == .fresh, let slot {
+            let timeout = schedule[slot, 0].subtractingSaturated(now.nanoseconds)
+            shortestInterval = min(shortestInterval, nodes.models[slot].expectedGap ?? .max, timeout)
+        }
         return outcome
+    }
+
+    /// The shortest interval or timeout of the nodes that were heard since the last call, in nanoseconds.
+    @inline(__always) package mutating func dequeueShortestInterval() -> Int64 {
+        exchange(&shortestInterval, with: .max)
     }
 
     /// Handles every deadline up to and including `now`, in the order of the deadlines.

@@ -28,6 +28,10 @@ package struct DetectorTurn: Sendable {
     /// The present or last sleep, and when it was to end.
     private var sleep: (start: Instant, wakeUp: Instant)
     private var awake: Instant
+    private var rests: RestRule
+    /// Until when the next sleep leaves the heartbeat sockets alone; nil if it does not.
+    package private(set) var restEnd: Instant?
+    private var lastReceived: Instant
     /// Whether the work since `awake` was checked for a pause.
     private var isWorkChecked = true
     /// Everything that arrived until this instant was received, and its deadlines are still to be handled.
@@ -39,7 +43,8 @@ package struct DetectorTurn: Sendable {
     /// For a detector that has had no turn yet.
     package init(at now: Instant) {
         observation = SelfObservation(at: now)
-        (sleep, awake) = ((now, now), now)
+        (sleep, awake, lastReceived) = ((now, now), now, now)
+        rests = RestRule(longest: RestRule.longestOfDetector, at: now)
     }
 
     /// The next thing that the caller must do.
@@ -63,12 +68,16 @@ package struct DetectorTurn: Sendable {
                 return nil
             }
         }
-        let wakeUp =
-            isAdvancing
-            ? now : min(observation.nextWakeUp(after: now, deadline: nextDeadline()), max(now, workDue ?? .never))
-        sleep = (now, wakeUp)
-        return wakeUp
+        sleep = (now, now)
+        guard !isAdvancing else { return now }
+        let deadline = nextDeadline()
+        let isCalm = now - lastReceived > Self.calmTime && deadline ?? .never > now + Self.calmTime
+        sleep.wakeUp = min(
+            observation.nextWakeUp(after: now, deadline: deadline, isCalm: isCalm), max(now, workDue ?? .never))
+        return sleep.wakeUp
     }
+    /// So far from the last heartbeat and the next deadline, a short pause harms no node.
+    private static let calmTime: Duration = .seconds(5)
 
     /// The sleep has ended.
     ///
@@ -77,7 +86,8 @@ package struct DetectorTurn: Sendable {
     ///   - sourceProgress: Until when another thread has heard nodes for the caller, if there is one.
     package mutating func woke(at now: Instant, clocks: ClockReading?, sourceProgress: Instant? = nil) {
         (awake, isWorkChecked) = (now, false)
-        observation.polled(from: sleep.start, to: now, wakeUp: sleep.wakeUp, into: &conclusions)
+        observation.polled(from: sleep.start, to: now, wakeUp: sleep.wakeUp, restEnd: restEnd, into: &conclusions)
+        restEnd = nil
         if let sourceProgress { observation.heardThrough(sourceProgress, at: now, into: &conclusions) }
         if let clocks { observation.read(clocks, at: now, into: &conclusions) }
         conclude()
@@ -85,6 +95,7 @@ package struct DetectorTurn: Sendable {
 
     /// A batch of heartbeats was timestamped. Carry out the effects before the detector gets it.
     package mutating func received(at now: Instant) {
+        lastReceived = now
         observation.timestamped(at: now)
         let present = observation.timestampUncertainty
         // It decays continuously; a change of less than a sixteenth makes no difference.
@@ -113,6 +124,13 @@ package struct DetectorTurn: Sendable {
             pendingAdvance = observation.receivedUntil
         }
         return Ending(advanceTo: pendingAdvance, areClosingsReliable: observation.listening(at: start) == .yes)
+    }
+
+    /// The turn emptied the sockets of so many heartbeats. Sets `restEnd`.
+    ///
+    /// - Parameter shortestInterval: The shortest interval or timeout of their nodes, in nanoseconds.
+    package mutating func rest(after heartbeats: Int, shortestInterval: Int64) {
+        restEnd = rests.rest(after: heartbeats, shortestInterval: shortestInterval, since: awake)
     }
 
     /// The deadlines up to `Ending.advanceTo` were handled.

@@ -40,6 +40,8 @@ package struct SelfObservation: Sendable {
     private static let sleepWhileBehind: Duration = .milliseconds(1)
     /// Interval of wake-ups that reveal pauses.
     static let tick: Int64 = 100_000_000  // ns
+    /// The same while no node is heard or due.
+    private static let calmTick: Int64 = 500_000_000  // ns
     /// How long nodes may take to reconnect: publishers wait up to 2 s between attempts, plus a random time of up to 2 s.
     package static let reconnectionTime: Duration = .seconds(5)
 
@@ -81,18 +83,22 @@ package struct SelfObservation: Sendable {
 
     /// When to wake if nothing arrives: at the next deadline or the end of a recovery, and at each tick, since a late tick
     /// reveals a pause.
-    package func nextWakeUp(after now: Instant, deadline: Instant?) -> Instant {
+    package func nextWakeUp(after now: Instant, deadline: Instant?, isCalm: Bool = false) -> Instant {
         // Not during a recovery, which each late wake-up would begin again.
         if systemQueues.waitingSince != nil, recoversUntil == nil { return now + Self.sleepWhileBehind }
-        let tick = Instant(nanoseconds: (now.nanoseconds / Self.tick + 1) * Self.tick)
+        let interval = isCalm ? Self.calmTick : Self.tick
+        let tick = Instant(nanoseconds: (now.nanoseconds / interval + 1) * interval)
         return min(tick, recoversUntil ?? deadline ?? tick)
     }
 
     /// The loop waited in its poller, which was to wake it at `wakeUp` at the latest.
+    ///
+    /// - Parameter restEnd: Until then, heartbeats did not wake it.
     package mutating func polled(
-        from start: Instant, to end: Instant, wakeUp: Instant, into conclusions: inout [Conclusion]
+        from start: Instant, to end: Instant, wakeUp: Instant, restEnd: Instant? = nil,
+        into conclusions: inout [Conclusion]
     ) {
-        if systemQueues.waitingSince == nil { uncertainty.waited(from: start, to: end) }
+        if systemQueues.waitingSince == nil { uncertainty.waited(from: max(start, restEnd ?? start), to: end) }
         guard end > wakeUp else { return }
         uncertainty.woken(late: end - max(wakeUp, start), at: end)
         paused(from: max(wakeUp, start), to: end, into: &conclusions)
@@ -206,7 +212,7 @@ package struct SelfObservation: Sendable {
         return recoversUntil == nil && now >= nodesConnectUntil ? .yes : .recovering
     }
 
-    /// What another thread may conclude from the last thing that the loop reported. The loop turns at least ten times a second.
+    /// What another thread may conclude from the last thing that the loop reported. The loop turns at least twice a second.
     package static func listening(reported: Listening, ago time: Duration) -> Listening {
         time > .seconds(2) ? .stalled : reported
     }

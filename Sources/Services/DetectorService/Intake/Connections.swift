@@ -44,6 +44,8 @@ struct Connections {
 
     /// Whether there are closed connections that the next update may return.
     var hasClosed: Bool { !closed.isEmpty }
+    /// Whether an update has something to do even without changes.
+    var awaitsUpdate: Bool { hasClosed || !announcements.isEmpty }
 
     /// Whether the node is known to use this connection. Most announcements say nothing new.
     func isKnown(_ key: NodeKey, at id: ConnectionID) -> Bool { places[key.rawValue] == id.number }

@@ -41,6 +41,7 @@ struct HeartbeatIntake: ~Copyable {
     private var notedRefusals: Int64 = 0
     /// Received in this turn, by descriptor, while this is counted.
     private var received: [Int32: Int]?
+    private var heartbeatsOfTurn = 0
 
     init(
         _ sockets: consuming HeartbeatSockets, newNodes: ServiceConfiguration.NewNodeRate?,
@@ -56,6 +57,8 @@ struct HeartbeatIntake: ~Copyable {
     }
 
     var socketCount: Int { sockets.count }
+    /// Whether the last wait found nothing in a socket.
+    func isQuiet(socket index: Int) -> Bool { sockets.isQuiet(index) }
     borrowing func add(to loop: inout EventLoop) { sockets.add(to: &loop) }
 
     /// Changes the shards that a cluster has assigned.
@@ -105,15 +108,17 @@ struct HeartbeatIntake: ~Copyable {
         let nodesBefore = fleet.detector.nodeCount
         for announcement in announced where fleet.announce(announcement, at: now) { announcements.keep(announcement) }
         fleet.receive(heartbeats.span, at: now)
+        heartbeatsOfTurn += heartbeats.count
         heartbeats.removeAll(keepingCapacity: true)
         announced.removeAll(keepingCapacity: true)
         newNodes.began(newNodes.isChecking ? 0 : fleet.detector.nodeCount - nodesBefore, at: now)
     }
 
-    /// After the last batch of the turn that began at `start`.
-    mutating func endTurn<Model>(since start: Instant, _ fleet: inout WatchedFleet<Model>) {
+    /// After the last batch of the turn that began at `start`. Returns the number of its heartbeats.
+    mutating func endTurn<Model>(since start: Instant, _ fleet: inout WatchedFleet<Model>) -> Int {
         if let received { links.delivered.add(received) }
         for input in refused.dequeue(at: start) { fleet.apply(input) }
+        return exchange(&heartbeatsOfTurn, with: 0)
     }
 
     // Here and below, the fleet is not changed: `inout` saves a copy.
@@ -228,6 +233,7 @@ struct HeartbeatIntake: ~Copyable {
     mutating func updateConnections<Model>(of fleet: inout WatchedFleet<Model>, isDrained: Bool, isReliable: Bool)
         throws(ZeroMQError)
     {
+        guard connections.awaitsUpdate || !sockets.areConnectionsQuiet else { return }
         var changes: [Connections.Change] = []
         // Bounded, so that heartbeats get their turn.
         for _ in 0..<1000 {

@@ -55,6 +55,11 @@ struct HeartbeatSockets: ~Copyable {
         loop.add(connector)
     }
 
+    /// Whether the last wait found nothing in a socket.
+    func isQuiet(_ index: Int) -> Bool { index == 0 ? listening.isQuiet : connecting.isQuiet }
+    /// Whether it found no event of a connection.
+    var areConnectionsQuiet: Bool { listening.areConnectionsQuiet && connector.isQuiet }
+
     // MARK: Resets
 
     /// Closes the socket of nodes that connect to the service, with all that they sent. `bindAgain` opens it to them again.

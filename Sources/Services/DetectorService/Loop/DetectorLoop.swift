@@ -7,7 +7,7 @@ import ZeroMQ
 /// The thread that owns the heartbeat sockets and the detector.
 ///
 /// One turn: wait, receive everything that has arrived, handle deadlines, publish the events, answer requests. `DetectorTurn`
-/// decides when to wake and which deadlines may be handled. This type reads the clocks, and gives each part its share of the time.
+/// decides how long to rest, when to wake, and which deadlines may be handled. This type reads the clocks, and gives each part its share of the time.
 struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     /// Limits of a turn, so that deadlines and requests get their share.
     private static var messagesPerTurn: Int { 4096 }
@@ -65,7 +65,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 carryOutEffects()
                 continue
             }
-            try loop.wait(until: wakeUp)
+            try loop.wait(until: wakeUp, restingUntil: turn.restEnd)
             let awake = MonotonicClock.now
             turn.woke(at: awake, clocks: links.clocks.reading, sourceProgress: source?.progress.instant)
             carryOutEffects()
@@ -97,8 +97,9 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private mutating func detect() throws(ZeroMQError) {
         let start = MonotonicClock.now
         let unread = intake.beginTurn()
-        let isEmpty = try drain(since: start)
-        intake.endTurn(since: start, &fleet)
+        let isEmpty = try drain(since: start, isDeciding: fleet.recorded.isDue(at: start))
+        let count = intake.endTurn(since: start, &fleet)
+        if isEmpty { turn.rest(after: count, shortestInterval: fleet.recorded.dequeueShortestInterval()) }
         let ending = turn.drained(
             completely: isEmpty, since: start, unread: unread, nextDeadline: fleet.recorded.nextDeadline,
             at: MonotonicClock.now)
@@ -109,9 +110,11 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     }
 
     /// Returns whether it emptied the sockets.
-    private mutating func drain(since start: Instant) throws(ZeroMQError) -> Bool {
+    ///
+    /// - Parameter isDeciding: Whether verdicts may rest on that. A socket is then asked even if it had nothing when the wait ended.
+    private mutating func drain(since start: Instant, isDeciding: Bool) throws(ZeroMQError) -> Bool {
         var left = Self.messagesPerTurn
-        for index in 0..<intake.socketCount {
+        for index in 0..<intake.socketCount where isDeciding || !intake.isQuiet(socket: index) {
             var isEmpty = false
             while !isEmpty {
                 isEmpty = try intake.receiveBatch(from: index, for: &fleet)

@@ -25,6 +25,10 @@ struct RecordingDetector<Model: ArrivalModel> {
     private var isRecording: Bool { isRecorded || recent != nil }
 
     var nextDeadline: Instant? { mutating get { detector.nextDeadline } }
+    /// Whether `advance` to this instant may change a verdict.
+    mutating func isDue(at now: Instant) -> Bool {
+        detector.isChangingPolicies || detector.nextDeadline.map { $0 <= now } ?? false
+    }
 
     mutating func apply(_ input: DetectorInput, into events: inout [Event]) {
         if isRecording { records.append(input) }
@@ -37,6 +41,7 @@ struct RecordingDetector<Model: ArrivalModel> {
         guard followed.isEmpty else { return followed.pass(batch, to: &detector, at: now, into: &events) }
         detector.receive(batch, at: now, into: &events)
     }
+    mutating func dequeueShortestInterval() -> Int64 { detector.dequeueShortestInterval() }
     /// It has no effect that a replay would have to repeat.
     mutating func prepareAdvance(to now: Instant) -> Bool { detector.prepareAdvance(to: now) }
     mutating func advance(to now: Instant, into events: inout [Event]) {

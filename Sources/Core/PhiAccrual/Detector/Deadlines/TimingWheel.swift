@@ -5,7 +5,8 @@
 /// Entries due within the present tick lie in a small heap, so their order is exact to the nanosecond.
 ///
 /// An entry whose instant is postponed stays in its slot and moves when that slot is reached. Heartbeats postpone most
-/// deadlines before they are due, and that costs nothing.
+/// deadlines before they are due, and that costs nothing. Only an entry of the lowest wheel moves at once: its slot is so short that it
+/// would wake the caller for this entry alone.
 ///
 /// Source: Varghese and Lauck, “Hashed and hierarchical timing wheels”, SOSP 1987, scheme 7; bitmaps of occupied slots
 /// replace the per-tick visit.
@@ -51,7 +52,8 @@ package struct TimingWheel: Sendable {
         guard instant != .max else { return cancel(entry) }
         while entries.count <= entry { entries.appendForRandomAccess(Entry()) }
         entries[entry].instant = instant
-        guard instant < entries[entry].filed else { return }
+        let filed = entries[entry].filed
+        guard instant < filed || Self.tick(of: filed) < tick &+ UInt64(Self.slots) && instant > filed else { return }
         unlink(entry)
         file(entry)
     }
