@@ -107,7 +107,7 @@ final class LimitLedger: Sendable {
         }
     }
 
-    /// Number of TCP connections to the port for events, some seconds ago.
+    /// Number of TCP connections to the port for events, at their last examination.
     var subscribers: Int { state.withLock(\.subscribers) }
 
     /// Each limit with its use, in the order of the configuration.

@@ -41,7 +41,9 @@ package struct ConnectionGuard: Sendable {
         var peer: SIMD4<UInt64>
     }
     private struct History {
+        /// When it was seen first, and the check before that.
         var began: Instant
+        var absentAt: Instant
         var received: UInt64 = 0
         var confirmed: UInt64 = 0
         /// Since when the peer has confirmed nothing of what waits for it; nil if nothing waits.
@@ -56,6 +58,7 @@ package struct ConnectionGuard: Sendable {
     private let maxSubscriptions: Int
     private var histories: [ID: History] = [:]
     private var isShortSince: Instant?
+    private var lastCheck: Instant?
     private var lastCut: Instant?
     /// Whether nodes may connect. Subscribers and clients may use the last places, so that operators are not locked out.
     package private(set) var isAccepting = true
@@ -94,7 +97,7 @@ package struct ConnectionGuard: Sendable {
         update(observations, memory, at: now)
         var decision = Decision()
         for observation in observations where observation.port == .events {
-            let age = (now - history(of: observation.connection, at: now).began).nanoseconds / 1_000_000_000
+            let age = (now - history(of: observation.connection, at: now).absentAt).nanoseconds / 1_000_000_000
             let allowed = (maxSubscriptions + 4) * Self.subscriptionSize + Self.allowedRate * Int(age)
             if observation.connection.bytesReceived > UInt64(allowed) {
                 decision.cuts.append(Cut(connection: observation.connection, reason: .subscriptions))
@@ -129,12 +132,13 @@ package struct ConnectionGuard: Sendable {
             (history.received, history.confirmed) = (connection.bytesReceived, connection.bytesConfirmed)
             next[ID(descriptor: connection.descriptor, peer: connection.peer)] = history
         }
-        histories = next
+        (histories, lastCheck) = (next, now)
         isShortSince = memory.resident > memory.limit ? isShortSince ?? now : nil
     }
 
     private func history(of connection: TCPConnection, at now: Instant) -> History {
-        histories[ID(descriptor: connection.descriptor, peer: connection.peer)] ?? History(began: now)
+        histories[ID(descriptor: connection.descriptor, peer: connection.peer)]
+            ?? History(began: now, absentAt: lastCheck ?? now)
     }
 
     /// Connections that sent what is no complete message, and those whose peers do not read.

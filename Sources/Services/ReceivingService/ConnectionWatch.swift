@@ -39,12 +39,6 @@ package final class ConnectionWatch: Sendable {
         package var reset: ServicePort?
     }
 
-    /// How often the memory is measured, which costs microseconds.
-    private static let interval: Duration = .milliseconds(50)
-    /// How often the connections are examined while nothing happens.
-    private static let longInterval: Duration = .seconds(5)
-    /// Growth of memory after which they are examined at once.
-    private static let growth = 8 << 20  // bytes
     /// How often freed memory is given back while memory is short: other threads wait for it.
     private static let returnInterval: Duration = .milliseconds(500)
 
@@ -53,37 +47,48 @@ package final class ConnectionWatch: Sendable {
 
     /// - Parameters:
     ///   - memoryLimit: The limit at present, in bytes, with so many connections of nodes.
-    ///   - report: Called on the watching thread after each examination.
+    ///   - deliver: Called on the watching thread, at least every five seconds.
     package init(
         _ ports: Ports, _ guardian: ConnectionGuard, delivered: DeliveredBytes,
         memoryLimit: @escaping @Sendable (_ connections: Int) -> Int,
-        report: @escaping @Sendable (Report, Instant) -> Void
+        report deliver: @escaping @Sendable (Report, Instant) -> Void
     ) throws(ZeroMQError) {
         let stopping = try WakeUp()
         self.stopping = stopping
         thread = try SocketThread(name: "phi-guard") {
             guard let process = ProcessView() else { return }
-            // Few descriptors are used up soon.
-            let longInterval = min(Self.longInterval, .milliseconds(max(200, guardian.maxConnections)))
             var loop = EventLoop(until: stopping)
-            var (guardian, connections) = (guardian, 0)
-            var (examined, resident) = (MonotonicClock.now, process.residentBytes)
-            var returned = examined
+            var (guardian, connections, counts) = (guardian, 0, (all: 0, subscribers: 0))
+            var (now, bytes, limit) = (MonotonicClock.now, process.residentBytes, memoryLimit(0))
+            var schedule = WatchSchedule(maxConnections: guardian.maxConnections, resident: bytes, at: now)
+            var returned = now
+            func report(_ decision: ConnectionGuard.Decision) {
+                deliver(
+                    Report(
+                        connections: counts.all, subscribers: counts.subscribers, isAccepting: guardian.isAccepting,
+                        residentBytes: bytes, memoryLimit: limit,
+                        cuts: decision.cuts.reduce(into: [:]) { $0[$1.reason, default: 0] += 1 },
+                        reset: decision.reset), now)
+            }
             // Waiting fails only for sockets, and this loop has none.
-            while (try? loop.wait(until: MonotonicClock.now + Self.interval)) != nil, !loop.isStopped {
-                let (now, bytes, limit) = (MonotonicClock.now, process.residentBytes, memoryLimit(connections))
-                guard
-                    bytes > limit || guardian.isShort || !guardian.isAccepting || bytes > resident + Self.growth
-                        || now - examined >= longInterval
-                else { continue }
-                (examined, resident) = (now, bytes)
+            while (try? loop.wait(until: schedule.nextLook(resident: bytes, limit: limit, at: MonotonicClock.now)))
+                != nil,
+                !loop.isStopped
+            {
+                (now, bytes, limit) = (MonotonicClock.now, process.residentBytes, memoryLimit(connections))
+                let step = schedule.step(
+                    resident: bytes, descriptors: process.descriptorCount, isShort: bytes > limit || guardian.isShort,
+                    isAccepting: guardian.isAccepting, at: now)
+                if step == .report { report(ConnectionGuard.Decision()) }
+                guard step == .examine else { continue }
                 let (all, listeners) = process.connections()
                 let observations = all.compactMap { connection in
                     ports.port(of: connection).map { ConnectionGuard.Observation(connection, at: $0) }
                 }
                 connections = observations.count { $0.port.isForNodes }
-                let memory = ConnectionGuard.Memory(
-                    resident: bytes, limit: memoryLimit(connections), delivered: delivered.removeAll())
+                counts = (observations.count, observations.count { $0.port == .events })
+                limit = memoryLimit(connections)
+                let memory = ConnectionGuard.Memory(resident: bytes, limit: limit, delivered: delivered.removeAll())
                 let wasAccepting = guardian.isAccepting
                 let decision = guardian.check(observations, memory, at: now)
                 // Also listeners that were opened meanwhile.
@@ -93,13 +98,7 @@ package final class ConnectionWatch: Sendable {
                     }
                 }
                 for cut in decision.cuts { cut.connection.cut() }
-                report(
-                    Report(
-                        connections: observations.count, subscribers: observations.count { $0.port == .events },
-                        isAccepting: guardian.isAccepting, residentBytes: bytes,
-                        memoryLimit: memory.limit,
-                        cuts: decision.cuts.reduce(into: [:]) { $0[$1.reason, default: 0] += 1 },
-                        reset: decision.reset), now)
+                report(decision)
                 delivered.setCounting(guardian.isShort)
                 guard guardian.isShort, now - returned >= Self.returnInterval else { continue }
                 returned = now

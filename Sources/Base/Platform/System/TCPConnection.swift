@@ -80,12 +80,12 @@ package struct ProcessView: ~Copyable {
     /// Number of bytes in physical memory; 0 if the system does not say.
     package var residentBytes: Int {
         #if os(Linux)
-            var text = [UInt8](repeating: 0, count: 128)
-            let count = pread(memory, &text, text.count, 0)
-            let fields = text.prefix(max(0, count)).split(separator: UInt8(ascii: " "))
-            // The second field, in pages.
-            guard fields.count > 1, let pages = Int(String(decoding: fields[1], as: UTF8.self)) else { return 0 }
-            return pages * Int(sysconf(Int32(_SC_PAGESIZE)))
+            return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { text in
+                guard let start = text.baseAddress else { return 0 }
+                text[max(0, pread(memory, start, text.count - 1, 0))] = 0
+                // The second field, in pages.
+                return strchr(start, Int32(UInt8(ascii: " "))).map { atol($0) * Int(getpagesize()) } ?? 0
+            }
         #else
             return 0
         #endif
@@ -95,6 +95,9 @@ package struct ProcessView: ~Copyable {
     package var descriptorCount: Int {
         var count = 0
         #if os(Linux)
+            // Since Linux 6.2, this is the size of the folder.
+            var status = stat()
+            if fstat(dirfd(files), &status) == 0, status.st_size > 0 { return Int(status.st_size) }
             rewinddir(files)
             while let entry = readdir(files) { if entry.pointee.d_name.0 != UInt8(ascii: ".") { count += 1 } }
         #endif
