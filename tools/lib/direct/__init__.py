@@ -1,0 +1,1 @@
+"""tools/bench --direct: what nodes cost that have one TCP connection each."""
