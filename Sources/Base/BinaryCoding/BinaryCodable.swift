@@ -8,10 +8,13 @@ package protocol BinaryCodable {
 }
 
 /// Bytes that are not valid state of this version.
-package struct CorruptData: Error, Hashable, Sendable, CustomStringConvertible {
+@usableFromInline package struct CorruptData: Error, Hashable, Sendable, CustomStringConvertible {
     package let reason: String
-    package init(_ reason: String) { self.reason = reason }
-    package var description: String {
+    @usableFromInline package init(_ reason: String) { self.reason = reason }
+    @usableFromInline init<Value>(_ value: Value, outside range: ClosedRange<Value>) {
+        reason = "a number in it is \(value), outside the valid range \(range)"
+    }
+    @usableFromInline package var description: String {
         "cannot read the recorded state of the detector, which is damaged or from another version: \(reason)"
     }
 }

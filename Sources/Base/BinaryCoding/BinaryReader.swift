@@ -1,22 +1,28 @@
 /// Reads what `BinaryWriter` wrote, in the same order.
-package struct BinaryReader: Sendable {
-    @usableFromInline var rest: ArraySlice<UInt8>
+@usableFromInline package struct BinaryReader: Sendable {
+    @usableFromInline let source: ArraySlice<UInt8>
+    /// Number of bytes that are read.
+    @usableFromInline var position = 0
     /// Version of the layout that the bytes have, which the caller knows. A type reads an earlier layout by it; the
     /// newest unless set.
-    package var layout: UInt32 = .max
-    @inlinable package init(_ bytes: some Collection<UInt8>) { rest = ArraySlice(bytes) }
-    @inlinable package init(_ bytes: ArraySlice<UInt8>) { rest = bytes }  // without a copy
+    @usableFromInline package var layout: UInt32 = .max
+    @inlinable package init(_ bytes: some Collection<UInt8>) { source = ArraySlice(bytes) }
+    @inlinable package init(_ bytes: ArraySlice<UInt8>) { source = bytes }  // without a copy
 
-    @inlinable package var isAtEnd: Bool { rest.isEmpty }
+    @inlinable package var isAtEnd: Bool { remaining == 0 }
+    @inlinable var remaining: Int { source.count - position }
 
     @inlinable package mutating func integer<Value: FixedWidthInteger>(
         _ type: Value.Type = Value.self
     ) throws(CorruptData) -> Value {
         let size = Value.bitWidth / 8
-        guard rest.count >= size else { throw CorruptData("it ends too early") }
+        guard remaining >= size else { throw CorruptData("it ends too early") }
         var value: Value = 0
-        withUnsafeMutableBytes(of: &value) { $0.copyBytes(from: rest.prefix(size)) }
-        rest = rest.dropFirst(size)
+        source.withUnsafeBytes { [position] source in
+            let bytes = UnsafeRawBufferPointer(rebasing: source[position..<position + size])
+            withUnsafeMutableBytes(of: &value) { $0.copyMemory(from: bytes) }
+        }
+        position += size
         return Value(littleEndian: value)
     }
     /// - Throws: Also if the value is outside `range`.
@@ -24,9 +30,7 @@ package struct BinaryReader: Sendable {
         _ type: Value.Type = Value.self, in range: ClosedRange<Value>
     ) throws(CorruptData) -> Value {
         let value = try integer(type)
-        guard range.contains(value) else {
-            throw CorruptData("a number in it is \(value), outside the valid range \(range)")
-        }
+        guard range.contains(value) else { throw CorruptData(value, outside: range) }
         return value
     }
     /// - Throws: Also for NaN and infinities.
@@ -42,16 +46,12 @@ package struct BinaryReader: Sendable {
     }
     @inlinable package mutating func float(in range: ClosedRange<Float>) throws(CorruptData) -> Float {
         let value = try float()
-        guard range.contains(value) else {
-            throw CorruptData("a number in it is \(value), outside the valid range \(range)")
-        }
+        guard range.contains(value) else { throw CorruptData(value, outside: range) }
         return value
     }
     @inlinable package mutating func double(in range: ClosedRange<Double>) throws(CorruptData) -> Double {
         let value = try double()
-        guard range.contains(value) else {
-            throw CorruptData("a number in it is \(value), outside the valid range \(range)")
-        }
+        guard range.contains(value) else { throw CorruptData(value, outside: range) }
         return value
     }
     /// A finite number that is at least 0.
@@ -64,7 +64,7 @@ package struct BinaryReader: Sendable {
     /// - Throws: If there are fewer bytes: a number alone must not cause a large allocation.
     @inlinable package mutating func count(ofBytes size: Int) throws(CorruptData) -> Int {
         let count = Int(try integer(UInt32.self))
-        guard count <= rest.count / size else {
+        guard count <= remaining / size else {
             throw CorruptData("it ends too early: a list in it has fewer than its \(count) elements")
         }
         return count
@@ -72,12 +72,12 @@ package struct BinaryReader: Sendable {
     @inlinable package mutating func bool() throws(CorruptData) -> Bool { try integer(UInt8.self, in: 0...1) == 1 }
     @inlinable package mutating func bytes() throws(CorruptData) -> ArraySlice<UInt8> {
         let count = Int(try integer(UInt32.self))
-        guard rest.count >= count else { throw CorruptData("it ends too early") }
-        defer { rest = rest.dropFirst(count) }
-        return rest.prefix(count)
+        guard remaining >= count else { throw CorruptData("it ends too early") }
+        defer { position += count }
+        return source.dropFirst(position).prefix(count)
     }
     @inlinable package mutating func text() throws(CorruptData) -> String {
-        guard let text = String(validating: try bytes(), as: UTF8.self) else {
+        guard let text = try bytes().withUnsafeBufferPointer({ String(validating: $0, as: UTF8.self) }) else {
             throw CorruptData("a string in it is not valid UTF-8")
         }
         return text
@@ -87,7 +87,7 @@ package struct BinaryReader: Sendable {
     ) throws(CorruptData) -> Value? {
         try bool() ? try body(&self) : nil
     }
-    @inlinable package mutating func state<State: BinaryCodable>(_ type: State.Type = State.self) throws(CorruptData)
+    package mutating func state<State: BinaryCodable>(_ type: State.Type = State.self) throws(CorruptData)
         -> State
     {
         try State(from: &self)

@@ -1,8 +1,8 @@
 // Functions are inlinable: a checkpoint of 100,000 nodes has millions of values, and calls between modules are not
-// specialised otherwise.
+// specialised otherwise. That has an effect only if their types are `@usableFromInline`, too.
 
 /// Writes values one after the other: integers little-endian in their full width, floating-point numbers as their bits.
-package struct BinaryWriter: Sendable {
+@usableFromInline package struct BinaryWriter: Sendable {
     @inlinable package var bytes: [UInt8] { written }
     @usableFromInline var written: [UInt8] = []
 
@@ -14,7 +14,10 @@ package struct BinaryWriter: Sendable {
     @inlinable package mutating func write(_ value: Float) { write(value.bitPattern) }
     @inlinable package mutating func write(_ value: Double) { write(value.bitPattern) }
     @inlinable package mutating func write(_ value: Bool) { write(value ? 1 as UInt8 : 0) }
-    @inlinable package mutating func write(_ text: String) { write(bytes: Array(text.utf8)) }
+    @inlinable package mutating func write(_ text: String) {
+        var text = text
+        text.withUTF8 { write(bytes: $0) }
+    }
     /// Writes the number of bytes, then the bytes.
     @inlinable package mutating func write(bytes more: some Collection<UInt8>) {
         write(UInt32(clamping: more.count))
@@ -26,7 +29,7 @@ package struct BinaryWriter: Sendable {
         more.withUnsafeBytes { written.append(contentsOf: $0) }
     }
     @inlinable package mutating func write(_ value: Int64?) { write(value) { $0.write($1) } }
-    @inlinable package mutating func write(_ state: some BinaryCodable) { state.write(to: &self) }
+    package mutating func write(_ state: some BinaryCodable) { state.write(to: &self) }
     /// Writes whether there is a value, then the value.
     @inlinable package mutating func write<Value>(_ value: Value?, _ body: (inout BinaryWriter, Value) -> Void) {
         write(value != nil)

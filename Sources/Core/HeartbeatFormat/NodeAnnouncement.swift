@@ -38,7 +38,8 @@ package struct NodeAnnouncement: Hashable, Sendable {
         guard rest.isEmpty else { throw .badLength }
         guard let identity = try? NodeIdentity(group: group, name: name) else { throw .badName }
         guard NodeKey(of: identity) == key else { throw .keyMismatch }
-        if json.isEmpty {
+        // Most nodes have none, and the decoder takes longer than all the rest.
+        if json.isEmpty || json.elementsEqual("{}".utf8) {
             labels = [:]
         } else {
             guard let labels = try? JSONDecoder().decode([String: String].self, from: Data(json)) else {

@@ -18,13 +18,18 @@ package struct FeedTopic: Hashable, Sendable, CustomStringConvertible {
 
     /// The names that the topic consists of.
     package var names: (level: String?, group: String?, node: String?) {
-        let parts = description.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-        func name(_ index: Int) -> String? {
-            guard index < parts.count else { return nil }
-            let name = String(Substring(parts[index]))
-            return name == "-" ? nil : name
+        var text = description
+        return text.withUTF8 { bytes in
+            var start = 0
+            func next() -> String? {
+                guard start <= bytes.count else { return nil }
+                let name = UnsafeBufferPointer(rebasing: bytes[start...].prefix { $0 != UInt8(ascii: "/") })
+                start += name.count + 1
+                return name.count == 1 && name[0] == UInt8(ascii: "-") ? nil : String(decoding: name, as: UTF8.self)
+            }
+            _ = next()  // the prefix
+            return (next(), next(), next())
         }
-        return (name(1), name(2), name(3))
     }
 
     // Compares bytes, as subscriptions do: strings are equal even if only their canonical forms are.

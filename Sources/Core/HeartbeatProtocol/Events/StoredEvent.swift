@@ -37,29 +37,36 @@ package struct StoredEvent: Hashable, Sendable {
 
 extension StoredEvent {
     /// Whether a new node was heard or trusted for the first time, at any level.
-    package var isFirstHeartbeat: Bool {
-        guard verdict == .learning || verdict == .trusted else { return false }
-        return changes(from: .new) || changes(from: .learning)
-    }
+    package var isFirstHeartbeat: Bool { isHeard(after: [.new, .learning]) }
 
     /// Whether a new node was heard for the first time, at any level.
-    package var isFirstOfNode: Bool { (verdict == .learning || verdict == .trusted) && changes(from: .new) }
+    package var isFirstOfNode: Bool { isHeard(after: [.new]) }
 
-    private func changes(from verdict: Verdict) -> Bool {
-        json(after: "\"from\":\"\(verdict.rawValue)\"") != nil
+    private func isHeard(after verdicts: [Verdict]) -> Bool {
+        guard verdict == .learning || verdict == .trusted, let from = text(after: #""from":""#) else { return false }
+        return verdicts.contains { $0.rawValue == from }
     }
 
     /// The `cause` of a transition; nil without one. Found without parsing the JSON, because a status has many nodes. A quote
     /// within a text is escaped, so this finds nothing but the key.
-    package var cause: String? {
-        json(after: #""cause":""#).map { String(decoding: $0.prefix { $0 != UInt8(ascii: "\"") }, as: UTF8.self) }
+    package var cause: String? { text(after: #""cause":""#) }
+
+    private func text(after start: String) -> String? {
+        json(after: start).map { String(decoding: $0.prefix { $0 != UInt8(ascii: "\"") }, as: UTF8.self) }
     }
 
     /// What follows the first occurrence of a text. With `firstRange(of:)`, a page of history took half a second.
     package func json(after text: String) -> ArraySlice<UInt8>? {
-        let wanted = Array(text.utf8)
-        let start = json.indices.first { json[$0] == wanted.first && json[$0...].starts(with: wanted) }
-        return start.map { json[($0 + wanted.count)...] }
+        var text = text
+        return text.withUTF8 { wanted in
+            let bytes = json.span
+            for start in 0..<max(0, bytes.count - wanted.count + 1) {
+                var length = 0
+                while length < wanted.count, bytes[start + length] == wanted[length] { length += 1 }
+                if length == wanted.count { return json[(start + length)...] }
+            }
+            return nil
+        }
     }
 }
 

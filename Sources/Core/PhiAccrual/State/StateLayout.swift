@@ -31,9 +31,11 @@ extension Detector {
     /// The layout that a version names; nil if this detector cannot read it. Called for each stored node of a start, so
     /// it allocates nothing.
     static func layout(of version: String) -> UInt32? {
-        guard version.hasPrefix(Model.stateVersion) else { return nil }
-        let suffix = version.dropFirst(Model.stateVersion.count)
-        return (StateLayout.codesByPosition...StateLayout.current).first { StateLayout.suffix($0) == suffix }
+        let (version, model) = (version.utf8, Model.stateVersion.utf8)
+        guard version.starts(with: model) else { return nil }
+        return (StateLayout.codesByPosition...StateLayout.current).last {
+            version.dropFirst(model.count).elementsEqual(StateLayout.suffix($0).utf8)
+        }
     }
 
     /// The versions of checkpoints that can be read, for messages.
