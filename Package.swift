@@ -118,13 +118,13 @@ let services: [Target] = [
         ]),
     .module(
         .services, "StateStore",
-        ["BinaryCoding", "CZlib", "HeartbeatProtocol", "PhiAccrual", "Platform", .deque, .grdb]),
+        ["BinaryCoding", "CZlib", "HeartbeatProtocol", "PhiAccrual", "Platform", .deque, .grdb, .sqlite]),
     .module(
         .services, "DetectorService",
         [
             "BinaryCoding", "Evaluation", "EventLoop", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual",
             "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", "Recordings", "Roles",
-            "StateStore", "ZeroMQ", .deque, .logging, .serviceLifecycle,
+            "StateStore", "ZeroMQ", .deque, .heap, .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "DetectorHTTP",
@@ -387,6 +387,7 @@ extension Target.Dependency {
     static var argumentParser: Self { .product(name: "ArgumentParser", package: "swift-argument-parser") }
     static var deque: Self { .product(name: "DequeModule", package: "swift-collections") }
     static var grdb: Self { .product(name: "GRDB", package: "GRDB.swift") }
+    static var sqlite: Self { .product(name: "GRDBSQLite", package: "GRDB.swift") }
     static var heap: Self { .product(name: "HeapModule", package: "swift-collections") }
     static var httpTypes: Self { .product(name: "HTTPTypes", package: "swift-http-types") }
     static var hummingbird: Self { .product(name: "HummingbirdCore", package: "hummingbird") }

@@ -84,17 +84,11 @@ extension Database {
     /// Moves the events before this one from the event log to the history.
     func moveEventsToHistory(before sequence: UInt64, within bounds: HistoryBounds) throws {
         try addToHistory(try events(before: sequence), within: bounds)
-        try cachedStatement(sql: "DELETE FROM events WHERE sequence < ?")
-            .execute(arguments: [DatabaseValue.number(sequence)])
+        try run("DELETE FROM events WHERE sequence < ?", [.number(sequence)])
     }
 
     func events(before sequence: UInt64) throws -> [StoredEvent] {
-        let rows = try Row.fetchCursor(
-            self, sql: "SELECT * FROM events WHERE sequence < ? ORDER BY sequence",
-            arguments: [DatabaseValue.number(sequence)])
-        var events: [StoredEvent] = []
-        while let row = try rows.next() { if let event = StoredEvent(reading: row) { events.append(event) } }
-        return events
+        try select("SELECT * FROM events WHERE sequence < ? ORDER BY sequence", [.number(sequence)])
     }
 
     /// Adds events, and removes some entries that exceed the bounds: twice as many as were added.
@@ -126,10 +120,10 @@ extension Database {
     }
 
     private func firstHeartbeats(at second: Int64, group: String?) throws -> HistoryEntry? {
-        let row = try Row.fetchOne(
-            self, sql: #"SELECT * FROM history WHERE at = ? AND "group" = ? AND first_heartbeats > 0"#,
-            arguments: [second, DatabaseValue.name(group)])
-        return row.flatMap { HistoryEntry(reading: $0) }
+        let entries: [HistoryEntry] = try select(
+            #"SELECT * FROM history WHERE at = ? AND "group" = ? AND first_heartbeats > 0 LIMIT 1"#,
+            [.number(second), .name(group)])
+        return entries.first
     }
 
     private func trimHistory(before instant: Int64, below bytes: Int64, rows: Int) throws {
@@ -144,20 +138,17 @@ extension Database {
 
     /// - Parameter limit: Number of entries that are read.
     func history(matching query: HistoryQuery, limit: Int) throws -> [HistoryEntry] {
-        let rows = try Row.fetchCursor(
-            self, sql: "SELECT * FROM history WHERE (at, id) > (?, ?) AND at < ? ORDER BY at, id LIMIT ?",
-            arguments: [
-                query.after > 0 ? query.since : query.since.subtractingSaturated(1),
-                query.after > 0 ? query.after : Int64.max, query.until, limit,
+        try select(
+            "SELECT * FROM history WHERE (at, id) > (?, ?) AND at < ? ORDER BY at, id LIMIT ?",
+            [
+                .number(query.after > 0 ? query.since : query.since.subtractingSaturated(1)),
+                .number(query.after > 0 ? query.after : Int64.max), .number(query.until), .number(limit),
             ])
-        var entries: [HistoryEntry] = []
-        while let row = try rows.next() { if let entry = HistoryEntry(reading: row) { entries.append(entry) } }
-        return entries
     }
 }
 
 extension HistoryEntry: StoredRow {
-    var columns: [DatabaseValue] {
+    var columns: [StoredValue] {
         let (level, group, node) = topic.names
         return [
             .number(id), .number(at), .name(level), .name(group), .name(node), .number(firstHeartbeats), .number(bytes),

@@ -12,8 +12,9 @@ extension StoreDatabase {
         guard let last = records.last else { return }
         let rows = records.reduce(1) { $0 + $1.events.count + $1.changes.count }
         try write(rows: rows) { database in
+            var tables = EventTables(database)
             for record in records {
-                for event in record.events { try database.append(event) }
+                for event in record.events { try tables.append(event) }
                 for change in record.changes { try database.apply(change) }
             }
             try database.put(AppliedPosition(applied: last.number), into: "journal")
@@ -52,21 +53,34 @@ extension Database {
     fileprivate func lastSequence() throws -> UInt64 {
         UInt64(clamping: try Int64.fetchOne(self, sql: "SELECT max(sequence) FROM events") ?? 0)
     }
+}
 
-    fileprivate func append(_ event: StoredEvent) throws {
-        try put(event, into: "events")
-        guard event.verdict == .forgotten else {
-            // Keeps the row in place: deleting and appending it would touch three more pages.
-            return try put(
-                event, into: "state",
-                """
-                ON CONFLICT ("group", node, level) DO UPDATE SET sequence = excluded.sequence,
-                incarnation = excluded.incarnation, verdict = excluded.verdict, at = excluded.at, json = excluded.json,
-                checksum = excluded.checksum
-                """)
-        }
+/// The two tables that each event goes to.
+private struct EventTables {
+    private let database: Database
+    private var events: RowWriter
+    private var state: RowWriter
+
+    init(_ database: Database) {
+        self.database = database
+        events = RowWriter(database, table: "events")
+        // Keeps the row in place: deleting and appending it would touch three more pages.
+        state = RowWriter(
+            database, table: "state",
+            """
+            ON CONFLICT ("group", node, level) DO UPDATE SET sequence = excluded.sequence,
+            incarnation = excluded.incarnation, verdict = excluded.verdict, at = excluded.at, json = excluded.json,
+            checksum = excluded.checksum
+            """)
+    }
+
+    mutating func append(_ event: StoredEvent) throws {
+        let row = event.row
+        try events.put(row)
+        guard event.verdict == .forgotten else { return try state.put(row) }
         let (level, group, node) = event.topic.names
-        try cachedStatement(sql: #"DELETE FROM state WHERE "group" = ? AND node = ? AND level IN (?, ?)"#)
-            .execute(arguments: StatementArguments([group, node, level, nil].map(DatabaseValue.name)))
+        try database.run(
+            #"DELETE FROM state WHERE "group" = ? AND node = ? AND level IN (?, ?)"#,
+            [group, node, level, nil].map(StoredValue.name))
     }
 }

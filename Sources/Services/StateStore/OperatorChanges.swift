@@ -79,9 +79,9 @@ extension Database {
             try put(Tuning(level: level, scope: scope, policy: policy), into: "tunings")
         case .tuning(let level, let scope, nil):
             let names = scope.names
-            try execute(
-                sql: #"DELETE FROM tunings WHERE level = ? AND "group" = ? AND node = ?"#,
-                arguments: [level, DatabaseValue.name(names.group), DatabaseValue.name(names.node)])
+            try run(
+                #"DELETE FROM tunings WHERE level = ? AND "group" = ? AND node = ?"#,
+                [.text(level), .name(names.group), .name(names.node)])
         case .pause(let pause): try put(pause, into: "pauses")
         case .resumption(let key): try delete(key, from: "pauses")
         case .selectionPause(let pause): try put(pause, into: "selection_pauses")
@@ -96,7 +96,7 @@ extension Database {
     }
 
     private func delete(_ key: NodeKey, from table: String) throws {
-        try cachedStatement(sql: "DELETE FROM \(table) WHERE key = ?").execute(arguments: [DatabaseValue.key(key)])
+        try run("DELETE FROM \(table) WHERE key = ?", [.key(key)])
     }
 }
 
@@ -112,8 +112,8 @@ extension PolicyScope {
 }
 
 extension Tuning: StoredRow {
-    var columns: [DatabaseValue] {
-        [level.databaseValue, .name(scope.names.group), .name(scope.names.node), policy.description.databaseValue]
+    var columns: [StoredValue] {
+        [.text(level), .name(scope.names.group), .name(scope.names.node), .text(policy.description)]
     }
     init(from row: inout RowReader) throws(StoreDamage) {
         level = try row.text()
@@ -129,9 +129,9 @@ extension Tuning: StoredRow {
 
 extension StoredPause: StoredRow {
     /// The reason is stored as bytes, because SQLite ends a text at a NUL byte.
-    var columns: [DatabaseValue] {
+    var columns: [StoredValue] {
         [
-            .key(key), node.group.databaseValue, node.name.databaseValue, .number(until), .number(began),
+            .key(key), .text(node.group), .text(node.name), .number(until), .number(began),
             .number(endsWhenHeard ? 1 : 0), .bytes(Array(reason.utf8)),
         ]
     }
@@ -148,7 +148,7 @@ extension StoredPause: StoredRow {
 struct FormerPause: StoredRow {
     var pause: StoredPause
 
-    var columns: [DatabaseValue] { pause.columns }
+    var columns: [StoredValue] { pause.columns }
     init(from row: inout RowReader) throws(StoreDamage) {
         let key = try row.key()
         guard let node = try row.identity() else { throw StoreDamage("a pause has no node") }
@@ -159,7 +159,7 @@ struct FormerPause: StoredRow {
 }
 
 extension StoredSelectionPause: StoredRow {
-    var columns: [DatabaseValue] { [.number(id), .number(until), .bytes(request)] }
+    var columns: [StoredValue] { [.number(id), .number(until), .bytes(request)] }
     init(from row: inout RowReader) throws(StoreDamage) {
         (id, until, request) = (try row.integer(), try row.integer(), try row.bytes())
     }

@@ -49,6 +49,9 @@ package final class StateStore: Sendable {
     package var lastSequence: UInt64 { backlog.withLock { $0.lastSequence } }
     /// Number of events and changes that await a checkpoint.
     package var pendingRows: Int { backlog.withLock { $0.rows } }
+    /// Number of rows that a checkpoint takes at most, about. Rows that are written together share the pages of the index. But the
+    /// history needs each event in the tables before it leaves the log, so they are a small part of that.
+    package var rowsPerCheckpoint: Int { Int(min(4096, max(32, capacity / 32))) }
     /// Whether the tables lack operator changes. Operators may not repeat them, so a machine stop should not undo them
     /// either.
     package var hasPendingOperatorChanges: Bool { backlog.withLock { $0.hasOperatorChanges } }
@@ -90,7 +93,9 @@ package final class StateStore: Sendable {
 
     /// - Returns: Whether there were any.
     private func moveRecords(through last: UInt64, to file: StoreDatabase) throws -> Bool {
-        let (records, firstSequence) = backlog.withLock { ($0.oldestRecords(through: last), $0.firstSequence) }
+        let (records, firstSequence) = backlog.withLock {
+            ($0.oldestRecords(through: last, rows: rowsPerCheckpoint), $0.firstSequence)
+        }
         guard !records.isEmpty else { return false }
         let rows = records.reduce(0) { $0 + $1.rows }
         let newest = records.last { !$0.events.isEmpty }?.events.last?.sequence ?? 0
@@ -184,9 +189,8 @@ extension StoreDatabase {
         case .nodes(let nodes):
             try write(rows: nodes.count) { database in
                 // Ascending order of keys is cheapest.
-                for node in nodes.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
-                    try database.put(node, into: "learned")
-                }
+                var learned = RowWriter(database, table: "learned")
+                for node in nodes.sorted(by: { $0.key.rawValue < $1.key.rawValue }) { try learned.put(node.row) }
             }
         case .group(let group): try write(rows: 1) { try $0.put(group, into: "group_learned") }
         case .formerGroup(let name):

@@ -17,8 +17,6 @@ package enum StoredPage: Sendable {
 struct StoreBacklog {
     /// Limits of the journal. A start reads it too, which takes about a second per 100,000 rows.
     private static let maxJournal = (rows: 10_000, bytes: 16 << 20)
-    /// A checkpoint stops adding records at this many rows.
-    private static let appliedAtOnce = 32
 
     private let journal: EventJournal
     /// Oldest first.
@@ -27,6 +25,8 @@ struct StoreBacklog {
     /// Number of events and changes in the records.
     private(set) var rows = 0
     private(set) var lastRecord: UInt64
+    /// The number of the last record that has operator changes; 0 if none has.
+    private var lastOperatorChanges: UInt64 = 0
     /// Sequences of the first and the last event of the log.
     private(set) var firstSequence, lastSequence: UInt64
     private(set) var loss: StoreError?
@@ -38,7 +38,7 @@ struct StoreBacklog {
 
     var pageCount: Int { pages.count }
     var isJournalFull: Bool { rows >= Self.maxJournal.rows || journal.size >= Self.maxJournal.bytes }
-    var hasOperatorChanges: Bool { records.contains(where: \.hasOperatorChanges) }
+    var hasOperatorChanges: Bool { lastOperatorChanges >= records.first?.number ?? .max }
     /// The number of the last record that has changes; 0 if none has.
     var lastChanges: UInt64 { records.last { !$0.changes.isEmpty }?.number ?? 0 }
 
@@ -50,6 +50,7 @@ struct StoreBacklog {
         let record = JournalRecord(number: lastRecord + 1, events: events, changes: changes)
         try journal.append(record)
         records.append(record)
+        if record.hasOperatorChanges { lastOperatorChanges = record.number }
         (rows, lastRecord, lastSequence) = (rows + record.rows, record.number, events.last?.sequence ?? lastSequence)
         let forgotten = Set(changes.compactMap { if case .forgetting(let key) = $0 { key } else { nil } })
         if !forgotten.isEmpty { removeFromPages(forgotten) }
@@ -78,13 +79,13 @@ struct StoreBacklog {
         pages.popFirst().map { ($0, lastChanges) }
     }
 
-    /// The records for one checkpoint, none of them after the one with this number.
-    func oldestRecords(through last: UInt64) -> [JournalRecord] {
+    /// The records for one checkpoint, none of them after the one with this number. It stops adding them at `most` rows.
+    func oldestRecords(through last: UInt64, rows most: Int) -> [JournalRecord] {
         var rows = 0
         return Array(
             records.prefix { record in
                 defer { rows += record.rows }
-                return rows < Self.appliedAtOnce && record.number <= last
+                return rows < most && record.number <= last
             })
     }
 

@@ -38,7 +38,7 @@ struct LogHeader: Hashable, StoredRow {
 
     init(epoch: UInt64, boot: String, isClean: Bool) { (self.epoch, self.boot, self.isClean) = (epoch, boot, isClean) }
 
-    var columns: [DatabaseValue] { [.number(1), .number(epoch), boot.databaseValue, .number(isClean ? 1 : 0)] }
+    var columns: [StoredValue] { [.number(1), .number(epoch), .text(boot), .number(isClean ? 1 : 0)] }
     init(from row: inout RowReader) throws(StoreDamage) {
         _ = try row.integer(Int.self)
         (epoch, boot, isClean) = (try row.integer(), try row.text(), try row.integer(Int.self) != 0)
@@ -61,7 +61,7 @@ struct AppliedPosition: StoredRow {
 
     init(applied: UInt64) { self.applied = applied }
 
-    var columns: [DatabaseValue] { [.number(1), .number(applied)] }
+    var columns: [StoredValue] { [.number(1), .number(applied)] }
     init(from row: inout RowReader) throws(StoreDamage) {
         _ = try row.integer(Int.self)
         applied = try row.integer()

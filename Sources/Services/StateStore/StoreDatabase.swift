@@ -16,6 +16,9 @@ final class StoreDatabase: Sendable {
     /// Pages that one row touches. For an event: the last page of `events` and one page of `state`.
     private static let pagesPerRow = 2
 
+    /// In bytes. It holds the index of `state` for 100,000 nodes, which each event changes at another place.
+    private static let cacheSize = 16 << 20
+
     private let database: DatabaseQueue
     private let checkpoints: CheckpointThread
     /// Written since the last checkpoint.
@@ -61,6 +64,7 @@ final class StoreDatabase: Sendable {
                     PRAGMA synchronous = NORMAL;
                     PRAGMA wal_autocheckpoint = 0;
                     PRAGMA journal_size_limit = 100000000;
+                    PRAGMA cache_size = -\(cacheSize >> 10);
                     """)
         }
         return configuration

@@ -3,7 +3,7 @@ import HeartbeatProtocol
 import PhiAccrual
 
 extension StoredEvent: StoredRow {
-    var columns: [DatabaseValue] {
+    var columns: [StoredValue] {
         let (level, group, node) = topic.names
         return [
             .number(sequence), .name(level), .name(group), .name(node), .number(incarnation), .name(verdict?.rawValue),

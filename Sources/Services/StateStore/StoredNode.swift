@@ -49,7 +49,7 @@ struct FormerLife: StoredRow {
 
     init(life: UInt32) { self.life = life }
 
-    var columns: [DatabaseValue] { [.number(1), .number(life)] }
+    var columns: [StoredValue] { [.number(1), .number(life)] }
     init(from row: inout RowReader) throws(StoreDamage) {
         _ = try row.integer(Int.self)
         life = try row.integer()
@@ -57,7 +57,7 @@ struct FormerLife: StoredRow {
 }
 
 extension StoredLife: StoredRow {
-    var columns: [DatabaseValue] { [.key(key), .number(life), .number(restarts), .number(incarnation)] }
+    var columns: [StoredValue] { [.key(key), .number(life), .number(restarts), .number(incarnation)] }
     init(from row: inout RowReader) throws(StoreDamage) {
         (key, life) = (try row.key(), try row.integer())
         (restarts, incarnation) = (try row.integer(), try row.integer())
@@ -65,9 +65,9 @@ extension StoredLife: StoredRow {
 }
 
 extension StoredNode: StoredRow {
-    var columns: [DatabaseValue] {
+    var columns: [StoredValue] {
         [
-            .key(key), .name(identity?.group), .name(identity?.name), model.databaseValue, .bytes(state),
+            .key(key), .name(identity?.group), .name(identity?.name), .text(model), .bytes(state),
             .number(lastArrival),
         ]
     }
@@ -78,7 +78,7 @@ extension StoredNode: StoredRow {
 }
 
 extension StoredGroup: StoredRow {
-    var columns: [DatabaseValue] { [group.databaseValue, model.databaseValue, .bytes(state)] }
+    var columns: [StoredValue] { [.text(group), .text(model), .bytes(state)] }
     init(from row: inout RowReader) throws(StoreDamage) {
         (group, model, state) = (try row.text(), try row.text(), try row.bytes())
     }

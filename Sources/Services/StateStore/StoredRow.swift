@@ -1,35 +1,85 @@
-import Foundation
 import GRDB
+import GRDBSQLite
 import PhiAccrual
 
 /// A value stored as one row of a table.
 protocol StoredRow {
     /// The row's values in the order of the table's columns, without the checksum.
-    var columns: [DatabaseValue] { get }
+    var columns: [StoredValue] { get }
     init(from row: inout RowReader) throws(StoreDamage)
 }
 
-/// Reads a row's values in the order in which they were written, after verifying the row's checksum.
+/// The last column of each row: a CRC-32 of all others. SQLite detects a torn page, but not a flipped bit in a policy or in learned
+/// state.
 ///
-/// The last column of each row is a checksum of all others. SQLite detects a torn page, but not a flipped bit in a
-/// policy or in learned state.
-struct RowReader {
-    private var rest: ArraySlice<DatabaseValue>
+/// It includes the kind and length of each value, so that bytes that move to a neighbouring one are detected.
+private struct RowChecksum {
+    enum Kind: UInt64 { case integer = 1, text = 3, bytes = 4 }
+    private var sum: UInt32 = 0
 
-    init(_ row: Row) throws(StoreDamage) {
-        let values = Array(row.databaseValues)
-        guard case .int64(Int64(checksum(of: values.dropLast()))) = values.last?.storage else {
-            throw StoreDamage("a row has a wrong checksum")
+    var value: Int64 { Int64(sum) }
+
+    mutating func add(_ bytes: UnsafeRawBufferPointer, as kind: Kind) {
+        withUnsafeBytes(of: (UInt64(bytes.count) << 8 | kind.rawValue).littleEndian) { sum = crc32(of: $0, after: sum) }
+        sum = crc32(of: bytes, after: sum)
+    }
+    mutating func add(_ number: Int64) { withUnsafeBytes(of: number.littleEndian) { add($0, as: .integer) } }
+}
+
+extension StoredRow {
+    /// The values of all columns, with the checksum.
+    var row: [StoredValue] {
+        var (values, checksum) = (columns, RowChecksum())
+        for value in values {
+            switch value {
+            case .integer(let number): checksum.add(number)
+            case .text(var text): text.withUTF8 { checksum.add(UnsafeRawBufferPointer($0), as: .text) }
+            case .bytes(let bytes): bytes.withUnsafeBytes { checksum.add($0, as: .bytes) }
+            }
         }
-        rest = values.dropLast()
+        values.append(.integer(checksum.value))
+        return values
+    }
+}
+
+/// Reads the values of a statement's present row in the order in which they were written, after verifying its checksum.
+struct RowReader {
+    private let statement: SQLiteStatement
+    private var unread: Range<Int32>
+
+    fileprivate init(_ statement: SQLiteStatement) throws(StoreDamage) {
+        self.statement = statement
+        unread = 0..<max(0, sqlite3_column_count(statement) - 1)
+        var checksum = RowChecksum()
+        for column in unread {
+            switch sqlite3_column_type(statement, column) {
+            case SQLITE_INTEGER: checksum.add(sqlite3_column_int64(statement, column))
+            case SQLITE_TEXT: checksum.add(content(of: column), as: .text)
+            case SQLITE_BLOB: checksum.add(content(of: column), as: .bytes)
+            default: throw StoreDamage("a row has a value of a wrong kind")
+            }
+        }
+        guard sqlite3_column_type(statement, unread.upperBound) == SQLITE_INTEGER,
+            sqlite3_column_int64(statement, unread.upperBound) == checksum.value
+        else { throw StoreDamage("a row has a wrong checksum") }
     }
 
-    private mutating func next() throws(StoreDamage) -> DatabaseValue.Storage {
-        guard let value = rest.popFirst() else { throw StoreDamage("a row has too few columns") }
-        return value.storage
+    /// Valid until the next row.
+    private func content(of column: Int32) -> UnsafeRawBufferPointer {
+        let start = sqlite3_column_blob(statement, column)
+        return UnsafeRawBufferPointer(
+            start: start, count: start == nil ? 0 : Int(sqlite3_column_bytes(statement, column)))
+    }
+
+    private mutating func nextColumn(of type: Int32) throws(StoreDamage) -> Int32 {
+        guard let column = unread.popFirst() else { throw StoreDamage("a row has too few columns") }
+        guard sqlite3_column_type(statement, column) == type else {
+            throw StoreDamage("a row has a value of a wrong kind")
+        }
+        return column
     }
     mutating func integer<Value: FixedWidthInteger>(_ type: Value.Type = Value.self) throws(StoreDamage) -> Value {
-        guard case .int64(let wide) = try next(), let value = Value(exactly: wide) else {
+        guard let value = Value(exactly: sqlite3_column_int64(statement, try nextColumn(of: SQLITE_INTEGER))) else {
             throw StoreDamage("a row has an invalid number")
         }
         return value
@@ -38,8 +88,8 @@ struct RowReader {
         NodeKey(rawValue: UInt64(bitPattern: try integer(Int64.self)))
     }
     mutating func text() throws(StoreDamage) -> String {
-        guard case .string(let text) = try next() else { throw StoreDamage("a row has an invalid text") }
-        return text
+        let column = try nextColumn(of: SQLITE_TEXT)
+        return String(decoding: content(of: column), as: UTF8.self)
     }
     /// A name; nil if the column contains `noName`.
     mutating func name() throws(StoreDamage) -> String? {
@@ -52,70 +102,60 @@ struct RowReader {
         do { return try NodeIdentity(group: group, name: name) } catch { throw StoreDamage("\(error)") }
     }
     mutating func bytes() throws(StoreDamage) -> [UInt8] {
-        guard case .blob(let data) = try next() else { throw StoreDamage("a row has invalid bytes") }
-        return Array(data)
+        let column = try nextColumn(of: SQLITE_BLOB)
+        return Array(content(of: column))
     }
 }
 
-/// Stands for nil among names, as in topics. It is not a valid name. NULL would not do: NULLs are never equal in an
-/// index.
-let noName = "-"
+/// Writes rows to one table.
+struct RowWriter {
+    private let database: Database
+    private let table: String
+    private let end: String
+    private var statement: Statement?
 
-extension DatabaseValue {
-    static func number(_ value: some FixedWidthInteger) -> DatabaseValue { Int64(clamping: value).databaseValue }
-    static func key(_ key: NodeKey) -> DatabaseValue { Int64(bitPattern: key.rawValue).databaseValue }
-    static func name(_ name: String?) -> DatabaseValue { (name ?? noName).databaseValue }
-    static func bytes(_ bytes: [UInt8]) -> DatabaseValue { Data(bytes).databaseValue }
-}
+    /// A row replaces one with the same primary key, unless `end`, the end of the statement, says otherwise.
+    init(_ database: Database, table: String, _ end: String = "") {
+        (self.database, self.table, self.end) = (database, table, end)
+    }
 
-/// CRC-32 over values. It includes the kind and length of each, so that bytes that move to a neighbouring value are
-/// detected.
-func checksum(of values: some Sequence<DatabaseValue>) -> UInt32 {
-    var sum: UInt32 = 0
-    func add(_ bytes: UnsafeRawBufferPointer, kind: UInt8) {
-        withUnsafeBytes(of: (UInt64(bytes.count) << 8 | UInt64(kind)).littleEndian) { head in
-            sum = crc32(of: head, after: sum)
+    mutating func put(_ row: [StoredValue]) throws {
+        if statement == nil {
+            let marks = String(repeating: "?,", count: row.count - 1) + "?"
+            let verb = end.isEmpty ? "REPLACE" : "INSERT"
+            statement = try database.cachedStatement(sql: "\(verb) INTO \(table) VALUES (\(marks)) \(end)")
         }
-        sum = crc32(of: bytes, after: sum)
+        try statement?.run(row)
     }
-    for value in values {
-        switch value.storage {
-        case .null: add(UnsafeRawBufferPointer(start: nil, count: 0), kind: 0)
-        case .int64(let number): withUnsafeBytes(of: number.littleEndian) { add($0, kind: 1) }
-        case .double(let number): withUnsafeBytes(of: number.bitPattern.littleEndian) { add($0, kind: 2) }
-        case .string(var text): text.withUTF8 { add(UnsafeRawBufferPointer($0), kind: 3) }
-        case .blob(let data): data.withUnsafeBytes { add($0, kind: 4) }
-        }
-    }
-    return sum
 }
 
 extension Database {
-    /// Writes a row. It replaces a row with the same primary key, unless `end`, the end of the statement, says
-    /// otherwise.
-    func put(_ value: some StoredRow, into table: String, _ end: String = "") throws {
-        let columns = value.columns
-        // `joined` and the generic initialiser of the arguments took a third of the time of a row.
-        let marks = String(repeating: "?,", count: columns.count) + "?"
-        let values: [(any DatabaseValueConvertible)?] = columns + [DatabaseValue.number(checksum(of: columns))]
-        try cachedStatement(sql: "\(end.isEmpty ? "REPLACE" : "INSERT") INTO \(table) VALUES (\(marks)) \(end)")
-            .execute(arguments: StatementArguments(values))
+    /// Writes a row. It replaces a row with the same primary key.
+    func put(_ value: some StoredRow, into table: String) throws {
+        var writer = RowWriter(self, table: table)
+        try writer.put(value.row)
     }
 
     /// Reads the rows of a table one by one; damaged ones are nil.
     func forEach<Value: StoredRow>(
         _ type: Value.Type = Value.self, of table: String, orderedBy order: String, _ body: (Value?) throws -> Void
     ) throws {
-        let rows = try Row.fetchCursor(self, sql: "SELECT * FROM \(table) ORDER BY \(order)")
-        while let row = try rows.next() { try body(Value(reading: row)) }
+        try makeStatement(sql: "SELECT * FROM \(table) ORDER BY \(order)").run([]) { try body(Value(reading: $0)) }
+    }
+
+    /// The rows of a query for all columns of a table, without damaged ones.
+    func select<Value: StoredRow>(_ sql: String, _ parameters: [StoredValue]) throws -> [Value] {
+        var values: [Value] = []
+        try cachedStatement(sql: sql).run(parameters) { if let value = Value(reading: $0) { values.append(value) } }
+        return values
     }
 }
 
 extension StoredRow {
     /// Nil if the row is damaged.
-    init?(reading row: Row) {
+    fileprivate init?(reading statement: SQLiteStatement) {
         do throws(StoreDamage) {
-            var reader = try RowReader(row)
+            var reader = try RowReader(statement)
             try self.init(from: &reader)
         } catch {
             return nil

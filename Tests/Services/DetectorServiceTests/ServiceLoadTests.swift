@@ -26,45 +26,54 @@ import Testing
     @Test func `schedules new nodes and passes in turn, and each new node once`() {
         let keys = (0..<12 as Range<UInt64>).map { NodeKey(rawValue: $0) }
         var checkpoints = LearnedStateSchedule(unpersisted: keys + keys, nodes: 0, at: at(0))
-        #expect(checkpoints.next(ofPassWith: 2, at: at(9)) == nil)
-        let pages = (1...7).map { checkpoints.next(ofPassWith: 2, at: at($0 * 60)) }
+        #expect(checkpoints.next(of: 0, at: at(9)) == nil)
+        let pages = (1...7).map { checkpoints.next(of: 0, at: at($0 * 60)) }
         #expect(
             pages == [
                 .unpersisted(Array(keys[..<5])), .groups, .unpersisted(Array(keys[5..<10])), .pass(0),
                 .unpersisted(Array(keys[10...])), .pass(0), nil,
             ])
-        #expect(checkpoints.next(ofPassWith: 2, at: at(10_200)) == .groups)
+        #expect(checkpoints.next(of: 0, at: at(10_200)) == .groups)
     }
 
     @Test func `spreads a pass over time, and never takes an hour`() {
         for (nodes, most) in [(1000, 12.0), (10_000, 110), (1_000_000, 660)] {
-            let pages = nodes / LearnedStateSchedule.pageSize
+            let pages = LearnedStateSchedule.pagesOfPass(for: nodes)
             var checkpoints = LearnedStateSchedule(unpersisted: [], nodes: nodes, at: at(0))
             var (now, seen) = (at(0), 0)
             while seen < pages {
                 now = now + .microseconds(500)
-                if case .pass = checkpoints.next(ofPassWith: pages, at: now) { seen += 1 }
+                if case .pass = checkpoints.next(of: nodes, at: now) { seen += 1 }
             }
             #expect((most / 2...most).contains(now.nanoseconds.seconds), "\(nodes) nodes")
         }
     }
 
+    @Test func `persists new nodes in the order of their keys, at a pace that grows with the fleet`() {
+        // A three-hundredth of the fleet in half a second, while the pass goes on.
+        let keys = (0..<3360 as Range<UInt64>).map { NodeKey(rawValue: $0) }
+        var schedule = LearnedStateSchedule(unpersisted: keys.reversed(), nodes: 0, at: at(0))
+        let pages = (1...50).map { schedule.next(of: 1_000_000, at: at(10 * $0)) }
+        #expect(pages.flatMap { if case .unpersisted(let page) = $0 { page } else { [NodeKey]() } } == keys)
+        #expect(pages.count { $0 == .pass(0) } == 9)
+    }
+
     @Test func `keeps pages away from deadlines, but persists as many if one is always near`() {
         var schedule = LearnedStateSchedule(unpersisted: [], nodes: 0, at: at(0))
-        #expect(schedule.next(ofPassWith: 100, at: at(10), nextDeadline: at(11)) == nil)
-        #expect(schedule.next(ofPassWith: 100, at: at(12), nextDeadline: at(15)) == .groups)
-        let times = (13..<250).filter { schedule.next(ofPassWith: 100, at: at($0), nextDeadline: at($0)) != nil }
+        #expect(schedule.next(of: 500, at: at(10), nextDeadline: at(11)) == nil)
+        #expect(schedule.next(of: 500, at: at(12), nextDeadline: at(15)) == .groups)
+        let times = (13..<250).filter { schedule.next(of: 500, at: at($0), nextDeadline: at($0)) != nil }
         #expect(times == [72, 122, 172, 222])
     }
 
     @Test func `persists new nodes sooner than those of a pass`() {
         let keys = (0..<10 as Range<UInt64>).map { NodeKey(rawValue: $0) }
         var checkpoints = LearnedStateSchedule(unpersisted: keys, nodes: 0, at: at(0))
-        let pages = (1...10).map { checkpoints.next(ofPassWith: 2, at: at($0 * 10)) }
+        let pages = (1...10).map { checkpoints.next(of: 0, at: at($0 * 10)) }
         #expect(
             pages == [
-                .unpersisted(Array(keys[..<5])), .groups, .unpersisted(Array(keys[5...])), .pass(0), nil, nil, nil, nil,
-                .pass(0), nil,
+                .unpersisted(Array(keys[..<5])), .unpersisted(Array(keys[5...])), .groups, nil, nil, nil, nil, .pass(0),
+                nil, nil,
             ])
     }
 
@@ -129,17 +138,16 @@ import Testing
         configuration.policies = PolicyTable(levels: [.suspect(.phi(1))])
         var recent = RecentInputs(from: Detector(configuration), at: at(0))
         let identity = try NodeIdentity(group: "g", name: "n")
-        var (records, now) = (RecordBuffer(), Int64(0))
-        records.append(.announcement(identity, NodeKey(of: identity), at: at(1)))
+        var now = Int64(0)
+        recent.append(.announcement(identity, NodeKey(of: identity), at: at(1)))
         for sequence in 1...400 as ClosedRange<UInt32> {
             now += sequence % 10 == 0 ? 200 : 100 + Int64(sequence % 3)
-            records.append(
+            recent.append(
                 .heartbeats([Heartbeat(key: NodeKey(of: identity), sequence: sequence)], at: at(now)))
         }
         var policies = configuration.policies
         policies.set(.phi(30), level: 0, from: Origin(.tune, for: .everyone))
-        records.append(.policies(policies, at: at(now)))
-        recent.append(records, at: at(now))
+        recent.append(.policies(policies, at: at(now)))
 
         func mistakes(under policy: Policy) -> (before: Int, after: Int) {
             var proposed = policies

@@ -253,7 +253,7 @@ import Testing
         #expect(try copy.open().found.events == [.transition(1)])
     }
 
-    @Test func `is among at most 10,000 rows, checkpointed 32 at a time`() throws {
+    @Test func `is among at most 10,000 rows, checkpointed by a thirty-second of the log at a time`() throws {
         let scratch = Scratch()
         let store = try scratch.open(keeping: 100_000).store
         for sequence in 1...10_050 as ClosedRange<UInt64> {
@@ -262,7 +262,7 @@ import Testing
         #expect(store.pendingRows <= 10_000)
         let before = store.pendingRows
         try store.checkpoint()
-        #expect(before - store.pendingRows == 32)
+        #expect(before - store.pendingRows == 3125)
         #expect(try scratch.count("events") == 10_050 - store.pendingRows)
         // The journal still has the checkpointed rows, and recovery skips them.
         let copy = try withExtendedLifetime(store) { try scratch.killed() }

@@ -1,13 +1,13 @@
+import HeapModule
 import PhiAccrual
 
 /// When learned state is persisted: of new nodes soon, of all other nodes gradually, in passes.
 struct LearnedStateSchedule {
-    /// Nodes per page. Encoding a page takes a tenth of a millisecond. Whatever is due in that time waits.
-    static let pageSize = 5
+    /// A pass takes at most ten minutes with so many pages, and a fleet that is all new is persisted within three.
+    private static let maxPages = 12_000
     static let pageInterval: Duration = .milliseconds(10)
-    /// Interval between pages of a pass, which is not urgent. It is shorter with many nodes, to bound the pass.
+    /// Interval between pages of a pass, which is not urgent.
     static let passPageInterval: Duration = .milliseconds(50)
-    static let maxPassDuration: Duration = .seconds(600)
     /// Minimum time from the beginning of one pass to the next: an eighth of the time since the start, within these bounds. A service
     /// that is killed again and again then keeps most of the silence that it has observed.
     static let passIntervals: ClosedRange<Duration> = .seconds(1)...(.seconds(10))
@@ -17,6 +17,11 @@ struct LearnedStateSchedule {
     /// up to `maxYield`.
     static let distanceFromEvents: Duration = .milliseconds(2)
     static let maxYield: Duration = .milliseconds(10)
+
+    /// Nodes per page. Whatever is due while a page is encoded waits, so pages are as small as their number allows.
+    static func pageSize(for nodes: Int) -> Int { max(5, (nodes + maxPages - 1) / maxPages) }
+    /// One more than the nodes fill: the last nodes, and the first ones of the next round.
+    static func pagesOfPass(for nodes: Int) -> Int { nodes / pageSize(for: nodes) + 2 }
 
     /// What to persist next.
     enum Page: Equatable {
@@ -28,11 +33,12 @@ struct LearnedStateSchedule {
         case groups
     }
 
-    /// Nodes that were not persisted since they changed from `new` or `learning`, in order, and the same as a set.
-    private var unpersisted: ArraySlice<NodeKey> = []
+    /// Nodes that were not persisted since they changed from `new` or `learning`, and the same as a set. In the order of
+    /// their keys, many are stored with a fraction of the work.
+    private var unpersisted = Heap<UInt64>()
     private var unpersistedKeys: Set<NodeKey> = []
-    /// Whether a page of the pass comes before the next page of those nodes.
-    private var isTurnOfPass = false
+    /// From when on a page of the pass comes before the next page of those nodes; nil after a page of the pass.
+    private var turnOfPass: Instant?
     /// Where the next page of a pass begins. The first pass begins at a random slot: a service that is killed again and
     /// again then persists every node eventually.
     var cursor: Int
@@ -64,42 +70,40 @@ struct LearnedStateSchedule {
         note(NodeKey(of: transition.node))
     }
     private mutating func note(_ key: NodeKey) {
-        if unpersistedKeys.insert(key).inserted { unpersisted.append(key) }
+        if unpersistedKeys.insert(key).inserted { unpersisted.insert(key.rawValue) }
     }
 
     /// Whether enough time has passed since the last page.
     func isDue(at now: Instant) -> Bool { now >= nextPage }
 
-    /// What to persist now, if anything. Pages of the pass and pages of changed nodes alternate: after a start many
-    /// nodes change, and neither kind may delay the other.
+    /// What to persist now, if anything. The pass goes on between pages of changed nodes: after a start many
+    /// nodes change, and neither kind may stop the other.
     ///
-    /// - Parameter pages: Number of pages in a pass.
-    mutating func next(ofPassWith pages: Int, at now: Instant, nextDeadline: Instant? = nil) -> Page? {
+    /// - Parameter nodes: Number of all nodes.
+    mutating func next(of nodes: Int, at now: Instant, nextDeadline: Instant? = nil) -> Page? {
         guard isDue(at: now) else { return nil }
         let isNearEvent =
             nextDeadline.map { $0 < now + Self.distanceFromEvents } == true
             || lastTransition.map { now < $0 + Self.distanceFromEvents } == true
         if isNearEvent, now < nextPage + Self.maxYield { return nil }
-        let pause = min(Self.passPageInterval, Self.maxPassDuration / max(1, pages))
         // If events are near all the time, pages are late, but not fewer.
         let due = isNearEvent ? now - Self.maxYield : now
-        nextPage = due + (unpersisted.isEmpty ? pause : min(pause, Self.pageInterval))
+        nextPage = due + (unpersisted.isEmpty ? Self.passPageInterval : Self.pageInterval)
         let isPassDue = pagesLeft > 0 || now >= nextPass
-        if !unpersisted.isEmpty, !isTurnOfPass || !isPassDue {
-            isTurnOfPass = true
-            let keys = Array(unpersisted.prefix(Self.pageSize))
-            unpersisted.removeFirst(keys.count)
+        if !unpersisted.isEmpty, !isPassDue || turnOfPass.map({ due < $0 }) ?? true {
+            turnOfPass = turnOfPass ?? due + (Self.passPageInterval - Self.pageInterval)
+            let keys = (0..<Self.pageSize(for: nodes)).compactMap { _ in unpersisted.popMin().map(NodeKey.init) }
             unpersistedKeys.subtract(keys)
             return .unpersisted(keys)
         }
-        isTurnOfPass = false
+        turnOfPass = nil
         if pagesLeft > 0 {
             pagesLeft -= 1
             return .pass(cursor)
         }
         guard isPassDue else { return nil }
         nextPass = now + min(max((now - start) / 8, Self.passIntervals.lowerBound), Self.passIntervals.upperBound)
-        pagesLeft = pages
+        pagesLeft = Self.pagesOfPass(for: nodes)
         return .groups
     }
 }

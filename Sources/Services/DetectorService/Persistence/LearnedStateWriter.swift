@@ -15,7 +15,7 @@ struct LearnedStateWriter {
     /// - Parameter receivedUntil: Until when silence was observed.
     mutating func proceed<Model>(with fleet: inout WatchedFleet<Model>, receivedUntil: Instant, at now: Instant) {
         guard schedule.isDue(at: now) else { return }
-        switch schedule.next(ofPassWith: pagesOfAll(fleet), at: now, nextDeadline: fleet.recorded.nextDeadline) {
+        switch schedule.next(of: fleet.detector.nodeCount, at: now, nextDeadline: fleet.recorded.nextDeadline) {
         case .unpersisted(let keys):
             persist(keys.compactMap { fleet.detector.persistedNode(of: $0, at: receivedUntil) }, of: Model.self)
         case .pass(let cursor): persistPage(from: cursor, of: fleet, receivedUntil: receivedUntil)
@@ -28,21 +28,16 @@ struct LearnedStateWriter {
     mutating func persistAll<Model>(of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant) {
         let end = MonotonicClock.now + LearnedStateSchedule.lastPass
         persistGroups(of: fleet)
-        for _ in 0..<pagesOfAll(fleet) where MonotonicClock.now < end {
+        for _ in 0..<LearnedStateSchedule.pagesOfPass(for: fleet.detector.nodeCount) where MonotonicClock.now < end {
             persistPage(from: schedule.cursor, of: fleet, receivedUntil: receivedUntil)
         }
-    }
-
-    /// One more than the nodes fill: the last nodes, and the first ones of the next round.
-    private func pagesOfAll<Model>(_ fleet: borrowing WatchedFleet<Model>) -> Int {
-        fleet.detector.nodeCount / LearnedStateSchedule.pageSize + 2
     }
 
     private mutating func persistPage<Model>(
         from cursor: Int, of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant
     ) {
         let (page, next) = fleet.detector.persistedNodes(
-            from: cursor, limit: LearnedStateSchedule.pageSize, at: receivedUntil)
+            from: cursor, limit: LearnedStateSchedule.pageSize(for: fleet.detector.nodeCount), at: receivedUntil)
         persist(page, of: Model.self)
         schedule.cursor = next ?? 0
     }

@@ -98,13 +98,13 @@ final class StoreWriter: Sendable {
 struct StoreSchedule {
     /// Interval between checkpoints while few events are pending: a checkpoint of several is cheaper for each.
     private static let checkpointInterval: Duration = .seconds(1)
-    /// Number of pending rows that causes a checkpoint at once.
-    private static let maxPendingRows = 32
+    /// From this number of rows on, a checkpoint takes so long that more come meanwhile.
+    private static let manyRows = 32
 
     private var nextCheckpoint = Instant(nanoseconds: 0)
 
     static func mustCheckpointAtOnce(_ store: StateStore) -> Bool {
-        store.loss == nil && (store.pendingRows >= maxPendingRows || store.hasPendingOperatorChanges)
+        store.loss == nil && (store.pendingRows >= store.rowsPerCheckpoint || store.hasPendingOperatorChanges)
     }
 
     /// Makes a checkpoint if one is due, and stores a page if there is one. Neither kind of work can keep the other from being done.
@@ -112,8 +112,11 @@ struct StoreSchedule {
     /// - Returns: When the next step is due, unless more work comes.
     mutating func step(_ store: StateStore, at now: Instant) -> Instant {
         if now >= nextCheckpoint || Self.mustCheckpointAtOnce(store) {
-            nextCheckpoint = now + Self.checkpointInterval
+            let wereMany = store.pendingRows >= Self.manyRows
             do { try store.checkpoint() } catch { store.noteLoss() }
+            // The journal is emptied only when the tables have caught up. Once it is full, events wait for that.
+            let isCatchingUp = wereMany && store.pendingRows > 0 && store.loss == nil
+            nextCheckpoint = isCatchingUp ? now : now + Self.checkpointInterval
         }
         try? store.storeNextPage()
         return store.pendingPages > 0 || Self.mustCheckpointAtOnce(store) ? now : nextCheckpoint

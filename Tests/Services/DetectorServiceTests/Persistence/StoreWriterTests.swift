@@ -26,7 +26,7 @@ private func learned(in folder: Folder) throws -> [UInt64] {
 
     init() throws {
         folder = try Folder()
-        store = try StateStore.open(in: folder.path, at: 1).store
+        store = try StateStore.open(in: folder.path, keeping: 1000, at: 1).store
     }
     /// Both instants are in milliseconds.
     private mutating func step(at now: Int64) -> Int64 {
@@ -47,6 +47,14 @@ private func learned(in folder: Folder) throws -> [UInt64] {
         #expect(store.pendingRows == 0)
         try store.append([], [.resumption(NodeKey(rawValue: 1))])
         #expect(step(at: 6002) == 7002)
+        #expect(store.pendingRows == 0)
+    }
+
+    @Test mutating func `goes on after many events until the journal is empty`() throws {
+        #expect(step(at: 0) == 1000)
+        try store.append(events(32, after: 0))
+        try store.append(events(1, after: 32))
+        #expect([step(at: 1), step(at: 1)] == [1, 1001])
         #expect(store.pendingRows == 0)
     }
 
