@@ -3,6 +3,9 @@ import PhiAccrual
 
 /// What waits for the event publisher. Verdicts go first, since people and programs act on them, and a reply goes after everything
 /// that came before it.
+///
+/// A large fleet that starts has more first verdicts than can be published in seconds. Other verdicts overtake these, and take
+/// those of their own node with them.
 struct EventLanes {
     struct PendingEvent {
         var event: Event
@@ -14,6 +17,25 @@ struct EventLanes {
         /// When the detector passed it on.
         var decided: Instant
     }
+    /// An event in its batch. A lane of copies would take as much memory again.
+    private struct Place {
+        let batch: Batch
+        let index: Int
+    }
+    private final class Batch: Sendable {
+        let content: DetectorEvents
+        init(_ content: DetectorEvents) { self.content = content }
+    }
+    private struct FirstVerdict {
+        let place: Place
+        /// Position in the lane of its node's first verdict before it.
+        let previous: Int?
+        var hasMoved = false
+    }
+    private enum Other {
+        case event(Place)
+        case input(EventPublisherInput.Numbered)
+    }
     private struct Lane<Element> {
         private var elements = Deque<Element>()
         private(set) var added = 0
@@ -22,6 +44,11 @@ struct EventLanes {
         var isEmpty: Bool { elements.isEmpty }
         var count: Int { elements.count }
         var first: Element? { elements.first }
+        /// - Parameter position: In `removed..<added`.
+        subscript(position: Int) -> Element {
+            get { elements[position - removed] }
+            set { elements[position - removed] = newValue }
+        }
         mutating func append(_ element: Element) {
             elements.append(element)
             added += 1
@@ -37,36 +64,99 @@ struct EventLanes {
         case event(PendingEvent)
         case other(EventPublisherInput.Numbered)
     }
-    private var verdicts = Lane<PendingEvent>()
-    private var others = Lane<Element>()
-    private var replies = Lane<(verdicts: Int, others: Int, reply: EventPublisherInput.Answered)>()
+    /// First verdicts keep their place while fewer verdicts wait: these take some hundredths of a second.
+    static let maxInOrder = 1000
 
-    var count: Int { verdicts.count + others.count + replies.count }
+    private var verdicts = Lane<Place>()
+    private var firstVerdicts = Lane<FirstVerdict>()
+    /// Position of each node's last one in `firstVerdicts`.
+    private var lastFirstVerdicts: [NodeIdentity: Int] = [:]
+    private var others = Lane<Other>()
+    private var replies = Lane<(verdicts: Int, firstVerdicts: Int, others: Int, reply: EventPublisherInput.Answered)>()
+
+    var count: Int { verdicts.count + firstVerdicts.count + others.count + replies.count }
     var replyCount: Int { replies.count }
-    var isEmpty: Bool { verdicts.isEmpty && others.isEmpty && replies.isEmpty }
+    var isEmpty: Bool { count == 0 }
+    /// When the oldest of the verdicts was decided that others overtake.
+    var overtakenSince: Instant? { firstVerdicts.first?.place.batch.content.decided }
 
-    mutating func append(_ batch: DetectorEvents) {
-        for event in batch.events {
-            let pending = PendingEvent(
-                event: event, labels: event.subject.map { batch.labels[$0] } ?? [:],
-                failure: event.subject.flatMap { batch.failures[$0] }, wallOffset: batch.wallOffset,
-                decided: batch.decided)
-            if event.isUrgent { verdicts.append(pending) } else { others.append(.event(pending)) }
+    mutating func append(_ events: DetectorEvents) {
+        let batch = Batch(events)
+        for (index, event) in events.events.enumerated() {
+            let place = Place(batch: batch, index: index)
+            if !event.isUrgent {
+                others.append(.event(place))
+            } else if !firstVerdicts.isEmpty || verdicts.count >= Self.maxInOrder, let node = event.subject {
+                append(place, of: node, isFirst: event.isFirstVerdict)
+            } else {
+                verdicts.append(place)
+            }
         }
     }
-    mutating func append(_ input: EventPublisherInput.Numbered) { others.append(.other(input)) }
+
+    private mutating func append(_ place: Place, of node: NodeIdentity, isFirst: Bool) {
+        if isFirst {
+            let previous = lastFirstVerdicts.updateValue(firstVerdicts.added, forKey: node)
+            firstVerdicts.append(FirstVerdict(place: place, previous: previous))
+        } else {
+            moveToVerdicts(upTo: lastFirstVerdicts.removeValue(forKey: node))
+            verdicts.append(place)
+        }
+    }
+
+    /// Moves the first verdicts of one node, of which there are at most two for each level.
+    private mutating func moveToVerdicts(upTo position: Int?) {
+        guard let position, position >= firstVerdicts.removed else { return }
+        moveToVerdicts(upTo: firstVerdicts[position].previous)
+        firstVerdicts[position].hasMoved = true
+        verdicts.append(firstVerdicts[position].place)
+    }
+
+    mutating func append(_ input: EventPublisherInput.Numbered) { others.append(.input(input)) }
     mutating func append(_ input: EventPublisherInput.Answered) {
-        replies.append((verdicts.added, others.added, input))
+        replies.append((verdicts.added, firstVerdicts.added, others.added, input))
     }
 
     /// The next verdict; without one, the next other element.
-    mutating func next() -> Element? { verdicts.popFirst().map(Element.event) ?? others.popFirst() }
+    mutating func next() -> Element? {
+        if let place = verdicts.popFirst() ?? nextFirstVerdict() { return element(at: place) }
+        return switch others.popFirst() {
+        case .event(let place): element(at: place)
+        case .input(let input): .other(input)
+        case nil: nil
+        }
+    }
+
+    private mutating func nextFirstVerdict() -> Place? {
+        while let first = firstVerdicts.popFirst() {
+            if let node = first.place.batch.content.events[first.place.index].subject,
+                let index = lastFirstVerdicts.index(forKey: node),
+                lastFirstVerdicts.values[index] < firstVerdicts.removed
+            {
+                lastFirstVerdicts.remove(at: index)
+            }
+            if firstVerdicts.isEmpty { lastFirstVerdicts = [:] }  // frees its memory
+            if !first.hasMoved { return first.place }
+        }
+        return nil
+    }
+
+    private func element(at place: Place) -> Element {
+        let batch = place.batch.content
+        let event = batch.events[place.index]
+        let node = event.subject
+        return .event(
+            PendingEvent(
+                event: event, labels: node.map { batch.labels[$0] } ?? [:],
+                failure: node.flatMap { batch.failures[$0] },
+                wallOffset: batch.wallOffset, decided: batch.decided))
+    }
 
     /// The next reply, if everything that came before it was returned by `next`.
     mutating func nextReply() -> EventPublisherInput.Answered? {
-        guard let first = replies.first, first.verdicts <= verdicts.removed, first.others <= others.removed else {
-            return nil
-        }
+        guard let first = replies.first, first.verdicts <= verdicts.removed,
+            first.firstVerdicts <= firstVerdicts.removed, first.others <= others.removed
+        else { return nil }
         return replies.popFirst()?.reply
     }
 }
@@ -76,6 +166,13 @@ extension Event {
     var isUrgent: Bool {
         guard case .notice(let notice) = self else { return true }
         return notice.code == .restarted || notice.code == .paused || notice.code == .resumed
+    }
+
+    /// Whether a new node was heard or trusted for the first time.
+    fileprivate var isFirstVerdict: Bool {
+        guard case .transition(let transition) = self else { return false }
+        return (transition.from == .new || transition.from == .learning)
+            && (transition.to == .learning || transition.to == .trusted)
     }
 }
 

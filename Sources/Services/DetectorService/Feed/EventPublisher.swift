@@ -175,9 +175,10 @@ struct EventPublisher: ~Copyable {
     private mutating func number(_ pending: EventLanes.PendingEvent) throws(ZeroMQError) {
         let (event, now) = (pending.event, MonotonicClock.now)
         let publishedLate = max(.zero, now - pending.decided)
-        // Notices wait for verdicts.
-        switch event.isUrgent ? lateness.publish(after: publishedLate, at: now) : nil {
-        case .behind: try number(.feedBehind(publishedLate), at: now)
+        // Notices wait for verdicts. A verdict that overtook others does not show that the feed has caught up.
+        let behind = max(publishedLate, now - (lanes.overtakenSince ?? now))
+        switch event.isUrgent ? lateness.publish(after: behind, at: now) : nil {
+        case .behind: try number(.feedBehind(behind), at: now)
         case .caughtUp(let time): try number(.feedCaughtUp(time), at: now)
         case nil: break
         }

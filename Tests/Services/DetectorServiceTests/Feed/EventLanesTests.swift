@@ -46,6 +46,46 @@ import Testing
         #expect(lanes.isEmpty)
     }
 
+    private func change(_ node: String, from: Verdict, to: Verdict, level: Int = 0) throws -> Event {
+        .transition(
+            Transition(
+                node: try NodeIdentity(group: "g", name: node), incarnation: 1, life: 1, level: level,
+                effectivePolicy: .init(policy: .phi(8)), from: from, to: to, at: .seconds(0),
+                evidence: Evidence(
+                    phi: nil, silence: 0, expected: nil, timeout: nil, missing: 0, senderLate: nil, ownLate: 0,
+                    samples: 0)))
+    }
+    private func nextEvents(_ count: Int, of lanes: inout EventLanes) -> [Event] {
+        (0..<count).compactMap { _ in if case .event(let pending) = lanes.next() { pending.event } else { nil } }
+    }
+
+    @Test func `keeps the order of verdicts while few wait`() throws {
+        let events = [try change("new", from: .new, to: .learning), try change("old", from: .trusted, to: .suspected)]
+        var lanes = EventLanes()
+        lanes.append(DetectorEvents(events: events, wallOffset: 0, decided: .seconds(0)))
+        #expect(nextEvents(3, of: &lanes) == events)
+    }
+
+    @Test func `lets a suspicion overtake the first verdicts of a fleet, but not those of its node`() throws {
+        let (inOrder, count) = (EventLanes.maxInOrder, EventLanes.maxInOrder + 100)
+        let heard = try (0..<count).map { try change("n\($0)", from: .new, to: .learning) }
+        let trusted = try (0..<count).map { try change("n\($0)", from: .learning, to: .trusted) }
+        let (early, late) = (3, inOrder + 50)
+        let suspicions = try [early, late].map { try change("n\($0)", from: .trusted, to: .suspected) }
+        var lanes = EventLanes()
+        lanes.append(DetectorEvents(events: heard + trusted, wallOffset: 0, decided: .seconds(1)))
+        lanes.append(refusal)
+        lanes.append(DetectorEvents(events: suspicions, wallOffset: 0, decided: .seconds(2)))
+        let overtaking = [trusted[early], suspicions[0], heard[late], trusted[late], suspicions[1]]
+        #expect(nextEvents(inOrder + 5, of: &lanes) == Array(heard[..<inOrder]) + overtaking)
+        #expect(lanes.overtakenSince == .seconds(1))
+        #expect(lanes.nextReply() == nil)
+        let rest = (Array(heard[inOrder...]) + trusted).filter { !overtaking.contains($0) }
+        #expect(nextEvents(2 * count, of: &lanes) == rest)
+        #expect(lanes.nextReply() != nil)
+        #expect(lanes.isEmpty && lanes.overtakenSince == nil)
+    }
+
     @Test func `keeps a reply until the verdict before it is published`() {
         var lanes = EventLanes()
         lanes.append(DetectorEvents(events: [hold()], wallOffset: 0, decided: .seconds(0)))
