@@ -61,7 +61,7 @@ package final class DetectorService: Service {
             stopDetectorLoop, stopPublisher, failure, requests
         )
 
-        let log = recovered.log(of: configuration)
+        let restoredLog = try recovered.restoringLog(of: configuration)
         let links = ServiceLinks(
             requests: requests, publisher: inputs, report: LoopReport(at: MonotonicClock.now),
             limits: LimitLedger(configuration.limits), delivered: delivered, access: access, clocks: clocks,
@@ -73,7 +73,7 @@ package final class DetectorService: Service {
         }
         cluster?.reports.put(.restored(recovered.verdicts))
         cluster?.reports.put(.paused(Array(recovered.nodePauses.keys)))
-        let labels = NodeLabels(in: log.state)
+        let labels = recovered.labels
         var start = DetectorLoopStart(
             configuration: configuration, recovered: recovered, labels: labels, context: context,
             source: source,
@@ -85,6 +85,7 @@ package final class DetectorService: Service {
             heartbeats: bound, connect: configuration.connect, events: eventSockets.boundEvents,
             control: eventSockets.boundControl, http: http)
         self.endpoints = endpoints
+        let log = restoredLog()
         var started: IncidentService?
         do {
             let incidents = try IncidentService(

@@ -41,6 +41,7 @@ struct EventLog: Sendable {
             if let level = event.topic.names.level { lastOfLevel[level] = event.sequence }
         }
         storedBytes = recent.reduce(0) { $0 + $1.memory }
+        latest.reserveCapacity(found.state.count)
         for event in found.state {
             guard let level = event.topic.names.level, let verdict = event.verdict else {
                 latest[PackedTopic(event.topic)] = event.sequence

@@ -6,15 +6,15 @@ import PlatformFoundation
 ///
 /// Only the detector loop has them, and sends them with events and answers.
 struct NodeLabels: Sendable {
+    private struct Labels: Decodable { var labels: [String: String] }
     private var labels: [NodeIdentity: [String: String]] = [:]
 
     init() {}
 
     /// Continues with the labels in the last events of an earlier run: a node that died before the detector restarted
     /// announces nothing.
-    init(in state: [PackedEvent]) {
-        struct Labels: Decodable { var labels: [String: String] }
-        for event in state.lazy.map(\.unpacked) where event.json(after: #""labels":{""#) != nil {
+    init(in state: some Sequence<StoredEvent>) {
+        for event in state where event.verdict != nil && event.json(after: #""labels":{""#) != nil {
             let names = event.topic.names
             guard let group = names.group, let name = names.node,
                 let identity = try? NodeIdentity(group: group, name: name), labels[identity] == nil,

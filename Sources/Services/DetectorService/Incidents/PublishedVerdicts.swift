@@ -15,7 +15,7 @@ struct PublishedVerdicts: Sendable {
     func at(level: String) -> some Sequence<NodeVerdict> {
         let prefix = Array("\(FeedTopic.prefix)\(level)/".utf8)
         let events = state.filter { !$0.isDropped && $0.topic.bytes.starts(with: prefix) }
-        let labels = labels ?? NodeLabels(in: events)
+        let labels = labels ?? NodeLabels(in: events.lazy.map(\.unpacked))
         return events.lazy.compactMap { Self.verdict(in: $0.unpacked, labels) }
     }
 

@@ -9,48 +9,55 @@ import StateStore
 ///
 /// Events are authoritative for verdicts, since subscribers know them. Learned state may be some seconds older.
 struct NodeRecovery {
+    /// What the events say of a node. Events are given by their indices in `StoreContents.state`, which has them in order.
     private struct PublishedState {
-        var identity: NodeIdentity
+        let identity: NodeIdentity
+        let key: NodeKey
         var incarnation: UInt32 = 0
-        var verdicts: [Verdict?]
         var last: UInt64 = 0
-        /// The last published transition at any level, including levels that no longer exist. Events come in their order.
-        var lastEvent: StoredEvent?
-        /// The last transition of each level.
-        var events: [Int: StoredEvent] = [:]
+        /// The last published transition at any level, including levels that no longer exist.
+        var lastEvent: Int?
+        /// The last transition of each level; −1 for none.
+        var events = InlineArray<8, Int32>(repeating: -1)
 
-        /// In nanoseconds. It takes long to parse them.
-        var timeouts: [Int64?] {
-            verdicts.indices.map { level in
-                guard let event = events[level], case .transition(let transition)? = try? EventMessage(event)
-                else { return nil }
-                return transition.threshold.seconds.map { Int64(saturating: $0 * 1e9) }
-            }
-        }
+        init(_ identity: NodeIdentity) { (self.identity, key) = (identity, NodeKey(of: identity)) }
     }
     private let found: StoreContents
     private let levels: [Level]
     private let expected: Set<NodeIdentity>
-    private var published: [NodeKey: PublishedState] = [:]
 
     init(_ found: StoreContents, levels: [Level], expected: Set<NodeIdentity> = []) {
         (self.found, self.levels, self.expected) = (found, levels, expected)
-        for event in found.state {
+    }
+
+    private func publishedStates() -> [NodeKey: PublishedState] {
+        var published = [NodeKey: PublishedState](minimumCapacity: found.state.count / max(1, levels.count))
+        for (index, event) in found.state.enumerated() {
             let names = event.topic.names
-            guard let level = names.level, let verdict = event.verdict, let group = names.group, let name = names.node,
+            guard let level = names.level, event.verdict != nil, let group = names.group, let name = names.node,
                 let identity = try? NodeIdentity(group: group, name: name)
             else { continue }
-            let key = NodeKey(of: identity)
-            var node =
-                published[key]
-                ?? PublishedState(identity: identity, verdicts: Array(repeating: nil, count: levels.count))
-            node.lastEvent = event
-            if let index = levels.firstIndex(where: { $0.name.utf8.elementsEqual(level.utf8) }) {
-                (node.verdicts[index], node.events[index]) = (verdict, event)
+            var node = PublishedState(identity)
+            node = published[node.key] ?? node
+            node.lastEvent = index
+            if let level = levels.firstIndex(where: { $0.name.utf8.elementsEqual(level.utf8) }) {
+                node.events[level] = Int32(clamping: index)
                 if event.sequence > node.last { (node.incarnation, node.last) = (event.incarnation, event.sequence) }
             }
-            published[key] = node
+            published[node.key] = node
         }
+        return published
+    }
+
+    /// Something of the last transition of each level.
+    private func atEachLevel<Value>(of node: PublishedState, _ value: (StoredEvent) -> Value?) -> [Value?] {
+        levels.indices.map { node.events[$0] < 0 ? nil : value(found.state[Int(node.events[$0])]) }
+    }
+
+    /// In nanoseconds. It takes long to parse it.
+    private static func timeout(in event: StoredEvent) -> Int64? {
+        guard case .transition(let transition)? = try? EventMessage(event) else { return nil }
+        return transition.threshold.seconds.map { Int64(saturating: $0 * 1e9) }
     }
 
     /// When nodes that are not heard are suspected.
@@ -81,13 +88,13 @@ struct NodeRecovery {
     /// - Parameters:
     ///   - shard: Nodes of other shards are forgotten, with an event: an earlier run had another shard.
     ///   - civilOffset: Offset from instants to civil time, in nanoseconds.
-    consuming func restore<Model: ArrivalModel>(
+    func restore<Model: ArrivalModel>(
         into detector: inout Detector<Model>, of shard: Shard, from store: StateStore, _ deadlines: RejoinDeadlines,
         civilOffset: Int64,
         logger: Logger
     ) -> Result {
-        var (result, published) = (Result(), published)
-        let (lives, found, expected) = (self.found.lives, self.found, self.expected)
+        var (result, published) = (Result(), publishedStates())
+        let lives = found.lives
         func instant(_ time: Int64) -> Instant { Instant(nanoseconds: time.subtractingSaturated(civilOffset)) }
         var groups: [String: StoredGroup] = [:]
         for group in found.groups { groups[group.group] = group }
@@ -100,7 +107,7 @@ struct NodeRecovery {
             }
         }
         func restore(_ node: PublishedState, learned: StoredNode?) -> Bool {
-            let key = NodeKey(of: node.identity)
+            let (key, lastEvent) = (node.key, node.lastEvent.map { found.state[$0] })
             let life = lives[key]
             let wasRoom = detector.nodeCount < detector.configuration.capacity || !shard.contains(key)
             defer {
@@ -109,15 +116,16 @@ struct NodeRecovery {
                 if wasRoom, !detector.knows(key) { result.obsoleteChanges.append(.forgetting(key)) }
             }
             restore(group: node.identity.group)
-            let lastHeard = found.lastHeard(learned, node.lastEvent)
+            let lastHeard = found.lastHeard(learned, lastEvent)
             return detector.restore(
-                node.identity, key: key, bytes: learned?.state, version: learned?.model ?? "", verdicts: node.verdicts,
-                last: node.lastEvent?.verdict, incarnation: life?.incarnation ?? node.incarnation,
+                node.identity, key: key, bytes: learned?.state, version: learned?.model ?? "",
+                verdicts: atEachLevel(of: node, \.verdict),
+                last: lastEvent?.verdict, incarnation: life?.incarnation ?? node.incarnation,
                 life: (life?.life ?? 0, life?.restarts ?? 0),
                 lastHeard: lastHeard.map(instant),
                 persistedArrival: learned.flatMap { $0.lastArrival > 0 ? instant($0.lastArrival) : nil },
                 isExpected: expected.contains(node.identity),
-                soonest: deadlines.soonest, latest: deadlines.latest, timeouts: node.timeouts,
+                soonest: deadlines.soonest, latest: deadlines.latest, timeouts: atEachLevel(of: node, Self.timeout),
                 at: deadlines.now, into: &result.events)
         }
         detector.restoreFormerLife(found.formerLife)
@@ -127,8 +135,8 @@ struct NodeRecovery {
                 result.lastArrival = max(result.lastArrival, learned.lastArrival)
                 // A new log does not have events of all nodes yet. A forgotten node is forgotten in the state store as
                 // well.
-                let unpublished = learned.identity.map { PublishedState(identity: $0, verdicts: []) }
-                guard let node = published.removeValue(forKey: learned.key) ?? unpublished else {
+                guard let node = published.removeValue(forKey: learned.key) ?? learned.identity.map(PublishedState.init)
+                else {
                     return result.obsoleteChanges.append(.forgetting(learned.key))
                 }
                 if !restore(node, learned: learned) {
@@ -142,7 +150,7 @@ struct NodeRecovery {
         }
         for node in published.values.sorted(by: { $0.last < $1.last }) where node.last > 0 {
             _ = restore(node, learned: nil)
-            result.unpersisted.append(NodeKey(of: node.identity))
+            result.unpersisted.append(node.key)
         }
         // A node whose events and learned state are lost comes back as a new one.
         for life in lives.values where !detector.knows(life.key) { detector.restoreFormerLife(life.life) }

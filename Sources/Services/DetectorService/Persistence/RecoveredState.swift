@@ -4,6 +4,7 @@ import Logging
 import PhiAccrual
 import PhiConfiguration
 import StateStore
+import ZeroMQ
 
 /// What the service finds when it starts: the state store and its contents, or nothing.
 struct RecoveredState {
@@ -37,12 +38,23 @@ struct RecoveredState {
 
     private static var unixMilliseconds: UInt64 { UInt64(max(0, WallClock.now / 1_000_000)) }
 
-    /// The log of the earlier run, or a new one.
-    func log(of configuration: ServiceConfiguration) -> EventLog {
-        let capacity = configuration.limits.events
-        return kept.map { EventLog($0.found, levels: configuration.levels.map(\.name), capacity: capacity) }
-            ?? EventLog(epoch: Self.unixMilliseconds, capacity: capacity)
+    /// Begins to restore the log of the earlier run on another thread: it takes nearly as long as the nodes.
+    /// - Returns: A function that waits for that log, or gives a new one. Call it once.
+    func restoringLog(of configuration: ServiceConfiguration) throws(ZeroMQError) -> () -> EventLog {
+        let (levels, capacity) = (configuration.levels.map(\.name), configuration.limits.events)
+        let new = EventLog(epoch: Self.unixMilliseconds, capacity: capacity)
+        guard let found = kept?.found else { return { new } }
+        let restored = try Mailbox<EventLog>()
+        let thread = try SocketThread(name: "phi-restore") {
+            restored.put(EventLog(found, levels: levels, capacity: capacity))
+        }
+        return {
+            thread.join()
+            return restored.drain().first ?? new
+        }
     }
+
+    var labels: NodeLabels { NodeLabels(in: kept?.found.state ?? []) }
 
     /// The first notices: the end of each hold that was open when the earlier run ended.
     var notices: [ServiceNotice] {
