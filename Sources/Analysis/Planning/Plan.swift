@@ -13,6 +13,8 @@ package struct Plan: Sendable {
         case measured
         /// Simulated or measured with fewer nodes, and scaled.
         case extrapolated
+        /// From `BenchmarkFigures`, and so of another machine.
+        case benchmarked
     }
 
     /// Processor time per second, in seconds.
@@ -35,8 +37,10 @@ package struct Plan: Sendable {
     package struct Load: Hashable, Sendable {
         package var topology: String
         package var traffic: Topology.Traffic
-        /// Of all detectors together; nil if it was not measured.
+        /// Of all detectors together; nil if it is unknown.
         package var cost: Cost?
+        /// Bytes of each detector, by `BenchmarkFigures`; nil if it is unknown.
+        package var memory: Double?
     }
 
     /// The network or networks, in words.
@@ -49,7 +53,7 @@ package struct Plan: Sendable {
     /// - Parameters:
     ///   - forecasts: Of each network, in the order of their intervals.
     ///   - size: Gives the bytes of heartbeats with an interval.
-    ///   - cost: Measures one detector, or returns nil.
+    ///   - cost: Measures one detector. If it returns nil, the figures of the benchmarks apply.
     package init(
         network: String, fleet: PlannedFleet, sample: ForecastSample,
         forecasts: [(network: String, forecast: PolicyForecast)],
@@ -62,9 +66,11 @@ package struct Plan: Sendable {
         }
         loads = try Topology.all.map { topology in
             let (count, each) = topology.detectors(fleet)
-            var cost = count > 0 ? try cost(each) : nil
+            var cost = count > 0 ? try cost(each) ?? BenchmarkFigures.cost(of: each, every: fleet.interval) : nil
             cost?.cores *= Double(count)
-            return Load(topology: topology.name, traffic: try topology.traffic(of: fleet), cost: cost)
+            return Load(
+                topology: topology.name, traffic: try topology.traffic(of: fleet), cost: cost,
+                memory: count > 0 ? BenchmarkFigures.memory(of: each) : nil)
         }
     }
 

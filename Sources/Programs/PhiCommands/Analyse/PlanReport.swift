@@ -44,6 +44,7 @@ struct PlanReport: Encodable {
         case messages = "messages_per_second"
         case bytes = "bytes_per_second"
         case cores = "detector_cpu_seconds_per_second"
+        case memory = "memory_bytes_per_detector"
     }
 
     func encode(to encoder: any Encoder) throws {
@@ -87,17 +88,17 @@ struct PlanReport: Encodable {
             try fields.encode(load.traffic.messages, forKey: .messages)
             try fields.encode(load.traffic.bytes, forKey: .bytes)
             try fields.encodeIfPresent(load.cost?.cores, forKey: .cores)
+            try fields.encodeIfPresent(load.memory, forKey: .memory)
             var sources = fields.nestedContainer(keyedBy: LoadKeys.self, forKey: .sources)
             try sources.encode(load.traffic.source.rawValue, forKey: .messages)
             try sources.encode(load.traffic.source.rawValue, forKey: .bytes)
             try sources.encodeIfPresent(load.cost?.source.rawValue, forKey: .cores)
+            if load.memory != nil { try sources.encode(Plan.Source.benchmarked.rawValue, forKey: .memory) }
         }
         let rowSources = RowKeys.allCases.map { ($0.rawValue, $0.source) }
         let sources = Dictionary(uniqueKeysWithValues: rowSources).compactMapValues { $0?.rawValue }
         try object.encode(sources, forKey: .sources)
     }
-
-    private var isTimed: Bool { plan.loads.contains { $0.cost != nil } }
 
     // MARK: Tables
 
@@ -109,9 +110,9 @@ struct PlanReport: Encodable {
         let loads = plan.loads.map { load in
             [
                 load.topology, load.traffic.messages.grouped, load.traffic.bytes.formattedBytes,
-                load.traffic.source.rawValue,
+                load.traffic.source.rawValue, load.cost?.cores.cores ?? "-", load.cost?.source.rawValue ?? "-",
+                load.memory?.formattedBytes ?? "-",
             ]
-                + (isTimed ? [load.cost?.cores.cores ?? "-", load.cost?.source.rawValue ?? ""] : [])
         }
         let sample = plan.sample
         return [
@@ -121,7 +122,7 @@ struct PlanReport: Encodable {
             + aligned(rows) + plan.missedBudgets.map { "! \($0)" }
             + ["", "\(counted(plan.fleet.nodes, "node")), one heartbeat every \(interval(plan.fleet.interval)):", ""]
             + aligned(
-                [["TOPOLOGY", "MESSAGES/S", "BYTES/S", "SOURCE"] + (isTimed ? ["DETECTOR CPU", "SOURCE"] : [])] + loads)
+                [["TOPOLOGY", "MESSAGES/S", "BYTES/S", "SOURCE", "DETECTOR CPU", "SOURCE", "MEMORY OF EACH"]] + loads)
     }
 
     private func interval(_ interval: Int64) -> String { (Double(interval) / 1e9).formattedDuration }

@@ -60,7 +60,10 @@ extension SystemTests {
                 let loads = try #require(answer["topologies"] as? [[String: Any]])
                 let ofLoads = loads.compactMap { $0["sources"] as? [String: String] }
                 #expect(ofLoads.prefix(2).map { $0["messages_per_second"] } == ["computed", "simulated"])
-                #expect(ofLoads.allSatisfy { $0["detector_cpu_seconds_per_second"] == nil })
+                for key in ["detector_cpu_seconds_per_second", "memory_bytes_per_detector"] {
+                    #expect(ofLoads.prefix(2).map { $0[key] } == ["benchmarked", nil])
+                    #expect((loads[0][key] as? Double ?? 0) > 0)
+                }
             }
         }
 
