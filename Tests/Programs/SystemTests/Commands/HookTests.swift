@@ -45,8 +45,10 @@ extension SystemTests {
                     present = try watcher()
                 }
                 try await eventually("every suspicion had its command") { Set(bed.ids("log")).count >= nodes }
+                _ = try await present.note("up to date") { $0.hasPrefix("up to date") }
                 present.terminate()
                 #expect(try await present.exit() == 0)
+                try await subscriber.events("suspicion", count: nodes) { $0.transition?.to == .suspected }
                 let suspicions = subscriber.transitions.filter { $0.to == .suspected }
                 #expect(Set(bed.ids("log")) == Set(suspicions.map { "\($0.place.epoch)-\($0.place.sequence)" }))
                 let runs = bed.lines("log")

@@ -18,7 +18,7 @@ extension SystemTests {
                 for node in nodes { node.terminate() }
                 for name in names {
                     _ = try await watch.note("\(name)'s goodbye") { $0.hasPrefix("\(name) left ") }
-                    try await goodbyes.transition(of: name, to: .left)
+                    for program in [watch, goodbyes] { try await program.transition(of: name, to: .left) }
                 }
                 for name in names {
                     let events = watch.output.filter { $0.contains("\"node\":\"\(name)\"") }
@@ -104,7 +104,7 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector()
                 let hook = "echo begun $PHI_EVENT_TO; while [ ! -e go ]; do sleep 0.1; done; echo ended $PHI_EVENT_TO"
-                let watch = try await bed.watch(detector, running: hook)
+                let watch = try await bed.watch(detector, running: hook, "--level", "suspect")
                 _ = try bed.beat("n", to: detector)
                 try await watch.transition(of: "n", to: .trusted)
                 _ = try await watch.note("begun") { $0 == "begun learning" }
@@ -131,12 +131,15 @@ extension SystemTests {
                 let last = try await bed.status(of: detector).service.sequence
                 #expect(last > 1002)
                 try "".write(toFile: bed.path("go"), atomically: false, encoding: .utf8)
-                for sequence in 2...last {  // the first was the detector's start
+                let first = try #require(watch.events.first).place.sequence
+                for sequence in first...last {
                     _ = try await watch.note("event \(sequence)") { $0 == "seen \(sequence)" }
                 }
                 watch.terminate()
                 #expect(try await watch.exit() == 0)
-                #expect(watch.errors.filter { $0.hasPrefix("seen ") }.count == Int(last) - 1)
+                // Each event once. The last goodbyes may have been published after the status.
+                let seen = watch.errors.filter { $0.hasPrefix("seen ") }
+                #expect(Set(seen).count == seen.count)
             }
         }
     }

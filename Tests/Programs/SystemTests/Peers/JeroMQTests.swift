@@ -33,6 +33,8 @@ extension SystemTests {
                 let subscriber = try JeroMQ.start(
                     "Subscriber", try await proxy.line("an endpoint"), detector.control, "suspect", "lab", in: bed
                 )
+                // A later subscriber would get only the last event of the node.
+                _ = try await subscriber.note("up to date") { $0.hasPrefix("up to date") }
                 let path = try bed.python(.own("proxy"), detector.heartbeats, "2")
                 _ = try JeroMQ.start(
                     "Node", try await path.line("an endpoint"), "lab", "java", "1000", in: bed)

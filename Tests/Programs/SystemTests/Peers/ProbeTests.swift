@@ -77,10 +77,10 @@ extension SystemTests {
                 }
                 for row in Self.rows {
                     guard let reason = row.reason else { continue }
-                    let line = try await prober.note("the reason about \(row.node)") {
-                        $0.contains("node=probes/\(row.node) ")
+                    // On a busy machine, some probes time out before.
+                    _ = try await prober.note("\(row.node): \(reason)") {
+                        $0.contains("node=probes/\(row.node) ") && $0.lowercased().contains(reason)
                     }
-                    #expect(reason.split(separator: "|").contains { line.lowercased().contains($0) }, "\(line)")
                 }
                 let suspected = Set(watch.suspicions.map(\.node))
                 #expect(suspected == Set(Self.rows.filter(\.isSuspected).map(\.node)))

@@ -44,7 +44,7 @@ extension SystemTests {
                 first.program.crash()
                 _ = try await first.program.exit()
                 let second = try await bed.detector(heartbeats: heartbeats)
-                let after = try await bed.watch(second)
+                let after = try await bed.watch(second, from: "beginning")
                 try await after.events("a name", count: 50) { $0.transition?.to == .learning }
             }
         }

@@ -46,7 +46,8 @@ extension SystemTests {
                     return heartbeat
                 }
                 let sequences = heard.map(\.sequence)
-                #expect(sequences == Array(Set(sequences)).sorted())
+                // The node sends a new subscriber a copy of its last heartbeat, which may have arrived.
+                #expect(sequences == sequences.sorted() && Set(heard).count == Set(sequences).count)
                 for heartbeat in heard {
                     #expect(heartbeat.key == NodeKey(of: identity))
                     #expect(heartbeat.announcedInterval == 250_000_000)
@@ -67,7 +68,7 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let detector = try await bed.detector("--level", "suspect=phi=8", "--level", "evict=phi=12")
                 let sniffer = try bed.python(.own("frames"), "connect", detector.events, "e1/", "b1/")
-                try await sniffer.line("a beacon")
+                let firstBeacon = try await sniffer.line("a beacon") { try frames($0).first == Array("b1/".utf8) }
                 let node = try bed.beat("n-1", to: detector)
                 try await sniffer.line("trust") {
                     try event($0).map { $0.level == "evict" && $0.to == .trusted } ?? false
@@ -77,8 +78,8 @@ extension SystemTests {
                     try event($0).map { $0.level == "evict" && $0.to == .left } ?? false
                 }
 
-                var sequence: UInt64 = 1  // the detector's start, before there was a subscriber
-                for line in sniffer.output {
+                var sequence = try #require(FeedHeader(decoding: frames(firstBeacon)[1])).sequence
+                for line in sniffer.output.drop(while: { $0 != firstBeacon }) {
                     let frames = try frames(line)
                     try #require(frames.count == 3)
                     let header = try #require(FeedHeader(decoding: frames[1]))
@@ -90,12 +91,13 @@ extension SystemTests {
                         #expect(try WireJSON.encode(beacon) == frames[2])
                     } else {
                         let event = try WireJSON.decode(EventMessage.self, from: frames[2])
-                        let transition = try #require(event.transition)
                         sequence += 1
                         #expect(event.place.sequence == sequence)
                         #expect(FeedHeader(epoch: event.place.epoch, sequence: event.place.sequence) == header)
-                        #expect(frames[0] == Array("e1/\(transition.level)/lab/n-1/".utf8))
                         #expect(try WireJSON.encode(event) == frames[2])
+                        if event.notice?.code == "detector-paused" { continue }
+                        let transition = try #require(event.transition)
+                        #expect(frames[0] == Array("e1/\(transition.level)/lab/n-1/".utf8))
                     }
                 }
                 let changes = try sniffer.output.compactMap { try event($0) }.map { "\($0.level) \($0.to)" }

@@ -35,6 +35,9 @@ extension SystemTests {
                 #expect(states.sorted() == ["absurd left", "good trusted", "last left"])
                 #expect(watch.transitions.filter { $0.node == "good" }.last?.to == .trusted)
 
+                for reason in status.service.malformed.keys {
+                    _ = try await detector.program.note(reason) { bed.value(of: "reason", in: $0) == reason }
+                }
                 // Each reason is logged at most once a minute.
                 let logged = detector.program.errors.filter { $0.contains("reason=") }
                 let reasons = Set(logged.map { bed.value(of: "reason", in: $0) })

@@ -31,9 +31,12 @@ extension SystemTests {
                 for node in nodes { try await watch.transition(of: node, to: .left) }
                 for node in nodes { try await subscriber.transition(of: node, to: .left) }
 
-                #expect(subscriber.events == watch.events)
-                // The first event was the detector's start.
-                #expect(watch.events.map(\.place.sequence) == Array(2...UInt64(watch.events.count + 1)))
+                // Before and after the transitions, a busy detector may report a pause that only one of them has.
+                let first = try #require(watch.transitions.first).place.sequence
+                let last = try #require(watch.transitions.last).place.sequence
+                let events = watch.events.filter { (first...last).contains($0.place.sequence) }
+                #expect(subscriber.events.filter { (first...last).contains($0.place.sequence) } == events)
+                #expect(events.map(\.place.sequence) == Array(first...last))
                 expectLinked(watch.events)
                 for node in nodes {
                     let verdicts = watch.transitions.filter { $0.node == node }.map(\.to)

@@ -140,7 +140,7 @@ extension SystemTests {
                 let messages = try detector.errors.map { line in
                     try JSONDecoder().decode([String: String].self, from: Data(line.utf8))["message"]
                 }
-                #expect(messages == ["ready", "stopped"])
+                #expect(messages.filter { $0?.contains("detector was paused") != true } == ["ready", "stopped"])
             }
         }
     }
@@ -220,7 +220,7 @@ struct GroundTruth {
     private var rows: [(node: String, event: String, at: Int64)] = []
 
     init(csv: String) throws {
-        let lines = csv.split(separator: "\n")
+        let lines = csv.components(separatedBy: "\n").dropLast()  // a running swarm may be writing the last one
         try #require(lines.first == "node,event,at_unix_ns")
         for line in lines.dropFirst() {
             let fields = line.split(separator: ",")

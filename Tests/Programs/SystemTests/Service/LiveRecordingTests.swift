@@ -14,6 +14,7 @@ extension SystemTests {
                 // Codes of notices about the service itself.
                 let own = [
                     "detector-started", "detector-stopped", "detector-paused", "suspended", "overloaded", "caught-up",
+                    "feed-behind", "feed-caught-up",
                     "clock-step", "reloaded", "set", "unset", "incident-opened", "incident-changed", "incident-closed",
                 ]
                 if let code = object["code"] as? String, own.contains(code) { return nil }
@@ -57,17 +58,19 @@ extension SystemTests {
                 #expect(try await swarm.exit() == 0)
                 detector.program.terminate()
                 #expect(try await detector.program.exit() == 0)
-                let last = watch.output.count
-                watch.terminate()
-                _ = try await watch.exit()
 
                 let files = try FileManager.default.contentsOfDirectory(atPath: bed.path("recording"))
                 #expect(files.count > 3, "\(files)")
                 let replay = try bed.phi("replay", bed.path("recording"), "--events", bed.path("events.ndjson"))
                 #expect(try await replay.exit() == 0, "\(replay.errors)")
-                let published = try watch.output.compactMap(Verdict.init)
                 let emittedAgain = try bed.contents("events.ndjson").split(separator: "\n").map(String.init)
                     .compactMap(Verdict.init)
+                try await eventually("the subscriber has printed as many events") {
+                    try watch.output.compactMap(Verdict.init).count >= emittedAgain.count
+                }
+                watch.terminate()
+                _ = try await watch.exit()
+                let (last, published) = (watch.output.count, try watch.output.compactMap(Verdict.init))
                 #expect(last > 300 && published.count > 200, "\(last)")
                 #expect(published.count == emittedAgain.count)
                 // Verdicts are published before notices, and in their own order.

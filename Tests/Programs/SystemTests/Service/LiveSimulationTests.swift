@@ -164,11 +164,13 @@ extension SystemTests {
             return try await Task.detached {
                 let context = try Context()
                 let socket = try Socket.bestEffortPublisher(queue: 10_000, in: context)
+                // A sender that is late closes the socket right after the last heartbeats.
+                try socket.set(.linger, to: 10_000)
                 try socket.connect(to: endpoint)
+                try await eventually("the detector has subscribed") { try socket.receiveMultipart() != nil }
                 let clock = ContinuousClock()
-                // Time to connect.
-                let start = clock.now + .milliseconds(500)
-                let unix = Int64(Date().timeIntervalSince1970 * 1e9) + 500_000_000 - first
+                let start = clock.now
+                let unix = Int64(Date().timeIntervalSince1970 * 1e9) - first
                 var signals = stops.flatMap { [($0.0, SIGSTOP), ($0.1, SIGCONT)] }[...]
                 for delivery in deliveries {
                     while let signal = signals.first, signal.0 <= delivery.at {

@@ -122,7 +122,9 @@ extension RunningDetector {
     /// Whether the detector has reported a pause of its own, as on a machine with more work than cores. It extends
     /// node timeouts after a pause.
     func wasStopped(seenBy watch: RunningProgram) async throws -> Bool {
+        // Only the log has a pause from before the subscriber's start, and the next ones are summed up for a minute.
         try await eventsUpToNow(in: watch).contains { $0.notice?.code == "detector-paused" }
+            || program.errors.contains { $0.contains("detector was paused") }
     }
 
     /// Expects that a node was suspected exactly at its deadline: not a nanosecond sooner, and later only if the
