@@ -45,18 +45,24 @@ struct OrderedRows {
     /// - Returns: Nil at the end. Do not call it after that.
     @inline(__always) mutating func next() throws(TraceError) -> RawRow? {
         guard isStreamed else { return try nextSorted() }
-        guard case .arrival(let found)? = try stream.next() else {
+        guard let record = try stream.next() else {
             try conclude(stream, nil)
             return nil
         }
-        let row = try intake.row(found, of: stream)
-        guard row.arrival >= lastArrival else {
-            var error = stream.error("the rows are not in order of time")
-            error.needsSorting = true
-            throw error
-        }
+        guard case .arrival(let found) = record else { throw secondReading("the row has totals") }
+        let node = try intake.node(of: found, stream)
+        if intake.mayBeTotals(found, node: node) { throw secondReading("the row may have totals") }
+        let row = try intake.row(found, node: node, of: stream)
+        guard row.arrival >= lastArrival else { throw secondReading("the rows are not in order of time") }
         lastArrival = row.arrival
         return row
+    }
+
+    /// Asks the caller to start again, and to read the file whole.
+    private func secondReading(_ reason: String) -> TraceError {
+        var error = stream.error(reason)
+        error.needsSorting = true
+        return error
     }
 
     private mutating func nextSorted() throws(TraceError) -> RawRow? {
@@ -102,6 +108,7 @@ struct OrderedRows {
 
     private mutating func conclude(_ records: some RecordSource, _ columns: TableColumns?) throws(TraceError) {
         summary = TraceSummary(file: bytes.file, records.description)
+        if let warning = intake.dropTotals() { summary.warnings.append(warning) }
         (summary.encoding, summary.dropped) = (records.encoding, intake.dropped)
         (summary.rows, summary.wasSorted) = (intake.plausibility.rows, intake.sorter.falls > 0)
         try columns?.finish(&summary)

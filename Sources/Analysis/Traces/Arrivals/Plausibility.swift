@@ -24,6 +24,7 @@ struct Plausibility {
     private(set) var rows = 0
     private var last: [Int64] = []  // ns, by node
     private var latest: Int64 = 0  // ns, of the row before
+    private var sum = 0.0  // ns, of all arrivals
     private var forwards = Steps()
     private var backwards = Steps()
     private var hasFractions = false  // of seconds
@@ -32,6 +33,7 @@ struct Plausibility {
     @inline(__always) mutating func note(_ arrival: Int64, of node: Int, in line: Int) {
         rows += 1
         latest = arrival
+        sum += Double(arrival)
         guard node < last.count else { return last.append(arrival) }
         let before = last[node]
         last[node] = arrival
@@ -41,6 +43,13 @@ struct Plausibility {
             backwards.add(Double(UInt64(truncatingIfNeeded: before &- arrival)), in: line)
         }
         if !hasFractions, arrival % 1_000_000_000 != 0 { hasFractions = true }
+    }
+
+    var nodeCount: Int { last.count }
+
+    /// Whether it is the sum of all arrivals so far, in the digits that a spreadsheet keeps.
+    func isSum(_ arrival: Int64) -> Bool {
+        rows >= 10 && sum > 1.5 * abs(Double(latest)) && abs(Double(arrival) - sum) <= sum * 1e-9
     }
 
     func isFractionOfLast(_ arrival: Int64) -> Bool {

@@ -6,6 +6,8 @@ struct RowIntake {
     private(set) var plausibility = Plausibility()
     private(set) var dropped: [DropReason: Int] = [:]
     var sorter: RowSorter
+    /// Rows of new nodes that are totals, unless another row follows.
+    private var held: [(row: RawRow, line: Int)] = []
 
     init(capacity: Int) { sorter = RowSorter(capacity: capacity) }
 
@@ -14,13 +16,45 @@ struct RowIntake {
     /// Keeps the arrival for sorting.
     @inline(__always)
     mutating func add(_ found: RecordedArrival, of records: borrowing some RecordSource) throws(TraceError) {
-        let row = try row(found, of: records)
+        let node = try node(of: found, records)
+        if mayBeTotals(found, node: node) { return held.append((RawRow(found, node: node), records.number)) }
+        if !held.isEmpty { try release(records) }
+        let row = try row(found, node: node, of: records)
         do { try sorter.add(row) } catch { throw records.error(error.reason) }
     }
 
+    /// Call it after the last row.
+    ///
+    /// - Returns: A warning, if rows were dropped.
+    mutating func dropTotals() -> String? {
+        guard let (row, line) = held.first else { return nil }
+        dropped[.otherKind, default: 0] += held.count
+        held = []
+        return "the rows from \(quoted(names.names[row.node])) in line \(line) on were dropped as totals"
+    }
+
+    @inline(__always) func mayBeTotals(_ found: RecordedArrival, node: Int) -> Bool {
+        node == plausibility.nodeCount + held.count && plausibility.rows > plausibility.nodeCount
+            && (TotalsRow.isLabel(found.node) || plausibility.isSum(found.arrival))
+    }
+
+    private mutating func release(_ records: borrowing some RecordSource) throws(TraceError) {
+        for (row, line) in held {
+            plausibility.note(row.arrival, of: row.node, in: line)
+            do { try sorter.add(row) } catch { throw records.error(error.reason) }
+        }
+        held = []
+    }
+
     @inline(__always)
-    mutating func row(_ found: RecordedArrival, of records: borrowing some RecordSource) throws(TraceError) -> RawRow {
+    mutating func node(of found: RecordedArrival, _ records: borrowing some RecordSource) throws(TraceError) -> Int {
         guard let node = names.index(of: found.node), node < Self.maxNodes else { throw refusal(of: found, records) }
+        return node
+    }
+
+    @inline(__always) mutating func row(
+        _ found: RecordedArrival, node: Int, of records: borrowing some RecordSource
+    ) throws(TraceError) -> RawRow {
         // A time that lost its last digits would be sorted to the front.
         if records.mayBeTorn, plausibility.isFractionOfLast(found.arrival) {
             throw records.error("its time is a fraction of the time before it: remove the line, or end it")

@@ -91,6 +91,18 @@ struct NodeChoice {
         }
     }
 
+    /// The columns that may have the nodes if the best one has the kinds of message that each node sends regularly.
+    private static func crossing(_ best: Candidate, among others: [Candidate], _ rows: SampleTimes) -> [Candidate] {
+        others.filter { $0.cells.nodeHint == .none && !$0.cells.isNumeric }.prefix(8).filter { other in
+            let codes = joined(best.cells.codes, other.cells.codes)
+            guard other.cells.values.count > best.cells.values.count, Set(codes).count * 10 <= codes.count else {
+                return false
+            }
+            let rhythm = rows.rhythm(nodes: codes)
+            return rhythm.isConcurrent && rhythm.irregularity <= 0.1
+        }
+    }
+
     private mutating func useHeaders(_ sample: TableSample, _ time: TimeChoice) {
         let names = sample.fields.names
         let columns = names.indices.filter { !time.taken.contains($0) && !names[$0].isEmpty }
@@ -136,7 +148,9 @@ struct NodeChoice {
                 && (found.rhythm.isClearlyBetterThanTogether
                     || (!found.cells.isNumeric && constant == nil && found.rhythm.isBalanced))
         }
-        if let best = safe.first { return choose(best.cells, despite: safe) }
+        if let best = safe.first {
+            return choose(best.cells, despite: safe + Self.crossing(best, among: repeating, rows))
+        }
         if let unique = filled.first(where: { $0.nodeHint == .plain && $0.values.count > 1 }), constant == nil {
             return use([unique])  // the number of its nodes is checked after the last row
         }
@@ -201,8 +215,10 @@ struct NodeChoice {
         let rows = time.times.count { $0 != nil }
         let hasGaps = named.contains { $0.filled < rows }
         let areSeries = named.allSatisfy { $0.name.metric != nil }
-        guard hasGaps || areOutcomes || areSeries || named.allSatisfy(\.isBinary) else { return false }
-        let varies = hasGaps || areSeries || named.contains { $0.values.count > 1 }
+        let showsSilence = hasGaps || areOutcomes || areSeries || named.allSatisfy(\.isBinary)
+        guard showsSilence || Self.areAlike(named) else { return false }
+        // Full columns may as well be the channels of one device.
+        let varies = showsSilence && (hasGaps || areSeries || named.contains { $0.values.count > 1 })
         if Set(named.map(kind)).count == 1, named.count == columns.count, varies {
             useHeaders(sample, time)
             warnings.append("each column was read as a node: if all belong to one node, use --node-column none")
@@ -212,6 +228,21 @@ struct NodeChoice {
                     + "use --node-column headers")
         }
         return true
+    }
+
+    /// Whether the columns may measure the same at different nodes: all names are numbered or addresses, or else they are no
+    /// known words, and the values have a range in common.
+    private static func areAlike(_ columns: [TableSample.Column]) -> Bool {
+        let areNames = columns.allSatisfy { cells in
+            cells.title.contains(where: \.isNumber)
+                || Array(cells.title.utf8).withUnsafeBytes(TableSample.Column.isAddress)
+        }
+        guard !areNames else { return true }
+        guard columns.allSatisfy({ $0.name.node != .against && $0.title.count > 2 }) else { return false }
+        let values = columns.map {
+            $0.map { Double(String(decoding: $0, as: UTF8.self).prefix { $0 != " " }) }.compactMap(\.self)
+        }
+        return values.compactMap { $0.min() }.max() ?? 1 <= values.compactMap { $0.max() }.min() ?? 0
     }
 
     private static func repeats(_ cells: TableSample.Column, _ sample: TableSample) -> Bool {
@@ -235,7 +266,7 @@ extension TableSample.Column {
     }
 
     /// Whether it is like `10.0.0.1`, `web.example.org`, `8c:13:e2:03:32:57`, or a URL.
-    private static func isAddress(_ text: UnsafeRawBufferPointer) -> Bool {
+    fileprivate static func isAddress(_ text: UnsafeRawBufferPointer) -> Bool {
         guard !text.contains(where: \.isPadding), !NumberStyle.isNumber(text) else { return false }
         let (points, colons) = (text.count { $0 == UInt8(ascii: ".") }, text.count { $0 == UInt8(ascii: ":") })
         return points >= (text.first?.isDecimalDigit == true ? 3 : 2) || colons >= 3

@@ -24,7 +24,7 @@ struct StatusColumn {
     private static let maxKnown = 4096
     private static let failures: Set<Substring> = Set(
         ("down fail failed failing failure error err timeout timedout timed unreachable unavailable offline lost loss dead "
-            + "refused unhealthy nok ko notready disconnected inactive fatal fehler fehlgeschlagen échec erreur "
+            + "refused unhealthy nok ko notready disconnected inactive fatal unknown fehler fehlgeschlagen échec erreur "
             + "errore erro fallo fout").split(separator: " "))
     private static let successes: Set<Substring> = Set(
         "up ok success successful succeeded pass passed alive online reachable available healthy ready connected active"
@@ -88,7 +88,7 @@ struct StatusColumn {
         } else if cells.name.isSuccess || cells.name.isFailure {
             numbers = trueFails ? .othersFail : .zeroFails
         } else {
-            let isMeasured = !cells.isBinary && cells.filled < cells.codes.count
+            let isMeasured = !cells.isBinary && (cells.filled < cells.codes.count || Self.hasFailedReadings(cells))
             numbers =
                 !isStated || isMeasured
                 ? .nothing : wholes.count { $0 == 0 } * 2 > wholes.count ? .othersFail : .zeroFails
@@ -105,14 +105,24 @@ struct StatusColumn {
 
     /// Whether it has a usual value that programs write for a success, and rarer ones whose meaning is not known.
     private static func mayMarkFailures(_ cells: TableSample.Column) -> Bool {
+        guard !hasFailedReadings(cells) else { return true }
         guard (2...8).contains(cells.values.count) else { return false }
         let (name, wholes) = (cells.name, cells.map(NumberStyle.wholeNumber))
         func isMostly(_ number: Int64) -> Bool { wholes.count { $0 == number } * 2 > cells.filled }
-        if name.isStatus, name.words.last != "state", cells.isBinary || isMostly(0) { return true }
+        let isCoded = wholes.count { $0 != nil } == cells.filled
+        if name.isStatus, name.words.last != "state", isCoded || isMostly(0) { return true }
+        if name.isAnonymous, isCoded, isMostly(0) { return true }
         if name.isValue, (cells.isBinary && isMostly(1)) || isMostly(200) {
             return wholes.contains { $0.map { $0 == 0 || (400..<600).contains($0) } ?? false }
         }
         return isMostlyTrue(cells) || (isMostlySuccess(cells) && !hasOnlyOutcomes(cells))
+    }
+
+    /// Whether it has measurements, and a word such as `unavailable` in place of some.
+    private static func hasFailedReadings(_ cells: TableSample.Column) -> Bool {
+        guard cells.map(NumberStyle.isNumber).count(where: { $0 == true }) * 2 > cells.filled else { return false }
+        let words = StatusColumn()
+        return cells.values.contains { $0.withUnsafeBytes { !$0[0].isDecimalDigit && words.judge($0) } }
     }
 
     /// Whether rows that are otherwise complete have no value in it.
@@ -129,9 +139,11 @@ struct StatusColumn {
             > cells.filled
     }
 
-    /// Whether it is like a `timeout` of `30s` in each row.
+    /// Whether it is like a `timeout` of `30s` in each row, or a status that is usually `unknown`, since nothing checks it.
     private static func isSetting(_ cells: TableSample.Column) -> Bool {
-        cells.name.isFailure && cells.filled == cells.codes.count
+        let unknown = cells.map { $0.elementsEqual("unknown".utf8) { $0.lowercasedASCII == $1 } }
+        if unknown.count(where: { $0 == true }) * 2 > cells.filled { return true }
+        return cells.name.isFailure && cells.filled == cells.codes.count
             && cells.share { $0[0].isDecimalDigit && NumberStyle.wholeNumber($0) != 0 } == 1
     }
 

@@ -23,8 +23,7 @@ struct ContainerLog: LineFormat {
         message.begin(fields)
         guard unwrap(line.bytes) else { return .dropped(line.ending == .endOfFile ? .incomplete : .unreadable) }
         fields[0] = wrapper[0]
-        message.read(wrapper[1], isFailure: false, into: fields)
-        return .fields
+        return message.read(wrapper[1], isFailure: false, into: fields) ? .fields : .dropped(.otherKind)
     }
 
     private func unwrap(_ line: UnsafeRawBufferPointer) -> Bool {

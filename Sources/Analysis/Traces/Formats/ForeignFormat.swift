@@ -60,3 +60,30 @@ struct ForeignFormat: BinaryFormat {
 
     func read(_ bytes: ByteReader, into fields: RecordFields) -> Record? { nil }
 }
+
+/// Recognises texts that Phi does not read, to name the way in which their programs write what it does read.
+struct ForeignText: LineFormat {
+    var description: FormatDescription { FormatDescription(key: "foreign", title: "another format", hasFields: false) }
+
+    /// - Throws: For every file that it recognises.
+    init?(head: TraceHead, options: TraceOptions) throws(MalformedLine) {
+        guard let reason = head.meanings(Self.reason).prefix(3).compactMap(\.self).first else { return nil }
+        throw MalformedLine("the file has \(reason)")
+    }
+
+    private static func reason(_ line: UnsafeRawBufferPointer) -> String? {
+        if line.starts(with: "-[ RECORD ") || line.starts(with: "***") && line.stripped(of: "* ").spells("1. row") {
+            return "each cell of a table on a line of its own: export it with psql --csv and without -x, "
+                + "or with mysql --batch and without \\G"
+        }
+        if line.starts(with: "{__name__=") {
+            return "series as 'promtool tsdb dump' writes them: export them with 'promtool tsdb dump-openmetrics'"
+        }
+        if line.starts(with: "{'") || line.starts(with: "[{'") {
+            return "objects with single quotes, as Python prints them, which are no JSON: write each with json.dumps"
+        }
+        return nil
+    }
+
+    func read(_ line: Line, into fields: RecordFields) -> Record { .nothing }
+}

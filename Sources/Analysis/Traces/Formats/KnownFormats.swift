@@ -2,7 +2,10 @@
 enum KnownFormats {
     static var binary: [any BinaryFormat.Type] { [PacketCapture.self, JSONDocument.self, ForeignFormat.self] }
     static var lines: [any LineFormat.Type] {
-        [ContainerLog.self, JSONLines.self, PingFormat.self, CANDump.self, AccessLog.self, LogLines.self]
+        [
+            ForeignText.self, ContainerLog.self, JSONLines.self, PingFormat.self, CANDump.self, AccessLog.self,
+            LogLines.self,
+        ]
     }
 }
 

@@ -63,8 +63,7 @@ struct LogLines: LineFormat {
                 fields[column] = start.source
             }
         }
-        message.read(text, isFailure: level == .error, into: fields)
-        return .fields
+        return message.read(text, isFailure: level == .error, into: fields) ? .fields : .dropped(.otherKind)
     }
 
     /// Without the escape sequences of a terminal, such as `ESC[32m`.

@@ -7,6 +7,8 @@ struct LogMessage {
     private var columns: [String] = []
     /// Whether each connection has a new port, so that only addresses repeat.
     private var dropsPorts = false
+    /// Whether the log has what was sent to peers beside what was received from them, as that of a broker does.
+    private var isExchange = false
 
     private static let maxWords = 15
     private static let keys: [StaticString] = ["NODE", "HOST", "DEVICE", "SENSOR", "CLIENT", "PEER", "ID", "SEQ"]
@@ -30,6 +32,10 @@ struct LogMessage {
         columns = ["time"] + (0..<count).map { $0 == 0 && hasTopics ? "topic" : "\($0 + 2)" }
         let sockets = words.joined().filter { $0.withUnsafeBytes { Self.address(of: Self.bare($0)) != nil } }
         dropsPorts = Set(sockets).count * 3 > sockets.count
+        func peers(_ direction: Direction) -> Set<[UInt8]> {
+            Set(messages.compactMap { $0.withUnsafeBytes { direction.peer(in: $0).map(Array.init) } })
+        }
+        isExchange = !peers(.received).isDisjoint(with: peers(.sent))
     }
 
     /// Before a line is read.
@@ -37,9 +43,20 @@ struct LogMessage {
         guard fields.names.isEmpty else { return }
         if !columns.isEmpty { fields.begin(with: columns) }
         fields.addColumn("result")
+        if isExchange, let column = fields.addColumn("from") { fields.assign(.node, to: column) }
     }
 
-    func read(_ message: UnsafeRawBufferPointer, isFailure: Bool, into fields: RecordFields) {
+    /// - Returns: False if it is no arrival.
+    func read(_ message: UnsafeRawBufferPointer, isFailure: Bool, into fields: RecordFields) -> Bool {
+        if isExchange {
+            guard let peer = Direction.received.peer(in: message) else { return false }
+            fields[columns.count + 1] = dropsPorts ? Self.address(of: peer) ?? peer : peer
+        }
+        divide(message, isFailure: isFailure, into: fields)
+        return true
+    }
+
+    private func divide(_ message: UnsafeRawBufferPointer, isFailure: Bool, into fields: RecordFields) {
         var (text, position, isFailure) = (LineScanner(message), 0, isFailure)
         var before = UnsafeRawBufferPointer.empty
         defer { fields[columns.count] = (isFailure ? "failed" : "ok" as StaticString).bytes }
@@ -115,6 +132,25 @@ struct LogMessage {
         guard !text.parseDigits().isEmpty else { return nil }
         let address = socket.part(..<(socket.count - text.rest.count))
         return (text.skip(":") || text.skip(".")) && wholeNumber(text.rest) != nil ? address : nil
+    }
+}
+
+/// The words of a message such as `Received PINGREQ from unit-1`.
+private struct Direction {
+    static let received = Direction(
+        verbs: ["RECEIVED", "RECEIVING", "RECEIVE", "RECV", "GOT", "RX"], preposition: "FROM")
+    static let sent = Direction(verbs: ["SENDING", "SENT", "SEND", "TX"], preposition: "TO")
+
+    let verbs: [StaticString]
+    let preposition: StaticString
+
+    func peer(in message: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
+        var (text, hasVerb) = (LineScanner(message), false)
+        while let word = text.parseWord().map(LogMessage.bare) {
+            if hasVerb, word.isIgnoringCase(preposition) { return text.parseWord().map(LogMessage.bare) }
+            hasVerb = hasVerb || word.isAny(of: verbs)
+        }
+        return nil
     }
 }
 

@@ -1,3 +1,4 @@
+import CivilTime
 import PlainText
 
 /// Splits a row of a table into cells, with quotes as in RFC 4180.
@@ -23,6 +24,8 @@ struct CellSplitter {
 
     var separator: Separator
     var honoursQuotes = true
+    /// If set, the blanks within a time that it reads separate no cells.
+    var times: TimeReader?
 
     private static let quote = UInt8(ascii: "\"")
 
@@ -55,7 +58,9 @@ struct CellSplitter {
         var index = start
         switch separator {
         case .byte(let byte): while index < line.count, line[index] != byte { index += 1 }
-        case .blanks: while index < line.count, !line[index].isPadding { index += 1 }
+        case .blanks:
+            index += times?.length(atStartOf: line.part(start...)) ?? 0
+            while index < line.count, !line[index].isPadding { index += 1 }
         case .none: index = line.count
         }
         return index

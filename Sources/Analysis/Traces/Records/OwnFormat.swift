@@ -57,8 +57,24 @@ struct OwnFormat: LineFormat {
             row = splitter.split(line, into: fields)
         }
         guard row.filled > 0 else { return .nothing }
+        do { return try record(row, fields) } catch {
+            guard TotalsRow.isLabel(fields[0]) else { throw error }
+            return .dropped(.otherKind)
+        }
+    }
+
+    private static func record(_ row: CellSplitter.Row, _ fields: RecordFields) throws(MalformedLine) -> Record {
         guard row.count >= 4, row.filled <= 4 else {
             throw MalformedLine("the line must have the 4 fields \(header), found \(row.count)")
+        }
+        // A second line of the header may have units.
+        if fields[3].first?.isDecimalDigit == false, !fields[1].contains(where: \.isDecimalDigit),
+            case let name = ColumnName(String(decoding: fields[3], as: UTF8.self)), name.isUnit
+        {
+            guard name.unit != .nanoseconds else { return .nothing }
+            throw MalformedLine(
+                "the unit \(quoted(fields[3])) contradicts the header arrival_ns: give the columns of times other names"
+            )
         }
         let sequence = try number(fields[1], "seq", mustBe: "a whole number")
         let sent =

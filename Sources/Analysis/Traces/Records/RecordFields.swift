@@ -14,11 +14,10 @@ final class RecordFields {
     private let cells = UnsafeMutableBufferPointer<UnsafeRawBufferPointer>.allocate(capacity: maxColumns)
     private let copies = UnsafeMutableRawBufferPointer.allocate(byteCount: maxCopiedBytes, alignment: 1)
     private var copied = 0  // bytes
-    private var filled = 0  // the cells from here on are empty
+    private var filled = 0  // the cells from here on are empty, and not initialised
     private var known = NodeNames()
     private var columnOfKnown: [Int] = []
 
-    init() { cells.initialize(repeating: .empty) }
     deinit {
         cells.deallocate()
         copies.deallocate()
@@ -51,10 +50,13 @@ final class RecordFields {
 
     /// Empty where the record has no cell. The bytes must stay valid until the next record is read.
     subscript(column: Int) -> UnsafeRawBufferPointer {
-        @inline(__always) get { cells[column] }
+        @inline(__always) get { column < filled ? cells[column] : .empty }
         @inline(__always) set {
+            while filled <= column {
+                cells[filled] = .empty
+                filled += 1
+            }
             cells[column] = newValue
-            if column >= filled { filled = column + 1 }
         }
     }
 
@@ -72,7 +74,6 @@ final class RecordFields {
 
     /// Empties all cells. The reader does that before each record.
     @inline(__always) func clear() {
-        for column in 0..<filled { cells[column] = .empty }
         filled = 0
         copied = 0
     }

@@ -13,7 +13,7 @@ struct TableFormat: LineFormat {
     init?(head: TraceHead, options: TraceOptions) {
         guard let layout = TableLayout(head, notation: options.notation) else { return nil }
         self.layout = layout
-        splitter = CellSplitter(separator: layout.separator)
+        splitter = layout.splitter
         header = layout.header.map { Array($0.utf8) }
     }
 

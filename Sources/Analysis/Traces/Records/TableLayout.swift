@@ -4,7 +4,8 @@ import CivilTime
 ///
 /// Rows are recognised by a column that has a time or a number in most lines. What lies above them is a header or a title.
 struct TableLayout {
-    let separator: CellSplitter.Separator
+    let splitter: CellSplitter
+    var separator: CellSplitter.Separator { splitter.separator }
     /// Empty without a header.
     private(set) var header: [String] = []
     /// The index of the line below the header, or else of the first row.
@@ -33,12 +34,21 @@ struct TableLayout {
     /// - Returns: Nil if the lines are no table with times or numbers.
     init?(_ head: TraceHead, notation: TimeNotation) {
         let reader = TimeReader(notation)
-        func layouts(_ separators: [CellSplitter.Separator]) -> [TableLayout] {
-            separators.compactMap { TableLayout(Self.rows(of: head, $0, reader), $0) }
+        func layouts(_ separators: [CellSplitter.Separator], joinsTimes: Bool = false) -> [TableLayout] {
+            separators.map { CellSplitter(separator: $0, times: joinsTimes ? reader : nil) }
+                .compactMap { TableLayout(Self.rows(of: head, $0, reader), $0) }
         }
         var found = layouts(Self.declaredSeparator(in: head).map { [$0] } ?? [])
         if found.isEmpty { found = layouts("\t;|,".utf8.map { .byte($0) } + [.none]) }
-        if !found.contains(where: { $0.key != nil }) { found += layouts([.blanks]) }
+        if !found.contains(where: { $0.key != nil }) {
+            found += layouts([.blanks])
+            // A header has one name for all words of a time.
+            if found.last?.header.isEmpty == true {
+                found += layouts([.blanks], joinsTimes: true).filter {
+                    $0.header.contains { ColumnName($0).time > .none }
+                }
+            }
+        }
         if found.contains(where: { $0.separator == .none }), Self.hasDecimalCommas(head) {
             found.removeAll { $0.separator == .byte(UInt8(ascii: ",")) && $0.header.isEmpty }
         }
@@ -53,8 +63,8 @@ struct TableLayout {
         return (key == nil ? 0 : 1, strength, hasHeader ? 1 : 0, Int(regularity * 4 + 0.5))
     }
 
-    private init?(_ all: [Row], _ separator: CellSplitter.Separator) {
-        self.separator = separator
+    private init?(_ all: [Row], _ splitter: CellSplitter) {
+        self.splitter = splitter
         let lines = all.filter { !$0.isComment }
         guard let (key, strength) = Self.key(of: lines) else {
             // A header alone, or times that cannot be read: the reader of columns names the cause.
@@ -132,8 +142,8 @@ struct TableLayout {
         return before.map { isRow($0) && $0.contents == first.contents } == true ? nil : nearest
     }
 
-    private static func rows(of head: TraceHead, _ separator: CellSplitter.Separator, _ reader: TimeReader) -> [Row] {
-        let (fields, splitter) = (RecordFields(), CellSplitter(separator: separator))
+    private static func rows(of head: TraceHead, _ splitter: CellSplitter, _ reader: TimeReader) -> [Row] {
+        let (fields, separator) = (RecordFields(), splitter.separator)
         var isInsideQuotes = false
         // The names of nodes may begin like comments.
         let plain = head.lines.indices.filter { head.lines[$0].first.map { $0 != UInt8(ascii: "#") } ?? false }

@@ -14,8 +14,8 @@ struct TraceArguments: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Column that names the nodes, or several with commas; 'none' if all rows belong to one node, 'headers' if each \
-            column is a node (default: guessed).
+            Column that names the nodes, or several with commas; 'message:3' for the third word of a column, 'none' if all \
+            rows belong to one node, 'headers' if each column is a node (default: guessed).
             """, valueName: "column"))
     var nodeColumn: String?
     @Option(help: ArgumentHelp("Column of sequence numbers, or 'none' (default: guessed).", valueName: "column"))
