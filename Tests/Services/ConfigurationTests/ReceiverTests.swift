@@ -70,6 +70,15 @@ import Testing
         #expect(receivers[0].secret == Array(0...31) && receivers[1].secret?.count == 50)
     }
 
+    @Test(arguments: [String.Encoding.utf8, .utf16LittleEndian])
+    func `refuse a secret that is too large, and do not cut it`(encoding: String.Encoding) throws {
+        let file = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString)
+        defer { try? FileManager.default.removeItem(at: file) }
+        try #require(("\u{FEFF}" + String(repeating: "a", count: 9000)).data(using: encoding)).write(to: file)
+        let found = problems("notify: {pagerduty: 'file:\(file.path)'}")
+        #expect(found.count == 1 && found[0].contains("is too large"), "\(found)")
+    }
+
     @Test func `of a reader may count a level that the file does not have, but must not be missing`() throws {
         let text = "incidents: {level: evict}\n"
         #expect(try NotifyFile(Array((text + "notify: {exec: cat}").utf8), named: "a").incidents.level == "evict")

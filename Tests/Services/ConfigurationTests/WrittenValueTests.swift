@@ -53,6 +53,7 @@ import Testing
 
     @Test(arguments: [
         ("state: true", "state must be a folder or none"), ("record: yes", "record needs a folder"),
+        ("state: ''", "state must be a folder or none"), ("state: 0", "a switch or a path"),
         ("record: $HOME/r", "begins with a variable"), ("state: ~no-such-user/a", "unknown home folder"),
         ("limits: {nodes: 10.000}", "must be a whole number"), ("http: [::1]:7780", "put the address in quotes"),
         ("events: tcp://localhost:1,localhost:2", "each endpoint begins with its transport"),

@@ -138,7 +138,10 @@ struct ReceiverReader {
         }
         let trimmed = text.trimmedSetting
         guard !trimmed.isEmpty else { throw Mistake("the file of \(key) is empty") }
-        guard !isWhole || text.utf8.count < maxFileSize else { throw Mistake("the file of \(key) is too large") }
+        // The text may be shorter than its bytes.
+        guard !isWhole || max(text.utf8.count, FileStatus(of: path.expandingHome)?.size ?? 0) < maxFileSize else {
+            throw Mistake("the file of \(key) is too large: it must be smaller than 8 KiB")
+        }
         return trimmed
     }
 

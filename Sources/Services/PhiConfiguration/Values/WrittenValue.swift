@@ -6,7 +6,8 @@ enum WrittenValue {
     /// A path, in which `~` is a home folder.
     /// - Throws: For a word for yes or no, or a variable. Either would become a folder of that name.
     static func path(_ text: String) throws -> String {
-        guard text.asSwitch == nil else { throw Unexpected() }
+        guard text.asSwitch == nil, !text.isEmpty else { throw Unexpected() }
+        guard text.asFlag == nil else { throw DigitAsPath(text: text) }
         let path = text.expandingHome
         guard !path.hasPrefix("$"), !path.hasPrefix("~") else { throw UnexpandedPath(text: text) }
         return path
@@ -59,6 +60,11 @@ enum WrittenValue {
     static func continuesPolicy(_ text: String) -> Bool {
         ["within=", "after=", "initially="].contains { text.hasPrefix($0) } && text.count { $0 == "=" } == 1
     }
+}
+
+private struct DigitAsPath: Error, CustomStringConvertible {
+    let text: String
+    var description: String { "\"\(text)\" may be a switch or a path: write none, or a path such as ./\(text)" }
 }
 
 private struct UnexpandedPath: Error, CustomStringConvertible {
