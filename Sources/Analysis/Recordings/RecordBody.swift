@@ -174,7 +174,7 @@ extension Heartbeat {
         bytes[32] = report | (sent == nil ? 0 : Flag.hasSent)
     }
 
-    fileprivate init(recordedIn reader: inout BinaryReader) throws(CorruptData) {
+    init(recordedIn reader: inout BinaryReader) throws(CorruptData) {
         let key: NodeKey = try reader.state()
         let incarnation: UInt32 = try reader.integer()
         let sequence: UInt32 = try reader.integer()

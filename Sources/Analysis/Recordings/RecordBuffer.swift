@@ -45,19 +45,6 @@ package struct RecordBuffer: Sendable {
         append(body: body.bytes)
     }
 
-    /// Calls `body` with every recorded input, in order.
-    package func forEachInput(_ body: (DetectorInput) -> Void) {
-        var rest = bytes[...]
-        while rest.count > RecordingFormat.frameCount {
-            let count = Int(rest.prefix(4).reversed().reduce(0 as UInt32) { $0 << 8 | UInt32($1) })
-            let record = rest.dropFirst(4).prefix(count)
-            rest = rest.dropFirst(count + RecordingFormat.frameCount)
-            guard let kind = record.first.flatMap(RecordKind.init), kind != .clock else { continue }
-            var reader = BinaryReader(record.dropFirst())
-            if let input = try? DetectorInput(kind, body: &reader) { body(input) }
-        }
-    }
-
     package mutating func removeAll() { bytes.removeAll(keepingCapacity: true) }
 
     mutating func append(body: some Collection<UInt8>) {

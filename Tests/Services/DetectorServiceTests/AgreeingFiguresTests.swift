@@ -63,7 +63,7 @@ import Testing
     }
     private func whatIf(_ policy: Policy, level: Int = 0) -> WhatIfAnswer {
         var (recent, proposed) = (RecentInputs(from: first, at: start), policies)
-        recent.append(records(inputs), at: end)
+        for input in inputs { recent.append(input) }
         proposed.set(policy, level: level, from: Origin(.tune, for: .everyone))
         return WhatIf(
             recent: recent, request: WhatIfRequest(policy: policy), level: level, policies: policies,

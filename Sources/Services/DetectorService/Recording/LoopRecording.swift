@@ -27,7 +27,7 @@ struct LoopRecording {
     mutating func start<Model>(_ fleet: inout WatchedFleet<Model>, at now: Instant) throws {
         guard let bounds = session.bounds else { return }
         // Earlier inputs are part of the checkpoint.
-        _ = fleet.recorded.dequeueRecords(at: now)
+        _ = fleet.recorded.dequeueRecords()
         recorder = try Recorder(bounds, makeSegmentHeader(of: fleet, at: now)())
         fleet.recorded.isRecorded = true
     }
@@ -40,7 +40,8 @@ struct LoopRecording {
 
     /// Passes the inputs so far on, begins a new file if one is due, and reports a recorder that has failed.
     mutating func flush<Model>(_ fleet: inout WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant) {
-        write(&fleet, at: now)
+        write(&fleet)
+        fleet.recorded.limitRecent(at: now)
         guard let recorder else { return }
         if let reason = recorder.failure {
             stop(&fleet)
@@ -52,12 +53,6 @@ struct LoopRecording {
         }
     }
 
-    /// Up to the present; nil if none are kept.
-    func recentInputs<Model>(of fleet: inout WatchedFleet<Model>, at now: Instant) -> RecentInputs<Model>? {
-        write(&fleet, at: now)
-        return fleet.recorded.recent
-    }
-
     mutating func record<Model>(_ isOn: Bool, _ fleet: inout WatchedFleet<Model>, at now: Instant) throws(ControlError)
         -> RecordAnswer
     {
@@ -66,7 +61,7 @@ struct LoopRecording {
                 .refused, "cannot record: this detector has no recording folder; start it with --record DIR")
         }
         if !isOn {
-            write(&fleet, at: now)
+            write(&fleet)
             stop(&fleet)
         } else if fleet.detector.isChangingPolicies {
             throw ControlError(.refused, "policies are being changed at all nodes: record in some seconds")
@@ -76,8 +71,8 @@ struct LoopRecording {
         return RecordAnswer(folder: bounds.folder, file: recorder?.path)
     }
 
-    private func write<Model>(_ fleet: inout WatchedFleet<Model>, at now: Instant) {
-        if let records = fleet.recorded.dequeueRecords(at: now) { recorder?.write(records) }
+    private func write<Model>(_ fleet: inout WatchedFleet<Model>) {
+        if let records = fleet.recorded.dequeueRecords() { recorder?.write(records) }
     }
 
     /// Makes the beginning of a file. Copies the detector at once; the returned closure encodes it.

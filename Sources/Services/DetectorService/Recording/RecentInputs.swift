@@ -9,13 +9,13 @@ struct RecentInputs<Model: ArrivalModel>: Sendable {
     private struct Segment: Sendable {
         var detector: Detector<Model>
         var start: Instant
-        var records: [RecordBuffer] = []
-        var size = 0  // bytes
+        var inputs = PackedInputs()
     }
     private var earlier: Segment?
     private var later: Segment
 
-    /// Limits of a segment, in bytes and time.
+    /// Limits of a segment, in heartbeats, bytes, and time.
+    private static var maxHeartbeats: Int { 1_000_000 }
     private static var maxBytes: Int { 32 << 20 }
     private static var longest: Duration { .seconds(600) }
     /// With more nodes nothing is kept: copying the detector would delay heartbeats.
@@ -25,16 +25,15 @@ struct RecentInputs<Model: ArrivalModel>: Sendable {
 
     init(from detector: Detector<Model>, at start: Instant) { later = Segment(detector: detector, start: start) }
 
-    mutating func append(_ records: RecordBuffer, at now: Instant) {
-        later.records.append(records)
-        later.size += records.bytes.count
-    }
+    mutating func append(_ input: DetectorInput) { later.inputs.append(input) }
+    mutating func append(_ batch: Span<Heartbeat>, at now: Instant) { later.inputs.append(batch, at: now) }
 
     /// In bytes.
-    var size: Int { later.size + (earlier?.size ?? 0) }
+    var size: Int { later.inputs.size + (earlier?.inputs.size ?? 0) }
 
     func isFull(of detector: Detector<Model>, at now: Instant) -> Bool {
-        !Self.fits(detector) || later.size > Self.maxBytes || now - later.start > Self.longest
+        !Self.fits(detector) || later.inputs.heartbeatCount > Self.maxHeartbeats || later.inputs.size > Self.maxBytes
+            || now - later.start > Self.longest && !later.inputs.isEmpty
     }
 
     /// Drops the earlier segment and starts a new one; nil if the detector has become too large.
@@ -42,6 +41,7 @@ struct RecentInputs<Model: ArrivalModel>: Sendable {
         guard Self.fits(detector) else { return nil }
         var next = self
         next.earlier = later
+        next.earlier?.inputs.seal()
         next.later = Segment(detector: detector, start: now)
         return next
     }
@@ -53,8 +53,7 @@ struct RecentInputs<Model: ArrivalModel>: Sendable {
     }
     /// Passes on all inputs since the beginning, in order.
     func forEachInput(_ body: (DetectorInput) -> Void) {
-        for segment in [earlier, later].compactMap(\.self) {
-            for records in segment.records { records.forEachInput(body) }
-        }
+        earlier?.inputs.forEachInput(body)
+        later.inputs.forEachInput(body)
     }
 }

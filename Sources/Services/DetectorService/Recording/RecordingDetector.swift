@@ -5,7 +5,7 @@ import Recordings
 /// The service's detector. Records all inputs, so that they can be applied again.
 struct RecordingDetector<Model: ArrivalModel> {
     private(set) var detector: Detector<Model>
-    /// Inputs since they were last dequeued.
+    /// Inputs since they were last dequeued, while `isRecorded`.
     private var records = RecordBuffer()
     /// Inputs of the last minutes; nil if none are kept.
     private(set) var recent: RecentInputs<Model>?
@@ -22,7 +22,6 @@ struct RecordingDetector<Model: ArrivalModel> {
 
     /// Size of the kept inputs.
     var recentBytes: Int { recent?.size ?? 0 }
-    private var isRecording: Bool { isRecorded || recent != nil }
 
     var nextDeadline: Instant? { mutating get { detector.nextDeadline } }
     /// Whether `advance` to this instant may change a verdict.
@@ -31,13 +30,14 @@ struct RecordingDetector<Model: ArrivalModel> {
     }
 
     mutating func apply(_ input: DetectorInput, into events: inout [Event]) {
-        if isRecording { records.append(input) }
+        record(input)
         detector.apply(input, into: &events)
     }
 
     /// The most frequent input does not go through `apply`.
     mutating func receive(_ batch: Span<Heartbeat>, at now: Instant, into events: inout [Event]) {
-        if isRecording { records.append(batch, at: now) }
+        if isRecorded { records.append(batch, at: now) }
+        recent?.append(batch, at: now)
         guard followed.isEmpty else { return followed.pass(batch, to: &detector, at: now, into: &events) }
         detector.receive(batch, at: now, into: &events)
     }
@@ -48,29 +48,37 @@ struct RecordingDetector<Model: ArrivalModel> {
         let stepCount = detector.stepCount
         detector.advance(to: now, into: &events)
         // Most steps find nothing due and change nothing, so they are not recorded.
-        if isRecording, detector.stepCount != stepCount { records.append(.advance(to: now)) }
+        if detector.stepCount != stepCount { record(.advance(to: now)) }
     }
     /// - Returns: False if there is no room for one more node.
     mutating func announce(
         _ identity: NodeIdentity, key: NodeKey, at now: Instant, into events: inout [Event]
     ) -> Bool {
-        if isRecording { records.append(.announcement(identity, key, at: now)) }
+        record(.announcement(identity, key, at: now))
         return detector.announce(identity, key: key, at: now, into: &events)
     }
     mutating func setWallOffset(_ offset: Int64) {
-        if isRecording { records.append(wallOffset: offset) }
+        if isRecorded { records.append(wallOffset: offset) }
     }
 
     // MARK: Records
 
+    private mutating func record(_ input: DetectorInput) {
+        if isRecorded { records.append(input) }
+        recent?.append(input)
+    }
+
+    /// Drops the oldest of the recent inputs, if it is time.
+    mutating func limitRecent(at now: Instant) {
+        if recent?.isFull(of: detector, at: now) == true { recent = recent?.next(from: detector, at: now) }
+    }
+
     /// Returns the inputs recorded since the last call; nil if there are none.
-    mutating func dequeueRecords(at now: Instant) -> RecordBuffer? {
+    mutating func dequeueRecords() -> RecordBuffer? {
         guard !records.bytes.isEmpty else { return nil }
         // Reserves room for a quarter more than last time, so that heartbeats cause no allocation.
         var taken = RecordBuffer(reserving: records.bytes.count + records.bytes.count / 4)
         swap(&taken, &records)
-        recent?.append(taken, at: now)
-        if let recent, recent.isFull(of: detector, at: now) { self.recent = recent.next(from: detector, at: now) }
         return taken
     }
 }

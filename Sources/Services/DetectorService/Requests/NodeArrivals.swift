@@ -27,13 +27,12 @@ struct ArrivalsRequest: Sendable {
 extension ArrivalsRequest {
     /// Follows the node. If it was not followed, a replay finds its earlier gaps first.
     func answer<Model>(
-        _ fleet: inout WatchedFleet<Model>, _ recording: inout LoopRecording, on thread: BackgroundThread,
+        _ fleet: inout WatchedFleet<Model>, _ recording: LoopRecording, on thread: BackgroundThread,
         _ links: ServiceLinks, at now: Instant
     ) throws(ControlError) {
         let status = try fleet.status(of: node, at: now)
         let (key, end) = (status.key, now + time)
-        if fleet.recorded.followed[key] == nil, earlier == nil, let recent = recording.recentInputs(of: &fleet, at: now)
-        {
+        if fleet.recorded.followed[key] == nil, earlier == nil, let recent = fleet.recorded.recent {
             try thread.run(
                 { recent.gaps(of: key) },
                 then: { [requests = links.requests] in

@@ -57,7 +57,7 @@ struct RequestHandler {
         case .reload(let reload): apply(reload, to: &fleet, at: now)
         case .overview(let survey): longRequests.append(survey)
         case .arrivals(let request):
-            do { try request.answer(&fleet, &recording, on: arrivalsThread, links, at: now) } catch {
+            do { try request.answer(&fleet, recording, on: arrivalsThread, links, at: now) } catch {
                 request.deliver(.failure(error))
             }
         case .cluster(let requests, let replies):
@@ -110,7 +110,7 @@ struct RequestHandler {
             _ = try fleet.status(of: identity, at: now)
             fleet.apply(.forgetting(NodeKey(of: identity), at: now))
             return .answer(ForgetAnswer(node: identity.description), to: sink)
-        case .whatIf(let request): try whatIf(request, to: sink, &fleet, &recording, at: now)
+        case .whatIf(let request): try whatIf(request, to: sink, &fleet, at: now)
         case .record(let isOn): return .answer(try recording.record(isOn, &fleet, at: now), to: sink)
         }
         return nil
@@ -162,11 +162,10 @@ struct RequestHandler {
     /// Answers from another thread, since the answer takes long.
     private func whatIf<Model>(
         _ request: WhatIfRequest, to sink: ReplySink, _ fleet: inout WatchedFleet<Model>,
-        _ recording: inout LoopRecording,
         at now: Instant
     ) throws(ControlError) {
         let (proposed, level) = try fleet.policies(after: request)
-        guard let recent = recording.recentInputs(of: &fleet, at: now) else {
+        guard let recent = fleet.recorded.recent else {
             throw ControlError(
                 .refused,
                 "cannot answer what-if: the detector watches too many nodes to keep their recent heartbeats; "
