@@ -146,8 +146,8 @@ extension Message {
 }
 
 extension ConnectionWatch {
-    /// Memory of a node's connection, in bytes (`docs/how-to/deploy.md`).
-    package static let bytesPerConnection = 40_000
+    /// Memory of a node's connection with keys, in bytes. A new one takes half: libzmq's queue grows during its first 512 messages.
+    package static let bytesPerConnection = 80_000
     /// How many connections the system's limit on open files allows a service, which needs some for its own files.
     package static var maxConnections: Int {
         let files = openFileLimit
