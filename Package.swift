@@ -40,7 +40,7 @@ let base: [Target] = [
     .module(.base, "PlatformFoundation", folder: "Platform/Foundation"),
     .module(.base, "CivilTime", ["Platform"], settings: .computing),
     .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
-    .module(.base, "EventLoop", ["Basics", "CSodium", "CZeroMQ", "Platform", "ZeroMQ"]),
+    .module(.base, "EventLoop", ["Basics", "CSodium", "Platform", "ZeroMQ"]),
     .module(.base, "Curl", ["Basics", "CCurl", "EventLoop"]),
     .module(.base, "ChildProcesses", ["Basics", "Platform", "PlatformFoundation"]),
 ]

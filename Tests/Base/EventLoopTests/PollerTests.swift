@@ -1,5 +1,6 @@
 import EventLoop
 import Foundation
+import PhiAccrual
 import SocketTestSupport
 import Synchronization
 import Testing
@@ -25,6 +26,62 @@ import ZeroMQ
         wakeUp.clear()
         _ = try pipeline.pull.receiveMultipart()
         #expect(try poller.wait(timeoutMilliseconds: 0) == 0)
+    }
+
+    @Test func `finds a message whose signal another call has used up`() throws {
+        let pipeline = try Pipeline(in: try Context())
+        var poller = Poller()
+        poller.add(pipeline.pull)
+        for _ in 0..<3 {
+            #expect(try poller.wait(timeoutMilliseconds: 0) == 0)
+            try pipeline.push.send([1])
+            try pipeline.push.send([2])
+            #expect(try pipeline.pull.receiveMultipart() == [[1]])
+            #expect(try poller.wait(timeoutMilliseconds: 0) == 1)
+            #expect(try pipeline.pull.receiveMultipart() == [[2]])
+        }
+    }
+
+    @Test func `lets a socket rest that was just emptied, and no other`() throws {
+        let busy = try Pipeline(in: try Context())
+        let other = try Pipeline(in: try Context())
+        let wakeUp = try WakeUp()
+        var poller = Poller()
+        let slots = (busy: poller.add(busy.pull), other: poller.add(other.pull), wakeUp: poller.add(wakeUp))
+        func emptyAndSend() throws {
+            try busy.push.send([1])
+            while try busy.pull.receiveMultipart() != nil {}
+            try busy.push.send([2])
+        }
+        try emptyAndSend()
+        let end = MonotonicClock.now + .milliseconds(20)
+        #expect(try poller.wait(until: nil, restingUntil: end) == 1)
+        #expect(MonotonicClock.now >= end)
+
+        // These would outlast the time limit if they rested.
+        let far = MonotonicClock.now + .seconds(3600)
+        try emptyAndSend()
+        #expect(try poller.wait(until: MonotonicClock.now + .milliseconds(1), restingUntil: far) == 1)
+        try emptyAndSend()
+        wakeUp.signal()
+        #expect(try poller.wait(until: nil, restingUntil: far) == 2)
+        #expect(poller.isReadable(slots.busy) && poller.isReadable(slots.wakeUp))
+        wakeUp.clear()
+        try emptyAndSend()
+        try other.push.send([3])
+        #expect(try poller.wait(until: nil, restingUntil: far) == 2)
+        #expect(poller.isReadable(slots.busy) && poller.isReadable(slots.other))
+    }
+
+    @Test func `waits on after a rest in which nothing came`() throws {
+        let pipeline = try Pipeline(in: try Context())
+        var poller = Poller()
+        poller.add(pipeline.pull)
+        try pipeline.push.send([1])
+        while try pipeline.pull.receiveMultipart() != nil {}
+        let now = MonotonicClock.now
+        #expect(try poller.wait(until: now + .milliseconds(10), restingUntil: now + .milliseconds(1)) == 0)
+        #expect(MonotonicClock.now >= now + .milliseconds(10))
     }
 
     @Test func `can be woken from another thread`() throws {

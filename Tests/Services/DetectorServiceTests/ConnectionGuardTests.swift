@@ -96,6 +96,15 @@ extension Instant {
         #expect(decision.cuts.first?.reason == .subscriptions)
     }
 
+    @Test func `allows a subscriber what it may have sent since the check before`() {
+        var guardian = ConnectionGuard(maxConnections: 100, maxSubscriptions: 100)
+        _ = guardian.check([], enough, at: .seconds(0))
+        let subscribers = [
+            observation(1, at: .events, received: 150_000), observation(2, at: .events, received: 250_000),
+        ]
+        #expect(descriptors(guardian.check(subscribers, enough, at: .seconds(180))) == [2])
+    }
+
     @Test func `refuses connections at the limit, and keeps those that are known`() {
         var guardian = ConnectionGuard(maxConnections: 20, maxSubscriptions: 1000)
         let known = (1...15).map { observation(Int32($0), received: 1000) }

@@ -25,10 +25,38 @@ import Testing
     private func at(_ milliseconds: Int) -> Instant { Instant(nanoseconds: .seconds(10)) + .milliseconds(milliseconds) }
 
     @Test mutating func `sleeps until the next deadline, other work, or tick`() {
-        #expect(turn.sleep(at: at(1), nextDeadline: Instant(nanoseconds: .max)) == at(100))
+        #expect(turn.sleep(at: at(1), nextDeadline: Instant(nanoseconds: .seconds(14))) == at(100))
         let (deadline, work) = (at(40), at(20))
         #expect(turn.sleep(at: at(1), nextDeadline: deadline) == deadline)
         #expect(turn.sleep(at: at(1), nextDeadline: deadline, workDue: work) == work)
+    }
+
+    @Test mutating func `ticks seldom while no node is heard or due`() {
+        #expect(turn.sleep(at: at(1), nextDeadline: nil) == at(500))
+        let deadline = at(60_000)
+        #expect(turn.sleep(at: at(1), nextDeadline: deadline) == at(500))
+        turn.received(at: at(1))
+        #expect(turn.sleep(at: at(2), nextDeadline: deadline) == at(100))
+    }
+
+    @Test mutating func `counts a rest as uncertainty, and wakes for a deadline within it`() throws {
+        var now = at(0)
+        for _ in 0..<20 {
+            _ = run(at: now)
+            turn.advanced()
+            turn.rest(after: 9, shortestInterval: .seconds(1))
+            now = now + .milliseconds(1)
+        }
+        let (start, end) = (at(19), try #require(turn.restEnd))
+        #expect(end == start + RestRule.longestOfDetector)
+        let deadline = start + .microseconds(300)
+        #expect(turn.sleep(at: start, nextDeadline: deadline) == deadline)
+        _ = turn.sleep(at: start, nextDeadline: nil)
+        _ = effects()
+        turn.woke(at: end, clocks: nil)
+        turn.received(at: end)
+        #expect(effects() == [.apply(.timestampUncertainty(RestRule.longestOfDetector.nanoseconds))])
+        #expect(turn.restEnd == nil)
     }
 
     @Test mutating func `handles deadlines only up to what was received`() {

@@ -191,6 +191,14 @@ import Testing
         #expect(wheel.popDue(at: .seconds(3)) == 0)
         #expect(wheel.nextInstant() == nil)
     }
+    @Test func `does not wake its caller for an entry that was postponed just before its instant`() {
+        var wheel = TimingWheel()
+        _ = wheel.popDue(at: 0)
+        wheel.schedule(0, at: 1_005_000_000)
+        #expect(wheel.popDue(at: .seconds(1)) == nil)
+        wheel.schedule(0, at: 2_005_000_000)
+        #expect(wheel.nextInstant() ?? 0 > 1_900_000_000)
+    }
     @Test func `returns entries of one instant in their order, whichever came first`() {
         var (wheel, random) = (TimingWheel(), SplitMix64(seed: 3))
         for entry in (0..<200).shuffled(using: &random) { wheel.schedule(entry, at: .days(9)) }
