@@ -155,7 +155,12 @@ import ZeroMQ
         (configuration.connect, configuration.pulseTimeout) = ([stage.heartbeats], .milliseconds(500))
         let node = try HeartbeatPublisher(configuration)
         var audience = try stage.audience()
-        while try audience.next(of: "n").to != .trusted { node.pulse() }
+        let isHeard = try repeatedly {
+            node.pulse()
+            return try stage.status.heartbeats["fresh", default: 0] >= 10
+        }
+        try #require(isHeard)
+        while try audience.next(of: "n").to != .trusted {}
         let suspicion = try audience.next(of: "n")  // nothing calls `pulse` any more
         #expect(suspicion.to == .suspected)
         node.pulse()

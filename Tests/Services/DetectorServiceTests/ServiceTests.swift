@@ -270,6 +270,18 @@ struct Stage {
         return try HeartbeatPublisher(configuration)
     }
 
+    /// The number of events in this range, without reports of the service's own pauses.
+    func countEvents(after first: UInt64, through last: UInt64) throws -> Int {
+        var client = try ControlClient(endpoint: control)
+        var request = ControlFrame(id: 0, action: "events")
+        request.since = first
+        let answer: EventsAnswer<EventMessage> = try client.request(request, within: testTimeout)
+        return answer.events.count { event in
+            if case .notice(let notice) = event, notice.code == "detector-paused" { return false }
+            return event.place.sequence <= last
+        }
+    }
+
     func audience(from start: PhiEvents.Start = .beginning) throws -> Audience {
         Audience(
             subscriber: try FeedSubscriber(
@@ -303,6 +315,6 @@ struct Audience: ~Copyable {
 }
 
 extension NoticeMessage {
-    /// Whether the detector started or stopped.
-    var isAboutRun: Bool { code == "detector-started" || code == "detector-stopped" }
+    /// Whether the detector started, stopped, or was paused, as it may be at any time on a busy machine.
+    var isAboutRun: Bool { ["detector-started", "detector-stopped", "detector-paused"].contains(code) }
 }

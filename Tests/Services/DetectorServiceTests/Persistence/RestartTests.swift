@@ -49,7 +49,8 @@ import Testing
         node.leave()
         let after = try audience.next(of: "edge-1")
         #expect(after.to == .left && after.from == .trusted && after.place.epoch == before.place.epoch)
-        #expect(after.place.sequence == before.place.sequence + 3)  // the detector stopped, and started
+        // The detector stopped, and started.
+        #expect(try second.countEvents(after: before.place.sequence, through: after.place.sequence) == 3)
         #expect(after.place.previous == before.place.sequence)
         #expect(try late.next(of: "edge-1") == after)
         second.service.stop()
@@ -267,7 +268,7 @@ import Testing
 
         let third = try restart()
         try third.waitForSamples("living")
-        #expect(try third.status.sequence == last + 2)  // it stopped, and started
+        #expect(try third.countEvents(after: last, through: third.status.sequence) == 2)  // it stopped, and started
         living.stop()
         third.service.stop()
     }
