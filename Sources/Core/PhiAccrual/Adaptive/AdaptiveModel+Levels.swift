@@ -39,6 +39,8 @@ extension AdaptiveModel {
         batchPeriod > 0 ? Int64(saturating: 1.25 * Double(batchPeriod)) : 0
     }
 
+    @inline(__always) package var latenessOfLast: Int64 { Int64(saturating: Double(max(0, drift.lateness))) }
+
     package static func refusal(of policy: Policy) -> String? { nil }
 
     package static func threshold(for policy: Policy) -> TimeoutRule { TimeoutRule(policy) }

@@ -22,7 +22,7 @@ package struct AdaptiveModel: ArrivalModel {
 
     // Times are in nanoseconds. The order leaves no padding.
     private var tables = LatenessHistograms()
-    private var drift = SequenceDrift()
+    private(set) var drift = SequenceDrift()
     /// The interval that was assumed before the first gap, while it counts in the average; 0 if none does.
     private var assumedInterval = ShortFloat.zero
     private var intervalChange = IntervalChangeDetector()

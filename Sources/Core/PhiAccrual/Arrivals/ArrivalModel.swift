@@ -98,6 +98,8 @@ package protocol ArrivalModel: Sendable {
     mutating func isPhiSurelyBelowOne(after silence: Int64) -> Bool
     /// Expected time of the next heartbeat, in nanoseconds after the last arrival.
     var expectedGap: Int64? { get }
+    /// How long after its place in the sender's schedule the last heartbeat arrived, in nanoseconds; 0 if that is not known.
+    var latenessOfLast: Int64 { get }
     /// Number of gaps that were observed and still count.
     var samples: Int { get }
 
@@ -180,6 +182,7 @@ package protocol BaselineModel: ArrivalModel where LevelState == NoLevelState, G
 }
 
 extension BaselineModel {
+    package var latenessOfLast: Int64 { 0 }
     package static func levelState(of threshold: Threshold) -> NoLevelState { NoLevelState() }
     package static func makeGroupState(_ parameters: Parameters) -> NoGroupState { NoGroupState() }
     package mutating func observe(_ arrival: Arrival, in group: inout NoGroupState) { observe(arrival) }

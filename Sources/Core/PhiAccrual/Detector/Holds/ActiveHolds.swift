@@ -67,8 +67,6 @@ struct ActiveHolds: Sendable {
     func isActive(_ scope: Scope) -> Bool { spans[scope] != nil }
     /// When the active hold of a scope began; nil without one.
     func began(_ scope: Scope) -> Int64? { spans[scope]?.began }
-    /// Whether the path to the nodes of an active hold works again.
-    func isRecovering(_ scope: Scope) -> Bool { active.contains { $0.scope == scope && $0.recoveredAt != nil } }
     /// When the active, published hold that covers the node began; nil without one.
     func publishedSince(for node: WatchedNode) -> Int64? {
         guard !active.isEmpty else { return nil }

@@ -61,7 +61,8 @@ extension Detector {
         let group = nodes[slot].group
         if group > 0, holds.isActive(group) { return true }
         guard let began = holds.began(nil) else { return false }
-        if group == 0 || holds.isRecovering(nil) { return true }
+        // Not only as of the last check: a queue that is emptied delivers much of a fleet between two checks.
+        if group == 0 || holds.active.contains(where: { $0.scope == nil && isRecovering($0) }) { return true }
         // When a cut ends, a node may be heard once before its connection is replaced. Then the hold covers it unless its group was
         // heard since the hold began.
         let isReturned = nodes[slot].lastArrival >= began
@@ -139,10 +140,7 @@ extension Detector {
                 decide(hold, about: candidate, at: now, into: &events)
                 continue
             }
-            let recovered = hold.sampledNodes.count { isHeardSince(hold.began, $0) }
-            if hold.recoveredAt == nil, recovered >= Self.recoveredNodes(of: hold.sampledNodes.count) {
-                hold.recoveredAt = now
-            }
+            if hold.recoveredAt == nil, isRecovering(hold) { hold.recoveredAt = now }
             if now >= hold.until {
                 end(hold, .expired, at: now, into: &events)
             } else if isOver(hold, at: now) {
@@ -154,8 +152,11 @@ extension Detector {
         }
     }
 
-    /// How many of the overdue nodes must be heard again to show that the path works.
-    private static func recoveredNodes(of count: Int) -> Int { max(1, min(3, (count + 1) / 2)) }
+    /// Whether enough of the overdue nodes were heard again to show that the path works.
+    private func isRecovering(_ hold: ActiveHolds.Hold) -> Bool {
+        let needed = max(1, min(3, (hold.sampledNodes.count + 1) / 2))
+        return hold.recoveredAt != nil || hold.sampledNodes.count { isHeardSince(hold.began, $0) } >= needed
+    }
     /// Nodes reconnect within this time after the path works again.
     private static var reconnectionTime: Int64 { SelfObservation.reconnectionTime.nanoseconds }
 

@@ -3,7 +3,8 @@ struct SilenceSampler {
     /// When the candidate was last heard. A node that was overdue by then fell silent for a reason of its own and is no evidence of
     /// what happened since, unless its silence is exempt. `.min`: every node counts.
     var lastHeard = Int64.min
-    /// When the candidate's heartbeat was expected. A node that arrived then or later counts as heard.
+    /// When the candidate's heartbeat was expected. A node counts as heard if one of its heartbeats has arrived that
+    /// was due then or later. One that was due before may be ahead of the candidate's in a queue, and does not show that the path is free.
     var expectedAt: Int64
     var now: Int64
     /// Of the candidate.
@@ -51,7 +52,7 @@ struct SilenceSampler {
             if detector.isOverdue(slot, at: now) {
                 found.youngOverdue += 1
                 if detector.isUnheld(slot, at: now) { found.restarted += 1 }
-            } else if node.lastArrival >= expectedAt {
+            } else if detector.lastDue(slot) >= expectedAt {
                 found.youngHeard += 1
             }
             return
@@ -67,7 +68,7 @@ struct SilenceSampler {
             }
             found.overdue.append(.init(slot: Int32(slot), key: node.key))
             found.silentSince = max(found.silentSince, node.lastArrival)
-        } else if node.lastArrival >= expectedAt {
+        } else if detector.lastDue(slot) >= expectedAt {
             found.heard += 1
         } else {
             found.waiting += 1
@@ -95,6 +96,11 @@ extension Detector {
         // Nodes whose own suspicions are never held are evidence as well.
         return isComparable(slot, under: rules(slot).hold ?? HoldRule())
             && (node.group > 0 || nodes.coldStates[slot].identity != nil)
+    }
+
+    /// When the node's last heartbeat would have arrived without delay.
+    @inline(__always) fileprivate func lastDue(_ slot: Int) -> Int64 {
+        nodes[slot].lastArrival.subtractingSaturated(nodes.models[slot].latenessOfLast)
     }
 
     /// Whether a silence of the node can begin and end within a hold.
