@@ -127,7 +127,7 @@ extension Exposition {
         add(service.feed.restarts)
         histogram("phi_event_lag_seconds", "Time from the instant of a transition until its event was published.")
         add(service.feed.lag)
-        gauge("phi_subscribers", "Number of TCP connections to the event feed, up to five seconds ago.")
+        gauge("phi_subscribers", "Number of TCP connections to the event feed, as last counted.")
         add(service.subscribers)
     }
 
@@ -185,7 +185,7 @@ extension Exposition {
         for state in Listening.allCases { add(state == service.listening, ["state": state.rawValue]) }
         gauge(
             "phi_detector_loop_age_seconds",
-            "Time since the detection loop last turned. It turns at least ten times a second.")
+            "Time since the detection loop last turned. It turns at least twice a second.")
         add(max(0, service.sinceLastTurn.nanoseconds.seconds))
         counter("phi_detector_pauses_total", "How often the detector itself was stopped or starved.")
         add(service.feed.pauses)
