@@ -18,10 +18,23 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 DEBUG = ROOT / ".build/debug"
 FOLDER = ROOT / ".build/fuzz"
 TABLE = "FuzzTests"
-# The fuzzer sees the coverage of the modules that the table imports, and of these.
-ALSO_COVERED = {"Basics", "HeartbeatFormat"}
-# The others take many minutes to optimise, or spend their time in other packages.
-OPTIMISED = {"Basics", "BinaryCoding", "CivilTime", "HeartbeatFormat", "PlainText", "Probes", "Traces", "ZeroMQ"}
+# The fuzzer sees the coverage of the modules that the table imports, and of these. They are optimised.
+ALSO_COVERED = {"Basics", "HeartbeatFormat", "PhiClient", "Platform"}
+# Specialising the detector for each model would take minutes, and speed up no parser.
+COVERED = ["-O", "-Xllvm", "-sil-disable-pass=eager-specializer", "-sanitize=fuzzer", "-sanitize-coverage=edge,inline-8bit-counters,trace-cmp"]
+USED_PACKAGES = r"/(CRandomFill|DequeModule|HeapModule|InternalCollectionsUtilities|ContainersPreview|GRDB|Yams)\.build/"
+# Of these modules, only the files with parsers are compiled, and those that they need.
+PARTS = {
+    "DetectorCluster": "ClusterBallot ClusterEvent ClusterKeys ClusterValues ClusterView EtcdAnswer EtcdError SeenTokens Transaction",
+    "DetectorHTTP": "Parameters",
+    "DetectorService": "ControlRequest+Reading RequestOutline",
+    "EventHooks": "CursorFile WatchRecord",
+    "Notifications": "Ledger Outbox Receiver Reconciler Request Text",
+    "PhiClient": "EventCursor Exports Quorum",
+    "PhiCommands": "TimeArgument",
+    "Simulation": "Scenario Scenario+Parsing ScenarioLine",
+    "TestSupport": "Fixture GoldenEntry TemporaryPath",
+}
 
 
 def imports(files: Sequence[Path]) -> set[str]:
@@ -35,6 +48,8 @@ def own_modules(sources: dict[str, list[str]]) -> dict[str, list[Path]]:
         if own := [os.path.dirname(path) for path in paths if "/.build/" not in path]:
             folder = re.findall(r"(?:Sources|Tests|Models)(?:/.*)?$", os.path.commonpath(own))[0]
             modules[name] = sorted((ROOT / folder).rglob("*.swift")) + [Path(path) for path in paths if "/.build/" in path]
+    for name, stems in PARTS.items():
+        modules[name] = [file for file in modules[name] if file.stem in stems.split()]
     modules[TABLE] = sorted(file for file in (ROOT / "Tests/Programs" / TABLE).glob("*.swift") if file.stem != TABLE)
     return modules
 
@@ -46,9 +61,9 @@ def search_arguments(arguments: Sequence[str]) -> Iterator[str]:
             yield from (option, value)
 
 
-def run(step: str, *arguments: str | Path) -> None:
+def run(step: str, *command: str | Path) -> None:
     print(step, file=sys.stderr, flush=True)
-    if subprocess.run(["swiftc", *arguments], check=False).returncode != 0:
+    if subprocess.run(command, check=False).returncode != 0:
         sys.exit(f"tools/fuzz: {step} failed")
 
 
@@ -59,7 +74,7 @@ def build() -> Path:
         sys.exit("tools/fuzz: build phi first: swift build")
     commands = {command["moduleName"]: command for command in json.loads((DEBUG / "description.json").read_text())["swiftCommands"].values()}
     modules = own_modules({name: command["sources"] for name, command in commands.items()})
-    covered = imports(modules[TABLE]) | ALSO_COVERED | {TABLE}
+    covered = imports(modules[TABLE]) - {"TestSupport"} | ALSO_COVERED | {TABLE}
     out = FOLDER / "modules"
     out.mkdir(parents=True, exist_ok=True)
     common = ["-I", str(out), "-I", str(DEBUG / "Modules"), *search_arguments(commands["PhiCommands"]["otherArguments"])]
@@ -69,19 +84,25 @@ def build() -> Path:
         """Returns the digest of the module, and of all below it."""
         if name not in digests:
             below = [compiled(other) for other in sorted(imports(modules[name]) & modules.keys())]
-            options = ["-sanitize=fuzzer", "-O" if name in OPTIMISED else "-Onone"] if name in covered else []
+            options = COVERED if name in covered else []
             digests[name] = hashlib.sha256(repr([options, below, [file.read_text() for file in modules[name]]]).encode()).hexdigest()
             stamp = out / f"{name}.digest"
             if not stamp.exists() or stamp.read_text() != digests[name]:
                 stamp.unlink(missing_ok=True)
-                run(f"compiling {name}", "-c", "-wmo", "-parse-as-library", "-enable-testing", "-gline-tables-only", "-suppress-warnings",
-                    "-module-name", name, "-emit-module-path", out / f"{name}.swiftmodule", "-o", out / f"{name}.o",
+                run(f"compiling {name}", "swiftc", "-c", "-wmo", "-parse-as-library", "-enable-testing", "-gline-tables-only",
+                    "-suppress-warnings", "-module-name", name, "-emit-module-path", out / f"{name}.swiftmodule", "-o", out / f"{name}.o",
                     *options, *common, *modules[name])
                 stamp.write_text(digests[name])
         return digests[name]
 
     compiled(TABLE)
-    others = [path for path in shlex.split(linked.read_text()) if Path(path).parent.stem not in modules]
+    # The debug build of libyaml would take most of the time of its targets.
+    yaml, coverage = DEBUG.resolve().parent.parent / "checkouts/Yams/Sources/CYaml", Path(__file__).with_name("fuzz_coverage.c")
+    run("compiling C", "clang", "-O2", "-w", "-fPIC", "-r", "-I", yaml / "include", "-o", out / "C.o", coverage, *yaml.glob("src/*.c"))
+    wrapped = re.findall(r"^\w+ __wrap_(\w+)", coverage.read_text(), re.MULTILINE)
+    wrapped += [f"__sanitizer_cov_trace_{name}" for name in re.findall(r"^FOR_SOME_INPUTS\((\w+)", coverage.read_text(), re.MULTILINE)]
+    others = [path for path in shlex.split(linked.read_text()) if re.search(USED_PACKAGES, path)]
     program = FOLDER / "phi-fuzz"
-    run("linking", "-sanitize=fuzzer", "-o", program, *(out / f"{name}.o" for name in digests), *others)
+    run("linking", "swiftc", "-sanitize=fuzzer", "-o", program, *(word for name in wrapped for word in ("-Xlinker", f"--wrap={name}")),
+        *(out / f"{name}.o" for name in [*digests, "C"]), *others)
     return program

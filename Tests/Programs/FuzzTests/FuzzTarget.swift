@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 import TestSupport
 
 /// One parser, with inputs that it accepts. `FuzzTests` mutates them by chance, and `tools/fuzz` by coverage.
@@ -60,9 +61,11 @@ func require(_ holds: Bool, _ property: String) throws(Violation) {
 
 /// For parsers that refuse by returning nil.
 func accepted<Value>(_ value: Value?) throws -> Value {
-    guard let value else { throw CocoaError(.coderInvalidValue) }
+    guard let value else { throw Refusal() }
     return value
 }
+
+private struct Refusal: Error, CustomStringConvertible { var description: String { "nil" } }
 
 private let repository = (0..<4).reduce(URL(filePath: #filePath)) { url, _ in url.deletingLastPathComponent() }
 
@@ -80,8 +83,13 @@ func goldenEntries(_ path: String) throws -> [(key: String, value: [UInt8])] {
 
 /// For parsers that take a path.
 func withFile(of bytes: [UInt8], _ body: (String) throws -> Void) throws {
-    let path = temporaryPath()
+    let path = "\(filePrefix)-\(fileCount.add(1, ordering: .relaxed).newValue)"
+    let file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
     defer { unlink(path) }
-    try require((try? Data(bytes).write(to: URL(filePath: path))) != nil, "a temporary file can be written")
+    try require(write(file, bytes, bytes.count) == bytes.count && close(file) == 0, "a temporary file can be written")
     try body(path)
 }
+
+// Foundation takes longer to name and write a file than most parsers do to read it.
+private let filePrefix = temporaryPath()
+private let fileCount = Atomic(0)

@@ -13,7 +13,7 @@ import TestSupport
 
 extension FuzzTarget {
     /// What Phi wrote itself. Checksums are made right or left out, since they would refuse nearly every input.
-    static let stored: [FuzzTarget] = [recording, journal, nodeState, incidents, ledgers, cursor]
+    static let stored: [FuzzTarget] = [recording, journal, nodeState, incidents, ledgers, members, cursor]
 
     private static let recording = FuzzTarget("recording", maxSize: 16_384) {
         let inputs = try goldenEntries("Tests/Analysis/RecordingsTests/Golden/records.txt")
@@ -86,9 +86,35 @@ extension FuzzTarget {
     }
 
     private static let ledgers = FuzzTarget("receiver-state") {
-        [SavedLedgers(receivers: ["pager": []], roles: ["pager": "primary"]).bytes]
+        var incident = Incident()
+        (incident.id, incident.subject, incident.summary) = ("node-1", "g/n", "g/n is down")
+        (incident.count, incident.nodes, incident.groups, incident.labels) = (1, ["g/n"], ["g"], ["zone": "a"])
+        var ended = incident
+        (ended.ended, ended.endReason, ended.revision) = (Timestamp(unixNanoseconds: 1 << 59), .recovered, 2)
+        return receivers.enumerated().map { number, receiver in
+            var saved = Reconciler([receiver], seed: 1, at: Instant(nanoseconds: 0)).saved
+            let record = Ledger.Record(
+                incident: incident, end: number % 2 == 0 ? nil : ended, wasSent: true,
+                acknowledged: number % 3 == 2 ? nil : .init(phase: .firing, revision: 0, count: 1))
+            saved.receivers = saved.receivers.mapValues { _ in [record] }
+            return saved.bytes
+        }
     } parse: { bytes in
-        _ = try SavedLedgers(bytes)
+        let (saved, time) = (try SavedLedgers(bytes), Timestamp(unixNanoseconds: 1 << 60))
+        var reconciler = Reconciler(receivers, restoring: saved, seed: 1, at: Instant(nanoseconds: 0))
+        let open = saved.receivers.values.joined().filter(\.wasSent).map(\.incident)
+        reconciler.synchronize(open: open, at: Instant(nanoseconds: 0), time: time)
+        for key in reconciler.keys {
+            let now = Instant(nanoseconds: 100_000_000_000)
+            guard case .send(let delivery)? = reconciler.next(for: key, at: now) else { continue }
+            _ = Request(delivery, at: time)
+            _ = reconciler.finish(delivery, for: key, with: .accepted, at: now, time: time)
+        }
+        try require((try? SavedLedgers(reconciler.saved.bytes)) != nil, "the state can be saved and restored again")
+    }
+
+    private static let receivers = [Receiver.Kind.alertmanager, .webhook, .slack, .pagerduty].map {
+        Receiver($0, "http://127.0.0.1:1")
     }
 
     private static let cursor = FuzzTarget("cursor", maxSize: 512) {

@@ -1,5 +1,4 @@
 import Foundation
-import Gossip
 import HeartbeatProtocol
 import Incidents
 import PhiAccrual
@@ -9,14 +8,25 @@ import TestSupport
 @testable import DetectorCluster
 @testable import DetectorHTTP
 @testable import DetectorService
+@testable import Gossip
 
 extension FuzzTarget {
     /// What arrives from a network.
-    static let wire: [FuzzTarget] = [heartbeat, announcement, gossip, request, query, event, etcd, dns]
+    static let wire: [FuzzTarget] = [
+        heartbeat, announcement, gossip, request, query, event, etcd, etcdValues, dns, grpc,
+    ]
 
     private static let sampleKey = NodeKey(rawValue: 7)
     private static func sampleAnnouncement(_ name: String = "edge-1") throws -> NodeAnnouncement {
         try NodeAnnouncement(identity: NodeIdentity(group: "lab", name: name), labels: ["zone": "eu-1", "räck": "7"])
+    }
+
+    private static let sampleNode = Result { try sampleAnnouncement() }
+
+    private static func sampleAgent() throws -> GossipAgent {
+        GossipAgent(
+            .init(), as: GossipPeer(announcement: try sampleNode.get(), address: "tcp://127.0.0.1:2"),
+            civilTime: 1_000_000_000_000, at: Instant(nanoseconds: 0), seed: 1)
     }
 
     private static let heartbeat = FuzzTarget("heartbeat", maxSize: 1100) {
@@ -34,7 +44,7 @@ extension FuzzTarget {
     private static let announcement = FuzzTarget("announcement", maxSize: 1100) {
         [try sampleAnnouncement().bytes]
     } parse: { bytes in
-        let key = NodeKey(of: try NodeIdentity(group: "lab", name: "edge-1"))
+        let key = try sampleNode.get().key
         let node = try bytes.withUnsafeBytes { try NodeAnnouncement(decoding: $0, key: key) }
         try require(NodeKey(of: node.identity) == key, "the name belongs to the key")
     }
@@ -52,14 +62,30 @@ extension FuzzTarget {
         let message = try GossipMessage(decoding: bytes[...], cluster: "c")
         let again = try? GossipMessage(decoding: message.encoded(cluster: "c")[...], cluster: "c")
         try require(again == message, "a message can be written again")
-        var agent = GossipAgent(
-            .init(), as: GossipPeer(announcement: try sampleAnnouncement(), address: "tcp://127.0.0.1:2"),
-            civilTime: 1_000_000_000_000, at: Instant(nanoseconds: 0), seed: 1)
-        var effects = GossipEffects()
+        var (agent, effects) = (try sampleAgent(), GossipEffects())
         for second in 1...2 as ClosedRange<Int64> {
             agent.receive(message, at: Instant(nanoseconds: second * 1_000_000_000), into: &effects)
             agent.advance(to: Instant(nanoseconds: second * 1_000_000_000), into: &effects)
         }
+    }
+
+    static let members = FuzzTarget("gossip-members", maxSize: 1024) {
+        let counter = HeartbeatCounter(generation: 1000, version: 5)
+        var saved = SavedMembers()
+        saved.members = try [("peer", Int64(999)), ("former", -9_000_000)].map { name, changed in
+            let peer = GossipPeer(announcement: try sampleAnnouncement(name), address: "tcp://\(name).test:1")
+            return SavedMembers.Member(known: .init(peer: peer, counter: counter), changed: changed)
+        }
+        saved.ended = [.init(key: sampleKey, counter: counter)]
+        return [saved.encoded(cluster: "c")]
+    } parse: { bytes in
+        let saved = try SavedMembers(decoding: bytes, cluster: "c")
+        var (agent, effects) = (try sampleAgent(), GossipEffects())
+        _ = agent.restore(saved, at: Instant(nanoseconds: 0))
+        let later = Instant(nanoseconds: 2_000_000_000)
+        agent.advance(to: later, into: &effects)
+        let again = try? SavedMembers(decoding: agent.saved(at: later).encoded(cluster: "c"), cluster: "c")
+        try require(again != nil, "the members can be saved and restored again")
     }
 
     private static let request = FuzzTarget(
@@ -108,6 +134,54 @@ extension FuzzTarget {
             #"{"result":{"header":{"revision":"7"},"events":[{"type":"DELETE","kv":{"key":"L2E=","mod_revision":"7"}}]}}"#,
         ]
     ) { text in _ = try EtcdAnswer(text.utf8, isStreamed: text.hasPrefix(#"{"r"#)) }
+
+    /// On each line, a key of the cluster, a space, and its value.
+    private static let etcdValues = FuzzTarget("etcd-values", maxSize: 2048) {
+        let opinion =
+            #"{"incarnation":7,"life":1,"heard":true,"away":true,"lease":1,"levels":[{"verdict":"suspected"}]}"#
+        let texts = [
+            #"cluster {"id":"a","epoch":5,"levels":["suspect"],"replicas":3,"presence_lease":9,"token_offset":4}"#,
+            #"detectors/a {"listening":true,"holds":["-","g"],"version":2,"deaf":false}"# + "\nlife 3\nhold/g {}",
+            #"leader/g {"node":"n","since":4,"labels":{},"token_offset":2}"# + "\n" + #"present/g/n {"zone":"a"}"#,
+            #"nodes/g/n {"incarnation":6,"former":[5],"life":1,"verdicts":["trusted"],"timeout_seconds":[1.5]}"#
+                + "\nopinions/g/n/a \(opinion)\nopinions/g/n/b \(opinion)",
+        ]
+        let events = try Fixture.lines("0.2.0/killed.events").prefix(2).map { "verdicts/suspect/g/n \($0)" }
+        return (texts + events).map { Array($0.utf8) }
+    } parse: { bytes in
+        var view = ClusterView(ClusterKeys(cluster: "c"))
+        for line in bytes.split(separator: 10) {
+            let parts = line.split(separator: 32, maxSplits: 1)
+            let key = view.keys.prefix + String(decoding: parts.first ?? [], as: UTF8.self)
+            let version = KeyVersion(
+                key: key, value: parts.dropFirst().first.map(Array.init), revision: view.revision + 1, lease: 1)
+            if view.apply(version) == nil { _ = try accepted(ClusterEvent(version)).json }
+        }
+        var definition = view.definition.value
+        _ = definition.map(view.leaseForPresence)
+        let token = view.groups.values.compactMap(\.leader.token).max()
+        definition?.beginEpoch(after: 1, highestToken: token ?? 0, at: Timestamp(unixNanoseconds: 1 << 60))
+        for node in view.nodes.values {
+            let voters = node.opinions.map { ClusterBallot.Voter(name: $0.key, opinion: $0.value.value) }
+            let ballot = ClusterBallot(voters: voters, record: node.record.value, levels: ["suspect", "evict"])
+            _ = (ballot.newStart, ballot.motion(on: node.record.value?.incarnation ?? 0, level: 1))
+            _ = (ballot.isAway(level: 0), ballot.forgetting(level: 0).votes.sentence)
+        }
+    }
+
+    /// Lines of headers, a byte 255, and the body.
+    private static let grpc = FuzzTarget("grpc-answer", maxSize: 256) {
+        [
+            Array("grpc-status: 0\r\n".utf8) + [255, 0, 0, 0, 0, 6, 0x12, 2, 1, 1, 8, 1],
+            Array("grpc-status: 5\r\ngrpc-message: no%20such service\r\n".utf8),
+        ]
+    } parse: { bytes in
+        let headers = bytes.prefix { $0 != 255 }
+        var answer = GRPCAnswer()
+        for line in headers.split(separator: 10) { answer.read(header: String(decoding: line, as: UTF8.self)) }
+        answer.body = Array(bytes.dropFirst(headers.count + 1))
+        _ = answer.outcome(status: 200)
+    }
 
     private static let dns = FuzzTarget("dns-answer", maxSize: 600) {
         let question: [UInt8] = [1, 97, 4, 116, 101, 115, 116, 0, 0, 1, 0, 1]
