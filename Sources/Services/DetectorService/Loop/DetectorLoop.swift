@@ -79,10 +79,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 LoopReport.Turn(at: awake, listening: turn.listening(at: awake), heldGroups: fleet.detector.heldGroups))
             if let agentSlot, loop.isReadable(agentSlot) { receiveAgentReports() }
             if loop.isReadable(requestSlot) { receiveRequests() }
-            if !turn.isAdvancing { answerRequests(at: awake) }
-            let reply = requests.continueLongRequest(in: &fleet, at: awake)
-            publish(reply: reply)  // in each turn: the agent's reports cause events, too
-            requests.continueCensus(of: fleet, intake)
+            if requests.workDue(at: awake) != nil { serveRequests(at: awake) }
             if awake - lastFlush >= Self.flushInterval {
                 flushRecording(at: awake)
                 intake.noteUsage(of: &fleet, at: awake)
@@ -185,6 +182,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             case .expectedNoLonger(let identity): fleet.expectNoLonger(identity, at: now)
             }
         }
+        publish()
     }
 
     private mutating func receiveRequests() {
@@ -196,6 +194,12 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             case .reset: intake.requestReset()
             }
         }
+    }
+
+    private mutating func serveRequests(at awake: Instant) {
+        if !turn.isAdvancing { answerRequests(at: awake) }
+        publish(reply: requests.continueLongRequest(in: &fleet, at: awake))
+        requests.continueCensus(of: fleet, intake)
     }
 
     /// Answers as many requests as fit in a turn.
