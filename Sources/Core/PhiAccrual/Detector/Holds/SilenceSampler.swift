@@ -3,9 +3,11 @@ struct SilenceSampler {
     /// When the candidate was last heard. A node that was overdue by then fell silent for a reason of its own and is no evidence of
     /// what happened since, unless its silence is exempt. `.min`: every node counts.
     var lastHeard = Int64.min
-    /// When the candidate's heartbeat was expected. A node counts as heard if one of its heartbeats has arrived that
-    /// was due then or later. One that was due before may be ahead of the candidate's in a queue, and does not show that the path is free.
+    /// When the candidate's heartbeat was expected. A node counts as heard if one of its heartbeats has arrived since, and was due no
+    /// sooner than the candidate's. One that was due before may be ahead of it in a queue, and does not show that the path is free.
     var expectedAt: Int64
+    /// By how much `expectedAt` is after the instant at which the candidate's heartbeat was due.
+    var lateness: Int64 = 0
     var now: Int64
     /// Of the candidate.
     var group: UInt16 = 0
@@ -52,7 +54,7 @@ struct SilenceSampler {
             if detector.isOverdue(slot, at: now) {
                 found.youngOverdue += 1
                 if detector.isUnheld(slot, at: now) { found.restarted += 1 }
-            } else if detector.lastDue(slot) >= expectedAt {
+            } else if detector.isHeard(slot, since: expectedAt, lateness: lateness) {
                 found.youngHeard += 1
             }
             return
@@ -68,7 +70,7 @@ struct SilenceSampler {
             }
             found.overdue.append(.init(slot: Int32(slot), key: node.key))
             found.silentSince = max(found.silentSince, node.lastArrival)
-        } else if detector.lastDue(slot) >= expectedAt {
+        } else if detector.isHeard(slot, since: expectedAt, lateness: lateness) {
             found.heard += 1
         } else {
             found.waiting += 1
@@ -82,7 +84,8 @@ extension Detector {
         // After a period in which the detector received nothing, every node is overdue.
         let lastHeard = nodes[slot].lastArrival < suspendedUntil ? .min : nodes[slot].lastArrival
         return SilenceSampler(
-            lastHeard: lastHeard, expectedAt: expectedArrival(of: slot), now: due, group: nodes[slot].group
+            lastHeard: lastHeard, expectedAt: expectedArrival(of: slot), lateness: nodes.models[slot].latenessOfLast,
+            now: due, group: nodes[slot].group
         )
         .sample(scope, of: &self)
     }
@@ -98,9 +101,9 @@ extension Detector {
             && (node.group > 0 || nodes.coldStates[slot].identity != nil)
     }
 
-    /// When the node's last heartbeat would have arrived without delay.
-    @inline(__always) fileprivate func lastDue(_ slot: Int) -> Int64 {
-        nodes[slot].lastArrival.subtractingSaturated(nodes.models[slot].latenessOfLast)
+    /// Whether the node's last heartbeat came at an instant or later, also without the delay that it had beyond `lateness`.
+    @inline(__always) fileprivate func isHeard(_ slot: Int, since instant: Int64, lateness: Int64) -> Bool {
+        nodes[slot].lastArrival.subtractingSaturated(max(0, nodes.models[slot].latenessOfLast - lateness)) >= instant
     }
 
     /// Whether a silence of the node can begin and end within a hold.

@@ -65,6 +65,18 @@ import Testing
         #expect(suspected.isEmpty)
     }
 
+    @Test mutating func `show that the path is free when their delay has risen and stays`() {
+        let start = Int64(Self.warmUp) * Self.second
+        func arrival(_ sent: Int64) -> Int64 { sent + min((sent - start) * 15 / 100, 300_000_000) }
+        live(seconds: Self.warmUp..<Self.warmUp + 3, arrival: arrival)
+        live(seconds: Self.warmUp + 3..<Self.warmUp + 6, without: 30, arrival: arrival)
+        let suspicions = events.compactMap {
+            if case .transition(let change) = $0, change.to == .suspected { change.at.nanoseconds } else { nil }
+        }
+        let last = arrival(start + 2 * Self.second + 30 * Self.second / Int64(Self.count))
+        #expect(suspicions == [last + 1_200_000_000])
+    }
+
     @Test mutating func `do not hide a crash`() {
         stall(milliseconds: 450, speed: 3, without: 30)
         #expect(suspected == ["n30"])
