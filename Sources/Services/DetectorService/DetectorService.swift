@@ -73,7 +73,7 @@ package final class DetectorService: Service {
         }
         cluster?.reports.put(.restored(recovered.verdicts))
         cluster?.reports.put(.paused(Array(recovered.nodePauses.keys)))
-        let labels = recovered.labels
+        let labels = recovered.labels(of: configuration)
         var start = DetectorLoopStart(
             configuration: configuration, recovered: recovered, labels: labels, context: context,
             source: source,

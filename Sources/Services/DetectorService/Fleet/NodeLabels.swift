@@ -13,10 +13,10 @@ struct NodeLabels: Sendable {
 
     /// Continues with the labels in the last events of an earlier run: a node that died before the detector restarted
     /// announces nothing.
-    init(in state: some Sequence<StoredEvent>) {
+    init(in state: some Sequence<StoredEvent>, atLevel isPresent: (String?) -> Bool = { _ in true }) {
         for event in state where event.verdict != nil && event.json(after: #""labels":{""#) != nil {
             let names = event.topic.names
-            guard let group = names.group, let name = names.node,
+            guard isPresent(names.level), let group = names.group, let name = names.node,
                 let identity = try? NodeIdentity(group: group, name: name), labels[identity] == nil,
                 let found = try? WireJSON.decode(Labels.self, from: event.json)
             else { continue }

@@ -54,7 +54,11 @@ struct RecoveredState {
         }
     }
 
-    var labels: NodeLabels { NodeLabels(in: kept?.found.state ?? []) }
+    /// The last event of a level that no longer exists may have labels that were replaced since.
+    func labels(of configuration: ServiceConfiguration) -> NodeLabels {
+        let levels = configuration.levels.map(\.name)
+        return NodeLabels(in: kept?.found.state ?? []) { $0.map(levels.contains) ?? false }
+    }
 
     /// The first notices: the end of each hold that was open when the earlier run ended.
     var notices: [ServiceNotice] {
