@@ -42,6 +42,7 @@ struct WatchSchedule {
     mutating func step(
         resident: Int, descriptors: @autoclosure () -> Int, isShort: Bool, isAccepting: Bool, at now: Instant
     ) -> Step {
+        examined.resident = min(examined.resident, resident)
         let (age, before) = (now - examined.at, examined.descriptors)
         let isSpaced = age >= Self.spacing.busy * before
         let isUrgent = isShort || resident > examined.resident + Self.growth || !isAccepting && isSpaced
