@@ -73,6 +73,8 @@ final class StoreDatabase: Sendable {
     private func check() throws {
         let verdict = try database.read { try String.fetchOne($0, sql: "PRAGMA quick_check(1)") }
         if verdict != "ok" { throw StoreDamage(verdict ?? "the integrity check gave no result") }
+        // The check filled the cache with pages of which few are needed again.
+        try database.read { try $0.execute(sql: "PRAGMA shrink_memory") }
     }
 
     func read<Result>(_ body: (Database) throws -> Result) throws -> Result { try database.read(body) }
