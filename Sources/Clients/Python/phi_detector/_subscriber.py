@@ -1,0 +1,83 @@
+"""Carries messages between a `Feed` and the two sockets of a detector. It never waits: `Events` does, in a thread or a task."""
+import time
+
+import zmq
+
+from ._connection import Connection, Socket
+from ._core.event import Event
+from ._core.feed import SILENCE_TIMEOUT, Feed, Silence
+from ._core.messages import BEACON_TOPIC, MAX_SIZE
+from ._cursor_file import CursorFile
+from ._endpoints import Endpoint
+from ._runner import logger
+
+_MAX_WAIT = 0.25  # s; the resolution of retries and silences, and how soon a waiting loop sees that it was closed
+
+
+class Subscriber:
+    def __init__(self, feed: Feed, events: Endpoint, control: Endpoint, file: CursorFile | None) -> None:
+        self._feed = feed
+        self._file = file
+        self._is_silence_logged = False
+        topics = [(zmq.SUBSCRIBE, topic.encode()) for topic in (feed.prefix, BEACON_TOPIC)]
+        self._events = Connection(events, zmq.SUB, [(zmq.MAXMSGSIZE, MAX_SIZE), (zmq.RCVHWM, 10_000), *topics])
+        self._control = Connection(control, zmq.DEALER, [(zmq.MAXMSGSIZE, MAX_SIZE)])
+        for connection in (self._events, self._control):
+            connection.advance(time.monotonic())
+
+    @property
+    def sources(self) -> list[Socket]:
+        return self._events.sources + self._control.sources
+
+    @property
+    def seconds_to_wait(self) -> float:
+        """For input at `sources`, after `poll` returned None."""
+        return min(_MAX_WAIT, min(self._events.wake_up, self._control.wake_up) - time.monotonic())
+
+    def poll(self) -> Event | None:
+        """The event that it returned before is now done. It reads only when nothing is ready, so a slow loop uses no more memory."""
+        self.save_cursor()
+        event = self._feed.next_event() or self._exchange()
+        if event is None:
+            self.save_cursor()
+        elif event.kind == "live":
+            self._is_silence_logged = False
+        return event
+
+    def save_cursor(self) -> None:
+        if self._file and self._feed.position:
+            self._file.save(self._feed.position)
+
+    def close(self) -> None:
+        self._events.close()
+        self._control.close()
+        if self._file:
+            self._file.close()
+
+    def _exchange(self) -> Event | None:
+        now = time.monotonic()
+        self._feed.advance(now)
+        self._events.advance(now)
+        self._control.advance(now)
+        for frames in self._events.receive():
+            self._feed.receive(frames)
+        for frames in self._control.receive():
+            self._feed.receive_reply(frames[-1])
+        if request := self._feed.request(can_send=self._control.is_connected):
+            self._control.send(request)
+        if event := self._feed.next_event():
+            return event
+        silence = self._feed.silence()
+        return self._report(silence, now) if silence else None
+
+    def _report(self, silence: Silence, now: float) -> Event:
+        connection = self._events if silence.is_of_feed else self._control
+        cause = connection.problem or silence.refusal or "it is connected, and may be stopped or cut off"
+        text = f"No {'message' if silence.is_of_feed else 'answer'} from {connection.endpoint.address} for {SILENCE_TIMEOUT:g} s: {cause}."
+        # A long answer may take some time on a slow link.
+        if silence.is_of_feed or silence.count % 3 == 0:
+            connection.replace(now)
+        if not self._is_silence_logged:
+            logger.warning("%s", text)
+        self._is_silence_logged = True
+        return Event("silent", text)
