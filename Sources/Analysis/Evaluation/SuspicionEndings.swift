@@ -20,6 +20,11 @@ package enum SuspicionEnding: Hashable, Sendable {
         }
     }
 
+    /// Whether a job left out a run, which is an outage. Times are nanoseconds.
+    static func isMissedRun(_ silence: Int64, _ expected: Int64?, under policy: PolicyTable.EffectivePolicy) -> Bool {
+        policy.origin.source == .job && Job.isMissedRun(silence, interval: expected ?? .max)
+    }
+
     /// The index of the level whose suspicion makes a silence an outage. Nil if there is only one level: each of its suspicions would
     /// be an outage.
     package static func lastLevel(of levels: Int) -> Int? { levels > 1 ? levels - 1 : nil }
@@ -121,7 +126,12 @@ package struct SuspicionEndings: Sendable {
 
     private mutating func end(_ change: Transition) -> (start: Instant, ending: SuspicionEnding)? {
         if change.to == .forgotten { pauseEnds[change.node] = nil }
-        if change.to == .forgotten || change.life != open[change.node]?.life { noteOutage(of: change.node) }
+        let evidence = change.evidence
+        let isMissedRun = SuspicionEnding.isMissedRun(
+            evidence.silence, evidence.expected, under: change.effectivePolicy)
+        if change.to == .forgotten || change.life != open[change.node]?.life || isMissedRun {
+            noteOutage(of: change.node)
+        }
         // A policy that ends a suspicion says nothing about the node.
         guard let suspicion = open.removeValue(forKey: change.node), !change.evidence.isByPolicy else { return nil }
         if suspicion.ending == .mistake { counts.mistakes += 1 }

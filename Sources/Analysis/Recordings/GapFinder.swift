@@ -122,6 +122,10 @@ struct GapFinder {
         let known = indices[key]
         let isExempt = known.map { isSilenceExempt(of: key, since: nodes[$0].arrival, at: now) } ?? false
         let outcome = detector.receive(heartbeat, at: now, into: &events)
+        var heartbeat = heartbeat
+        if heartbeat.isPing, let numbered = detector.status(of: key, at: now) {
+            (heartbeat.incarnation, heartbeat.sequence) = (numbered.incarnation, numbered.sequence ?? 0)
+        }
         var row = TraceRow(node: nodes.count, sequence: Int64(heartbeat.sequence), sent: nil, arrival: now.nanoseconds)
         row.announcedInterval = heartbeat.announcedInterval
         if let index = known {

@@ -157,6 +157,7 @@ extension Heartbeat {
         static let isLeaving: UInt8 = 1
         static let hasSent: UInt8 = 2
         static let isFailure: UInt8 = 4
+        static let isPing: UInt8 = 8
     }
 
     func record(into bytes: UnsafeMutableRawBufferPointer) {
@@ -171,7 +172,7 @@ extension Heartbeat {
             case .leaving: Flag.isLeaving
             case .failed: Flag.isFailure
             }
-        bytes[32] = report | (sent == nil ? 0 : Flag.hasSent)
+        bytes[32] = report | (sent == nil ? 0 : Flag.hasSent) | (isPing ? Flag.isPing : 0)
     }
 
     init(recordedIn reader: inout BinaryReader) throws(CorruptData) {
@@ -180,7 +181,7 @@ extension Heartbeat {
         let sequence: UInt32 = try reader.integer()
         let sent: Int64 = try reader.integer()
         let interval: Int64 = try reader.integer(in: 0...(.max))
-        let flags: UInt8 = try reader.integer(in: 0...Flag.isFailure | Flag.hasSent)
+        let flags: UInt8 = try reader.integer(in: 0...Flag.isPing | Flag.isFailure | Flag.hasSent)
         guard flags & (Flag.isLeaving | Flag.isFailure) != Flag.isLeaving | Flag.isFailure else {
             throw CorruptData("a heartbeat is a goodbye and a failure at once")
         }
@@ -188,5 +189,6 @@ extension Heartbeat {
             key: key, incarnation: incarnation, sequence: sequence, sent: flags & Flag.hasSent == 0 ? nil : sent,
             announcedInterval: interval, isLeaving: flags & Flag.isLeaving != 0)
         if flags & Flag.isFailure != 0 { report = .failed }
+        isPing = flags & Flag.isPing != 0
     }
 }

@@ -11,6 +11,9 @@
     /// a hint: the actual arrivals count.
     @usableFromInline package var announcedInterval: Int64
     @usableFromInline package var report: Report
+    /// Whether it is from a job: a sender that keeps no numbers from one run to the next, and repeats what does not get through. The
+    /// detector ignores its incarnation, sequence, and send time.
+    @usableFromInline package var isPing = false
 
     /// What a message says of its node.
     @usableFromInline package enum Report: UInt8, Hashable, Sendable {

@@ -19,6 +19,7 @@ package enum HeartbeatFrame {
     private static let leaving: UInt8 = 1
     private static let longForm: UInt8 = 2
     private static let failed: UInt8 = 4
+    private static let ping: UInt8 = 16
 
     /// - Returns: The heartbeat, and whether an announcement follows from byte `compactSize` on.
     /// - Throws: The first error, in order from the front of the frame to its end.
@@ -31,7 +32,7 @@ package enum HeartbeatFrame {
         if bytes.count > 10, bytes[10] != version { throw .unknownVersion }
         guard bytes.count >= compactSize else { throw .tooShort }
         let flags = bytes[11]
-        guard flags & ~(leaving | longForm | failed) == 0, flags & (leaving | failed) != leaving | failed else {
+        guard flags & ~(leaving | longForm | failed | ping) == 0, flags & (leaving | failed) != leaving | failed else {
             throw .unknownFlags
         }
         let announces = flags & longForm != 0
@@ -48,6 +49,7 @@ package enum HeartbeatFrame {
             sent: sent == 0 ? nil : sent,
             announcedInterval: interval, isLeaving: flags & leaving != 0)
         if flags & failed != 0 { heartbeat.report = .failed }
+        heartbeat.isPing = flags & ping != 0
         return (heartbeat, announces)
     }
 
@@ -79,7 +81,7 @@ package enum HeartbeatFrame {
             case .leaving: leaving
             case .failed: failed
             }
-        bytes.storeBytes(of: flags | report, toByteOffset: 11, as: UInt8.self)
+        bytes.storeBytes(of: flags | report | (heartbeat.isPing ? ping : 0), toByteOffset: 11, as: UInt8.self)
         let interval = Float(Double(heartbeat.announcedInterval) / 1e9).bitPattern
         bytes.storeBytes(of: interval.littleEndian, toByteOffset: 12, as: UInt32.self)
         bytes.storeBytes(of: heartbeat.incarnation.littleEndian, toByteOffset: 16, as: UInt32.self)

@@ -45,7 +45,7 @@ enum Explanation {
         }
     }
 
-    static func of(failure: String) -> String { "The last probe failed: \(failure)." }
+    static func of(failure: String) -> String { "Reported failure: \(failure)." }
 
     private static func lastMessage(_ transition: Transition, _ silence: String) -> String {
         switch transition.from {
@@ -143,6 +143,9 @@ enum Explanation {
             // Such a deadline was set for an expected node, or for one that was restored without learned state.
             return
                 "Not heard by its first deadline, which applies until policy \(policy) (\(origin)) has a timeout for it."
+        }
+        if origin.source == .job {
+            return "Timeout \(timeout) exceeded: the job's interval, and a margin for its lateness (\(policy))."
         }
         if case .timeout = policy.rule { return "Timeout \(timeout) exceeded: \(policy) (\(origin))." }
         let samples = transition.evidence.samples

@@ -57,7 +57,7 @@ extension Detector {
                 Transition(
                     node: identity, incarnation: nodes[slot].incarnation, life: nodes.coldStates[slot].life,
                     level: level,
-                    effectivePolicy: effectivePolicy(slot, level),
+                    effectivePolicy: decisivePolicy(slot, level),
                     from: from, to: to, at: now, evidence: evidence)))
     }
 
@@ -65,7 +65,7 @@ extension Detector {
         if nodes[slot].state.phase == .left { return .notBack }
         if level == 0, isClosingDecisive(slot, at: now.nanoseconds) { return .connectionClosed }
         // A restored node without learned state must be heard first.
-        let isAwaited = nodes[slot].flags.contains(.exempt) && timeout(slot, level) == nil
+        let isAwaited = nodes[slot].flags.contains(.exempt) && !nodes[slot].isJob && timeout(slot, level) == nil
         return nodes[slot].state.phase == .new || isAwaited ? .joinTimeout : .timeout
     }
 

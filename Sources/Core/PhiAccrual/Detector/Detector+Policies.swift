@@ -43,11 +43,10 @@ extension Detector {
         }
         // The bounds of a level depend on the other levels, so all timeouts may change.
         let changes = levels.indices.map { level in
-            let timeout = nodes.models[slot].timeout(until: thresholds[old, level], in: nodes[slot, level])
-            return PolicyChange(level: level, isPolicyNew: isNew[level], timeoutBefore: timeout)
+            PolicyChange(level: level, isPolicyNew: isNew[level], timeoutBefore: timeout(slot, level))
         }
         setPlan(new, of: slot)
-        if isNew.contains(true) { apply(changes, slot, at: now, into: &events) }
+        if isNew.contains(true) || nodes[slot].isJob { apply(changes, slot, at: now, into: &events) }
     }
 
     // MARK: Plans
@@ -97,7 +96,9 @@ extension Detector {
             guard let timeout = timeout(slot, change.level) else {
                 // If the node was not heard since it was restored or expected, its deadline does not come from the
                 // policy.
-                if change.timeoutBefore != nil { schedule.set(slot, change.level, to: DeadlineSchedule.none) }
+                guard change.timeoutBefore != nil else { continue }
+                let time = timeoutWithoutInterval(slot, change.level)
+                schedule.set(slot, change.level, time, after: now.nanoseconds)
                 continue
             }
             guard change.isPolicyNew || timeout != change.timeoutBefore else { continue }

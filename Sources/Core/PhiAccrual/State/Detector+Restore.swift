@@ -144,7 +144,7 @@ extension Detector {
         nodes.coldStates[slot].spared.countsFrom = soonest
         let hasLeft = nodes[slot].state.phase == .left
         for level in 0..<levelCount {
-            let time = hasLeft ? allowance(slot, level) : timeout(slot, level)
+            let time = hasLeft || nodes[slot].isJob ? allowance(slot, level) : timeout(slot, level)
             var deadline = time.map { soonest.addingSaturated(max(0, $0)) }
             if deadline == nil, !hasLeft, let timeout = published().dropFirst(level).first ?? nil {
                 deadline = min(latest, soonest.addingSaturated(max(0, timeout)))
@@ -203,6 +203,7 @@ extension Detector {
             nodes[slot].announcedInterval = stored.announcedInterval
             countInfeasibleBudgets(of: slot)
             nodes.coldStates[slot].discarded = storedDetails.discarded
+            if let job = storedDetails.job { (nodes[slot].isJob, nodes.coldStates[slot].job) = (true, job) }
             nodes.coldStates[slot].restoreLife(storedDetails.life, restarts: storedDetails.restarts)
             // With its time, which `lastSent` does not keep. A node that the earlier run did not hear has it there already.
             let wasUnheard = storedDetails.spared.countsFrom != nil

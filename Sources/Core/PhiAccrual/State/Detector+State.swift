@@ -130,6 +130,7 @@ extension Detector {
             coldState.recoveries.isEmpty || coldState.recoveries.count == levelCount,
             node.flags.contains(.paused) == (coldState.pause != nil)
         else { throw CorruptData("the data of a node contradict each other, or the node occurs twice") }
+        node.isJob = coldState.job != nil
         node.plan = plan(for: coldState.identity)
         plans.add(1, to: node.plan)
         let model = try Model(configuration.model, from: &reader)

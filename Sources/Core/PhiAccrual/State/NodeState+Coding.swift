@@ -89,6 +89,7 @@ extension NodeColdState: BinaryCodable {
         writer.write(disprovedHold) { $0.write($1) }
         writer.write(closingKind) { $0.write($1.rawValue) }
         writer.write(wasAwayInPause)
+        writer.write(job) { $0.write($1) }
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         self.init()
@@ -117,6 +118,7 @@ extension NodeColdState: BinaryCodable {
             return kind
         }
         wasAwayInPause = try reader.bool()
+        if reader.layout >= StateLayout.jobs, try reader.bool() { job = try reader.state() as Job }
     }
 }
 

@@ -170,12 +170,13 @@ extension Origin.Source: BinaryCodable {
         case .environment: 2
         case .option: 3
         case .tune: 4
+        case .job: 5
         }
     }
     package func write(to writer: inout BinaryWriter) { writer.write(storedNumber) }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         let number: UInt8 = try reader.integer()
-        guard let source = Self.allCases.first(where: { $0.storedNumber == number }) else {
+        guard let source = Self.allCases.first(where: { $0.storedNumber == number }), source != .job else {
             throw CorruptData("the origin of a policy has the unknown code \(number)")
         }
         self = source

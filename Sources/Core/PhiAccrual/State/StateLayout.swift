@@ -16,7 +16,9 @@ package enum StateLayout {
     /// Version 5: how much of its time a silent node has used, what has spared it, the rules for goodbyes and closed connections,
     /// batches of any spacing, prices with a budget of young nodes, and plain timeouts.
     static let countdowns: UInt32 = 5
-    package static let current = countdowns
+    /// Version 6: jobs.
+    static let jobs: UInt32 = 6
+    package static let current = jobs
 
     /// What a version says after the version of the model.
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }

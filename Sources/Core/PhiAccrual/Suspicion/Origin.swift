@@ -48,6 +48,8 @@ package struct Origin: Hashable, Sendable, CustomStringConvertible {
         case option
         /// Set by `phi tune` while the service runs.
         case tune
+        /// The timeout that the detector gives a job. No table of policies has it.
+        case job
     }
     package var source: Source
     package var scope: PolicyScope

@@ -22,7 +22,7 @@ extension SystemTests {
                 let suspicion = try await watch.transition(of: "127.0.0.1:\(port)", to: .suspected)
                 let failure = try #require(suspicion.failure)
                 #expect(
-                    suspicion.explanation.hasSuffix("The last probe failed: \(failure).") && suspicion.labels == [:])
+                    suspicion.explanation.hasSuffix("Reported failure: \(failure).") && suspicion.labels == [:])
                 #expect(try detector.status.malformed.values.allSatisfy { $0 == 0 })
                 #expect(!(prober.errors + watch.output).contains { $0.contains("cret") })
             }
@@ -76,7 +76,7 @@ extension TestBed {
         try await eventually("'phi explain' says of \(node): \(reason)") {
             let explain = try phi("explain", "probes/\(node)", "--control", detector.control)
             _ = try await explain.exit()
-            return explain.output.contains { $0.contains("The last probe failed: \(reason)") }
+            return explain.output.contains { $0.contains("Reported failure: \(reason)") }
         }
     }
 }

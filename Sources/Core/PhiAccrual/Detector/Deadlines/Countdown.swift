@@ -34,7 +34,7 @@ extension Detector {
     /// The silence after which a level suspects the node, in nanoseconds; nil if it may stay away for ever.
     func allowance(_ slot: Int, _ level: Int) -> Int64? {
         switch nodes[slot].state.phase {
-        case .learning, .trusted: timeout(slot, level) ?? Self.timeoutWithoutInterval << Int64(level)
+        case .learning, .trusted: timeout(slot, level) ?? timeoutWithoutInterval(slot, level)
         case .new: joinWithin(slot)
         case .left: nodes[slot].flags.contains(.kept) ? joinWithin(slot) : nil
         }
@@ -55,7 +55,7 @@ extension Detector {
             let deadline = max(schedule[slot, level], isHeld ? holds.heldUntil(node) : .min)
             countdown.used.append(allowance.subtractingSaturated(deadline.subtractingSaturated(start)))
         }
-        if node.state.isWatched, let interval = nodes.models[slot].expectedGap {
+        if node.state.isWatched, let interval = nodes.coldStates[slot].job?.interval ?? nodes.models[slot].expectedGap {
             let due = nodes.coldStates[slot].spared.heartbeatDue ?? node.lastArrival.addingSaturated(interval)
             countdown.untilDue = due.subtractingSaturated(now)
         }
@@ -74,12 +74,22 @@ extension Detector {
         var due = countdown.untilDue.map(stopped.addingSaturated)
         // As in `NodeStatus.missing`, a heartbeat is missing when it is half an interval late.
         let interval = nodes.models[slot].expectedGap ?? 0
-        if let instant = due, instant.addingSaturated(interval / 2) > stopped {
+        let silentSince = startOfSilence(stopped.subtractingSaturated(countdown.silence), slot)
+        if let job = nodes.coldStates[slot].job {
+            // Its runs keep to the clock, so downtime counts unless it may hide one. Each of its pings was persisted.
+            if let instant = due, instant > .min / 2 {
+                let isExcused = job.mayHaveRun(from: stopped, to: soonest, due: instant)
+                let downtime = soonest.subtractingSaturated(stopped)
+                used = used.map { isExcused ? min($0, 0) : $0.addingSaturated(downtime) }
+                if isExcused { due = .min }
+            }
+            nodes.coldStates[slot].silentSince = silentSince
+        } else if let instant = due, instant.addingSaturated(interval / 2) > stopped {
             // A living node may have sent it while no detector listened, and sends the next one an interval later.
             if instant.subtractingSaturated(interval / 10) < soonest { (used, due) = (used.map { min($0, 0) }, .min) }
         } else if nodes.coldStates[slot].silentSince == nodes[slot].lastArrival {
             // Also after a kill, this silence is known to have begun in the earlier run.
-            nodes.coldStates[slot].silentSince = startOfSilence(stopped.subtractingSaturated(countdown.silence), slot)
+            nodes.coldStates[slot].silentSince = silentSince
         }
         nodes.coldStates[slot].spared.heartbeatDue = due
         if countdown.wasHeld { nodes[slot].flags.insert(.wasHeld) }

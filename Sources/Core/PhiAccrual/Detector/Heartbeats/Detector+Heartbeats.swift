@@ -2,6 +2,7 @@
 
 extension Detector {
     mutating func apply(_ heartbeat: Heartbeat, at now: Instant, into events: inout [Event]) -> HeartbeatOutcome {
+        if heartbeat.isPing { return applyPing(heartbeat, at: now, into: &events) }
         if heartbeat.report == .failed { return applyFailure(heartbeat, at: now, into: &events) }
         let slot: Int
         if let known = nodes.slot(of: heartbeat.key) {
@@ -129,7 +130,7 @@ extension Detector {
         rearm(slot)
     }
 
-    private mutating func accept(
+    mutating func accept(
         _ heartbeat: Heartbeat, _ slot: Int, at now: Instant, isTakeover: Bool = false, into events: inout [Event]
     ) {
         var node = nodes[slot]
@@ -140,7 +141,18 @@ extension Detector {
         // At most one. In an array, because an optional value of this size would be copied for each heartbeat.
         var evidence = before.isTrusted && !heartbeat.isLeaving ? [] : [evidence(slot, silence: silence, ownLate: 0)]
         if node.flags.contains(.paused) { noteAbsence(before: heartbeat, slot, at: now.nanoseconds) }
-        if isFirst || isTakeover || heartbeat.incarnation != node.incarnation || before.phase == .left {
+        let endsJob = node.isJob && !heartbeat.isPing
+        if endsJob {
+            endJob(slot)
+            node = nodes[slot]
+        }
+        if heartbeat.isPing {
+            if isFirst { nodes.coldStates[slot].beginLife(above: highestFormerLife) }
+            learn(ping: heartbeat, slot, at: now.nanoseconds)
+            node = nodes[slot]
+            emitBudgetChanges(slot, &node, at: now, into: &events)
+        } else if isFirst || isTakeover || endsJob || heartbeat.incarnation != node.incarnation || before.phase == .left
+        {
             if isFirst {
                 nodes.coldStates[slot].beginLife(above: highestFormerLife)
             } else if heartbeat.incarnation != node.incarnation
@@ -156,6 +168,7 @@ extension Detector {
             emitBudgetChanges(slot, &node, at: now, into: &events)
         }
         record(heartbeat, slot, &node, at: now)
+        if node.isJob { nodes[slot].state.phase = node.state.phase }  // its timeouts depend on it
         renewDeadlines(slot, &node, isLeaving: heartbeat.isLeaving, at: now, &evidence)
         nodes[slot] = node
         rearm(slot)
@@ -282,7 +295,7 @@ extension Detector {
     ) {
         let timeToReturn = isLeaving && node.flags.contains(.kept) ? joinWithin(slot) : nil
         for level in 0..<levelCount {
-            let timeout = isLeaving ? timeToReturn : timeout(slot, level) ?? Self.timeoutWithoutInterval << Int64(level)
+            let timeout = isLeaving ? timeToReturn : timeout(slot, level) ?? timeoutWithoutInterval(slot, level)
             let isInTime = now.nanoseconds <= schedule[slot, level]
             schedule.set(slot, level, timeout, after: now.nanoseconds)
             guard node.state.isSuspected(atLevel: level) else { continue }
@@ -302,9 +315,12 @@ extension Detector {
     /// Timeout of a node whose interval is not known: it announces none, and too few of its heartbeats arrived. Without one, its
     /// death would never be found. Each later level waits twice as long as the one before.
     static var timeoutWithoutInterval: Int64 { 300_000_000_000 }  // ns
+    @inline(__always) func timeoutWithoutInterval(_ slot: Int, _ level: Int) -> Int64 {
+        (nodes[slot].isJob ? Job.longestInterval : Self.timeoutWithoutInterval) << Int64(level)
+    }
 
     /// Whether the silence between two heartbeats had another cause than the node, so that it must not be learned.
-    @inline(__always) private func isExempt(_ slot: Int, _ node: WatchedNode, silence: Int64) -> Bool {
+    @inline(__always) func isExempt(_ slot: Int, _ node: WatchedNode, silence: Int64) -> Bool {
         if node.flags.contains(.exempt) || node.flags.contains(.paused) { return true }
         if isDetectorAtFault(for: silence, since: node.lastArrival, expected: nodes.models[slot].expectedGap) {
             return true
@@ -336,12 +352,24 @@ extension Detector {
     }
 
     mutating func updateLevels(_ slot: Int, after arrival: Arrival?) {
+        if arrival == nil, nodes[slot].isJob, nodes.coldStates[slot].job?.interval == nil {
+            return nodes.updateLevelsAlone(slot, under: &thresholds)
+        }
         nodes.updateLevels(
             slot, under: &thresholds, after: arrival, timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog
         )
     }
 
     @inline(__always) func timeout(_ slot: Int, _ level: Int) -> Int64? {
+        let stated = timeoutOfPolicy(slot, level)
+        guard nodes[slot].isJob else { return stated }
+        return switch jobTimeout(slot, level, stated: stated) {
+        case .ofPolicy: stated
+        case .unknown: nil
+        case .own(_, let time): time
+        }
+    }
+    @inline(__always) func timeoutOfPolicy(_ slot: Int, _ level: Int) -> Int64? {
         nodes.models[slot].timeout(until: threshold(slot, level), in: nodes[slot, level])
     }
     /// The longest timeout that the node's policies allow at a level, in nanoseconds; nil without a maximum.

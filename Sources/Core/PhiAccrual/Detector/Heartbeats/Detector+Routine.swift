@@ -38,7 +38,8 @@ extension Detector {
     @inline(__always) private mutating func renewRoutineDeadlines(_ slot: Int, at now: Int64) -> UInt8 {
         var (first, last, infeasibleLevels) = (Int64.max, Int64.min, UInt8(0))
         for level in 0..<levelCount {
-            let deadline = now.addingSaturated(timeout(slot, level) ?? Self.timeoutWithoutInterval << Int64(level))
+            let timeout = timeoutOfPolicy(slot, level) ?? Self.timeoutWithoutInterval << Int64(level)
+            let deadline = now.addingSaturated(timeout)
             schedule.set(slot, level, to: deadline)
             (first, last) = (min(first, deadline), max(last, deadline))
             if nodes.models[slot].isBudgetInfeasible(in: nodes[slot, level]) { infeasibleLevels |= 1 << UInt8(level) }

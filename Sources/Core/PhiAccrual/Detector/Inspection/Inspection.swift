@@ -132,7 +132,7 @@ extension Detector {
         let page = slots.map { slot in
             let timeout = timeout(slot, level)
             return (
-                effectivePolicy(slot, level).origin,
+                decisivePolicy(slot, level).origin,
                 NodeTimeout(
                     timeout: timeout, interval: nodes.models[slot].expectedGap,
                     basis: nodes.models[slot].timeoutBasis(in: nodes[slot, level]),
@@ -259,7 +259,7 @@ extension Detector {
         let state = NodeStatus.State(verdict, isPaused: pause != nil, isHeld: heldSince != nil)
         return NodeStatus.AtLevel(
             state: state, since: state == .paused ? pause?.began : state == .held ? heldSince : nil, verdict: verdict,
-            effectivePolicy: effectivePolicy(slot, level),
+            effectivePolicy: decisivePolicy(slot, level),
             deadline: node.state.phase == .new ? nil : deadline(ofSlot: slot, level: level), timeout: timeout,
             provisionalBudget: isWatched ? provisionalBudget(slot, level) : nil)
     }

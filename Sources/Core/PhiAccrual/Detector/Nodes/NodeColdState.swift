@@ -96,6 +96,7 @@ struct NodeColdState: Sendable {
         var former: AcceptedNumber?
         var heldSilence: HeldSilence?
         var pause: Pause?
+        var job: Job?
         var discarded: Int64 = 0
     }
     // Changed in place: a node whose heartbeats are often discarded has exceptions all the time.
@@ -123,6 +124,11 @@ struct NodeColdState: Sendable {
     var pause: Pause? {
         get { exceptions.first?.pause }
         set { if newValue != nil || !exceptions.isEmpty { exception.pause = newValue } }
+    }
+    /// Nil unless the node sends pings.
+    var job: Job? {
+        _read { yield exception.job }
+        _modify { yield &exception.job }
     }
     /// Number of all heartbeats that were discarded.
     var discarded: Int64 {

@@ -110,7 +110,8 @@ extension Detector {
     }
     /// In nanoseconds; nil keeps the node for ever.
     @inline(__always) func retention(_ slot: Int) -> Int64? {
-        rules(slot).retention(forInterval: nodes.models[slot].expectedGap)
+        let ofJob = nodes[slot].isJob ? nodes.coldStates[slot].job?.interval ?? Job.longestInterval / 3 : nil
+        return rules(slot).retention(forInterval: ofJob ?? nodes.models[slot].expectedGap)
     }
     /// In nanoseconds; nil if the node may stay away for ever.
     func joinWithin(_ slot: Int) -> Int64? {

@@ -182,6 +182,22 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
             timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog, in: &groups[node.group])
     }
 
+    /// The same for a node that must not assume the interval of its group.
+    mutating func updateLevelsAlone(_ slot: Int, under thresholds: inout LevelTable<Model.Threshold>) {
+        var group = Model.makeGroupState(parameters)
+        Self.update(
+            &models[slot], &levelStates, slot, under: &thresholds, Int(records[slot].plan), after: nil,
+            timestampUncertainty: 0, hasBacklog: false, in: &group)
+    }
+
+    /// The node learns anew.
+    mutating func forgetModel(_ slot: Int, under thresholds: LevelTable<Model.Threshold>) {
+        let plan = Int(records[slot].plan)
+        models[slot] = Model(parameters)
+        levelStates.setRow(slot) { Model.levelState(of: thresholds[plan, $0]) }
+        (records[slot].announcedInterval, records[slot].recentGaps) = (.zero, RecentGaps())
+    }
+
     /// Static, so that the spans do not block changes of other parts of the table.
     @inline(__always) private static func update(
         _ model: inout Model, _ levelStates: inout LevelTable<Model.LevelState>, _ slot: Int,

@@ -15,6 +15,8 @@ struct WatchedNode: Sendable {
     var announcedInterval = ShortFloat.zero
     /// How much later than expected the sender sent its newest heartbeat, by its own clock.
     var senderLate: Int64?  // ns
+    /// Whether `NodeColdState` has a job.
+    var isJob = false
     /// Number of the group that it learns with. Only `NodeTable` changes it.
     var group: UInt16 = 0
     /// Number of its set of effective policies.
@@ -89,7 +91,9 @@ struct WatchedNode: Sendable {
 
     /// Whether this is the next heartbeat of an established and trusted node without any rare condition, and announces nothing new.
     @inline(__always) func isContinued(by heartbeat: Heartbeat) -> Bool {
-        guard key == heartbeat.key.rawValue, heartbeat.report == .alive else { return false }
+        guard key == heartbeat.key.rawValue, heartbeat.report == .alive, !heartbeat.isPing, !isJob else {
+            return false
+        }
         guard state.isTrusted, confirmations >= Self.establishedHeartbeats, flags.isSubset(of: .kept) else {
             return false
         }

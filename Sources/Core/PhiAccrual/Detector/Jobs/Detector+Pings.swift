@@ -1,0 +1,95 @@
+// Pings, and the timeouts of the jobs that send them.
+
+extension Detector {
+    /// Numbers a ping, and applies it like any heartbeat or report.
+    mutating func applyPing(_ ping: Heartbeat, at now: Instant, into events: inout [Event]) -> HeartbeatOutcome {
+        if ping.isLeaving, !knows(ping.key) { return .unknownGoodbye }
+        guard let slot = nodes.slot(of: ping.key) ?? addNode(ping.key, at: now, into: &events) else {
+            return .tooManyNodes
+        }
+        var ping = ping
+        (ping.incarnation, ping.sequence, ping.sent) = (nodes[slot].incarnation, nodes[slot].sequence &+ 1, nil)
+        guard ping.report == .failed else {
+            accept(ping, slot, at: now, into: &events)
+            return .fresh
+        }
+        // A job that fails from its first run on must be kept until its next one.
+        if nodes[slot].state.phase == .new { announceJob(ping, slot) }
+        return applyFailure(ping, at: now, into: &events)
+    }
+
+    /// The job learns each gap, and the model only those of about one interval.
+    /// - Precondition: The ping is not recorded yet.
+    mutating func learn(ping: Heartbeat, _ slot: Int, at now: Int64) {
+        guard !ping.isLeaving else { return }
+        let (node, before) = (nodes[slot], nodes.coldStates[slot].job?.interval)
+        let gap = max(0, now.subtractingSaturated(lastHeard(slot)))
+        let wasPaused = node.flags.contains(.paused) || nodes.coldStates[slot].spared.wasRenewed
+        announceJob(ping, slot)
+        let isRun = node.isJob && node.state.isWatched && !wasPaused && nodes.coldStates[slot].job?.observe(gap) == true
+        let interval = nodes.coldStates[slot].job?.interval
+        let isSame = before == interval || (0.8...1.25).contains(Double(interval ?? 0) / Double(before ?? 0))
+        if !node.isJob || node.state.phase == .new || !isSame {
+            nodes.coldStates[slot].job?.forgetRuns()
+            nodes.forgetModel(slot, under: thresholds)
+            nodes.models[slot].begin(announcedInterval: interval ?? 0)
+            updateLevels(slot, after: nil)
+        } else if isRun, !isExempt(slot, node, silence: gap) {
+            let (arrival, expected) = (Arrival(gap: gap, step: 1), nodes.models[slot].expectedGap)
+            nodes[slot].recentGaps.append(gap, expected: expected)
+            nodes.observe(arrival, slot, expected: expected)
+            updateLevels(slot, after: arrival)
+        } else {
+            nodes.models[slot].begin(announcedInterval: 0)
+            updateLevels(slot, after: nil)
+        }
+        // Three runs can take months, and would confirm nothing.
+        if interval != nil {
+            nodes[slot].confirmations = max(node.confirmations, WatchedNode.requiredConfirmations - 1)
+        }
+    }
+
+    private mutating func announceJob(_ ping: Heartbeat, _ slot: Int) {
+        if !nodes[slot].isJob { (nodes[slot].isJob, nodes.coldStates[slot].job) = (true, Job()) }
+        let configured = rules(slot).interval
+        nodes.coldStates[slot].job?.announce(ping.announcedInterval, configured: configured)
+    }
+
+    /// The node sends numbered heartbeats from now on.
+    mutating func endJob(_ slot: Int) {
+        (nodes[slot].isJob, nodes.coldStates[slot].job) = (false, nil)
+        nodes.forgetModel(slot, under: thresholds)
+    }
+
+    // MARK: Timeouts
+
+    /// What a job has at a level in place of the timeout of its policy.
+    enum JobTimeout {
+        case ofPolicy
+        case unknown
+        case own(intervals: Double, time: Int64)
+    }
+
+    /// Policies for a job's group or name apply to it. Those for all nodes are made for lossy links and short intervals: they may only
+    /// lengthen its own timeout, and at the first level only by a plain timeout.
+    /// - Parameter stated: The timeout of the level's policy, in nanoseconds.
+    @inline(never) func jobTimeout(_ slot: Int, _ level: Int, stated: Int64?) -> JobTimeout {
+        let policies = plans.effectivePolicies[Int(nodes[slot].plan)]
+        guard let job = nodes.coldStates[slot].job, nodes[slot].state.phase != .new,
+            policies.allSatisfy({ $0.origin.scope == .everyone })
+        else { return .ofPolicy }
+        let isPlain = if case .timeout = policies[0].policy.rule { true } else { false }
+        guard let interval = job.interval, let first = job.timeout else { return isPlain ? .ofPolicy : .unknown }
+        let intervals = ((first + Double(level)) * 100).rounded() / 100
+        let time = Int64(saturating: intervals * Double(interval))
+        return (level > 0 || isPlain) && stated ?? 0 >= time ? .ofPolicy : .own(intervals: intervals, time: time)
+    }
+
+    /// The policy that gives the node its timeout, as events and answers name it.
+    func decisivePolicy(_ slot: Int, _ level: Int) -> PolicyTable.EffectivePolicy {
+        guard nodes[slot].isJob,
+            case .own(let intervals, _) = jobTimeout(slot, level, stated: timeoutOfPolicy(slot, level))
+        else { return effectivePolicy(slot, level) }
+        return PolicyTable.EffectivePolicy(policy: Policy(.timeout(.intervals(intervals))), origin: Origin(.job))
+    }
+}

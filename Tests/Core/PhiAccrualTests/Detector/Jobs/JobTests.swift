@@ -1,0 +1,214 @@
+import BinaryCoding
+import Foundation
+import TestSupport
+import Testing
+
+@testable import PhiAccrual
+
+private let (hour, day) = (RunningJob.hour, RunningJob.day)
+
+@Suite struct `A job` {
+    @Test func `that announces its interval is trusted at once, and missed half an interval after its next run`() throws
+    {
+        var job = try RunningJob(every: day)
+        job.ping(at: 0)
+        job.advance(to: 3 * day)
+        #expect(job.transitions.map(\.to) == [.trusted, .suspected] && job.suspicions == [1.5 * day])
+        #expect(
+            job.transitions.last.map { "\($0.effectivePolicy.policy) (\($0.effectivePolicy.origin))" }
+                == "timeout=1.5x (job)")
+    }
+
+    @Test func `gets a shorter margin as it proves punctual, and a longer one after a late run`() throws {
+        var job = try RunningJob(every: day)
+        let timeouts = try (0..<100).map { run in
+            job.ping(at: Double(run) * day)
+            return try #require(job.timeouts[0])
+        }
+        #expect(timeouts == timeouts.sorted(by: >) && timeouts[14] < 1.2 * day)
+        #expect(timeouts[99] > day + hour && timeouts[99] < 1.07 * day)
+        job.ping(at: 100 * day + 2 * hour)
+        #expect(try #require(job.timeouts[0]) >= day + 6 * hour)
+    }
+
+    @Test(arguments: [0, day], [[0, 1, 3, 7], [0, 11, 23], [0, 2], [0, 1200], [0, 1, 3 * hour]])
+    func `learns no short interval from retries, or from a start and an end`(every: Double, pings: [Double]) throws {
+        var job = try RunningJob(every: every)
+        for run in 0..<30 { for offset in pings { job.ping(at: Double(run) * day + offset) } }
+        #expect(job.suspicions.isEmpty)
+        job.advance(to: 31 * day)
+        #expect(job.suspicions.count == 1)
+    }
+
+    @Test(arguments: [0.2, 60, 7 * day, 30 * day])
+    func `without an interval has no timeout until its gaps agree`(interval: Double) throws {
+        var job = try RunningJob()
+        for run in 0..<2 { job.ping(at: Double(run) * interval) }
+        #expect(job.timeouts == [nil, nil] && job.status?.levels[0].verdict == .learning)
+        for run in 2..<5 { job.ping(at: Double(run) * interval) }
+        job.advance(to: 5.6 * interval)
+        #expect(job.transitions.map(\.to) == [.learning, .trusted, .suspected])
+    }
+
+    @Test func `that pings once is suspected in the end, also across a restart`() throws {
+        var job = try RunningJob()
+        job.ping(at: 0)
+        job.restart(from: day, to: day + 10)
+        job.advance(to: 33 * day)
+        #expect(
+            job.suspicions.count == 1 && job.suspicions[0] >= 32 * day
+                && job.transitions.last?.evidence.cause == .timeout)
+    }
+
+    @Test func `that was tried by hand is suspected once, and then has its real interval`() throws {
+        var job = try RunningJob()
+        for trial in 0..<6 { job.ping(at: Double(trial) * 4) }
+        for run in 0..<20 { job.ping(at: 20 * hour + Double(run) * day) }
+        #expect(job.suspicions.count == 1)
+        #expect(try #require(job.timeouts[0]) < 1.5 * day)
+    }
+
+    @Test func `keeps its announcement through a ping without one, and otherwise has the interval of its group`() throws
+    {
+        var job = try RunningJob(every: day) { $0.rules.all.interval = Int64(hour * 1e9) }
+        job.ping(at: 0)
+        job.every = 0
+        job.ping(at: 10)
+        #expect(job.timeouts[0] == 1.5 * day)
+        for run in 1...8 { job.ping(at: Double(run) * hour) }
+        #expect(job.timeouts[0] == 1.5 * hour)
+    }
+
+    @Test func `does not assume the interval of other nodes of its group`() throws {
+        var job = try RunningJob()
+        var detector = job.detector
+        var events: [Event] = []
+        let other = NodeKey(rawValue: 8)
+        detector.announce(
+            try NodeIdentity(group: "jobs", name: "other"), key: other, at: RunningJob.instant(0), into: &events)
+        for sequence in 0..<100 as Range<UInt32> {
+            detector.receive(
+                Heartbeat(key: other, sequence: sequence), at: RunningJob.instant(Double(sequence)), into: &events)
+        }
+        job = try RunningJob(continuing: detector)
+        job.ping(at: 100)
+        #expect(job.timeouts == [nil, nil] && job.status?.expected == nil)
+    }
+
+    @Test(arguments: [
+        ("mistakes=1/30d,within=3s", false, 1.5 * day), ("timeout=5s", false, 1.5 * day),
+        ("timeout=3d", false, 3 * day),
+        ("timeout=5s", true, 5), ("timeout=2x", true, 2 * day),
+    ])
+    func `follows a policy of its group, and of those for all nodes only a longer plain timeout`(
+        policy: String, isForGroup: Bool, timeout: Double
+    ) throws {
+        let policy = try Policy(parsing: policy)
+        var job = try RunningJob(every: day)
+        job.ping(at: 0)
+        var (detector, events) = (job.detector, [Event]())
+        var policies = detector.policies
+        policies.set(policy, level: 0, from: Origin(.tune, for: isForGroup ? .group("jobs") : .everyone))
+        detector.apply(policies, at: RunningJob.instant(1), into: &events)
+        job = try RunningJob(continuing: detector)
+        job.advance(to: 4 * day)
+        #expect(abs(try #require(job.suspicions.first) - timeout) < 0.1)
+        #expect(try #require(job.timeouts[1]) >= timeout)
+    }
+
+    @Test func `is suspected when it reports a failure, and is kept until its next run`() throws {
+        var job = try RunningJob(every: 7 * day)
+        job.ping(.failed, at: 0)
+        job.ping(at: 7 * day)
+        job.ping(.failed, at: 14 * day)
+        job.ping(at: 14 * day + 60)
+        job.ping(.leaving, at: 15 * day)
+        job.advance(to: 30 * day)
+        #expect(job.transitions.map(\.to) == [.suspected, .trusted, .suspected, .trusted, .left])
+    }
+
+    @Test func `learns nothing from a weekend in a maintenance window`() throws {
+        var job = try RunningJob()
+        for number in 0..<70 {
+            let start = Double(number) * day
+            if number % 7 < 5 { job.ping(at: start + 3 * hour) }
+            if number % 7 == 5 { job.pause(from: start, to: start + 2 * day) }
+        }
+        #expect(job.suspicions.isEmpty)
+        #expect(try #require(job.timeouts[0]) < 1.2 * day)
+    }
+
+    @Test func `is not blamed for a run during the detector's downtime, and gains no time from another downtime`()
+        throws
+    {
+        var job = try RunningJob(every: day)
+        for run in 0...30 { job.ping(at: Double(run) * day) }
+        var other = job
+        job.restart(from: 31 * day - 600, to: 31 * day + 600)
+        job.ping(at: 32 * day)
+        #expect(job.suspicions.isEmpty)
+        let deadline = 30 * day + (try #require(other.timeouts[0]))
+        other.restart(from: 30.1 * day, to: 30.9 * day)
+        #expect(other.status?.lastArrival == RunningJob.instant(30 * day) && other.status?.isSilenceMinimum == false)
+        other.advance(to: 32 * day)
+        #expect(other.suspicions.count == 1 && abs(other.suspicions[0] - deadline) < 0.1)
+    }
+
+    @Test func `becomes an ordinary node with its first numbered heartbeat, and back`() throws {
+        var job = try RunningJob(every: day)
+        job.ping(at: 0)
+        for sequence in 0..<20 as Range<UInt32> {
+            job.send(
+                Heartbeat(key: RunningJob.key, incarnation: 5, sequence: sequence, announcedInterval: 1_000_000_000),
+                at: 10 + Double(sequence))
+        }
+        #expect(try #require(job.timeouts[0]) < 16)
+        job.ping(at: 30)
+        #expect(job.timeouts[0] == 1.5 * day && job.suspicions.isEmpty)
+    }
+
+    @Test func `continues from a checkpoint as it would have`() throws {
+        var job = try RunningJob()
+        for run in 0..<10 { job.ping(at: Double(run) * day + Double(run % 3) * hour) }
+        var writer = BinaryWriter()
+        job.detector.write(to: &writer)
+        var reader = BinaryReader(writer.bytes)
+        var copy = try RunningJob(continuing: Detector(model: .init(), from: &reader))
+        job.ping(at: 10 * day)
+        copy.ping(at: 10 * day)
+        #expect(job.status?.levels == copy.status?.levels && job.timeouts[0] != nil)
+    }
+
+    /// The job starts at three by a clock with daylight saving time. Its duration is log-normal around half an hour, and two hours
+    /// longer on Sundays. One ping in five is repeated. The detector is killed once a week, at any time, for half a minute.
+    @Test(arguments: [0, day], 0..<40 as Range<UInt64>)
+    func `that runs daily for a year has at most three false suspicions, and each missed run is found`(
+        every: Double, seed: UInt64
+    ) throws {
+        var random = SplitMix64(seed: seed)
+        var job = try RunningJob(every: every)
+        let missed = Set((1..<12).map { 30 * $0 + Int.random(in: 0..<20, using: &random) })
+        var kills = (0..<52).map { (Double($0) + .random(in: 0..<1, using: &random)) * 7 * day }[...]
+        var dues: [Double] = []
+        for number in 0..<365 {
+            let normal = (0..<12).reduce(-6.0) { sum, _ in sum + .random(in: 0..<1, using: &random) }
+            let start = Double(number) * day + ((85..<300).contains(number) ? 2 : 3) * hour
+            var end = start + 1800 * exp(0.4 * normal) + (number % 7 == 6 ? 2 * hour : 0)
+            while let kill = kills.first, kill < end + 10 {
+                job.restart(from: kill, to: kill + 30)
+                end = max(end, kill + 31)
+                kills.removeFirst()
+            }
+            if missed.contains(number) {
+                dues.append(job.lastPing + day)
+                continue
+            }
+            job.ping(at: end)
+            if Int.random(in: 0..<5, using: &random) == 0 { job.ping(at: end + .random(in: 1..<10, using: &random)) }
+        }
+        let found = dues.compactMap { due in job.suspicions.first { (due...due + 0.55 * day).contains($0) } }
+        #expect(found.count == missed.count)
+        #expect(job.suspicions.count - found.count <= 3)
+        if every > 0 { #expect(zip(found, dues).allSatisfy { $0 - $1 <= day / 2 + 0.1 }) }
+    }
+}

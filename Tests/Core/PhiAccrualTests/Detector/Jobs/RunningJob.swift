@@ -1,0 +1,76 @@
+import TestSupport
+
+@testable import PhiAccrual
+
+/// One job and its detector, in virtual time. Times are seconds.
+struct RunningJob {
+    static let (hour, day) = (3600.0, 86_400.0)
+    static let key = NodeKey(rawValue: 7)
+    private(set) var detector: Detector<AdaptiveModel>
+    private(set) var events: [Event] = []
+    private let identity: NodeIdentity
+    private(set) var lastPing = 0.0
+    var every: Double
+
+    init(
+        every: Double = 0, levels: [Level] = Level.standard,
+        configure: (inout Detector<AdaptiveModel>.Configuration) -> Void = { _ in }
+    ) throws {
+        var configuration = Detector<AdaptiveModel>.Configuration(
+            levels: levels, model: .init(), retention: Self.instant(Self.day).nanoseconds)
+        configuration.rules.all.stretchesRetention = true
+        configure(&configuration)
+        (detector, identity, self.every) = (
+            Detector(configuration), try NodeIdentity(group: "jobs", name: "backup"), every
+        )
+    }
+
+    init(continuing detector: Detector<AdaptiveModel>) throws {
+        try self.init()
+        self.detector = detector
+    }
+
+    static func instant(_ time: Double) -> Instant { Instant(nanoseconds: Int64(time * 1e9)) }
+
+    mutating func advance(to time: Double) { detector.advanceIdeally(before: Self.instant(time), into: &events) }
+
+    mutating func ping(_ report: Heartbeat.Report = .alive, at time: Double) {
+        var ping = Heartbeat(key: Self.key, sequence: 0, announcedInterval: Int64(every * 1e9))
+        (ping.report, ping.isPing) = (report, true)
+        send(ping, at: time)
+        lastPing = time
+    }
+
+    mutating func send(_ heartbeat: Heartbeat, at time: Double) {
+        advance(to: time)
+        detector.announce(identity, key: Self.key, at: Self.instant(time), into: &events)
+        detector.receive(heartbeat, at: Self.instant(time), into: &events)
+    }
+
+    mutating func pause(from start: Double, to end: Double) {
+        advance(to: start)
+        detector.pause(Self.key, Pause(until: Self.instant(end), reason: ""), at: Self.instant(start), into: &events)
+    }
+
+    /// As after SIGKILL: the next run is not told when the node was last heard.
+    mutating func restart(from stop: Double, to start: Double) {
+        advance(to: stop)
+        let (before, now) = (detector, Self.instant(start))
+        detector = Detector(before.configuration)
+        guard let node = before.persistedNode(of: Self.key, at: Self.instant(stop)) else { return }
+        detector.restore(
+            identity, key: Self.key, bytes: node.bytes,
+            verdicts: before.status(of: Self.key, at: now)?.levels.map(\.verdict) ?? [],
+            incarnation: 0, persistedArrival: node.lastArrival, soonest: now + .seconds(5), latest: now + .seconds(60),
+            at: now,
+            into: &events)
+    }
+
+    var status: NodeStatus? { detector.status(of: Self.key, at: Self.instant(0)) }
+    var timeouts: [Double?] { status?.levels.map { $0.timeout?.seconds } ?? [] }
+    /// Those of the first level.
+    var transitions: [Transition] {
+        events.compactMap { if case .transition(let change) = $0, change.level == 0 { change } else { nil } }
+    }
+    var suspicions: [Double] { transitions.filter { $0.to == .suspected }.map(\.at.nanoseconds.seconds) }
+}
