@@ -41,7 +41,7 @@ let base: [Target] = [
     .module(.base, "CivilTime", ["Platform"], settings: .computing),
     .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
     .module(.base, "EventLoop", ["Basics", "CSodium", "Platform", "ZeroMQ"]),
-    .module(.base, "Curl", ["Basics", "CCurl", "EventLoop"]),
+    .module(.base, "Curl", ["Basics", "CCurl", "EventLoop", "Platform"]),
     .module(.base, "ChildProcesses", ["Basics", "Platform", "PlatformFoundation"]),
 ]
 
@@ -148,7 +148,8 @@ let services: [Target] = [
     .module(
         .services, "Prober",
         [
-            "CAres", "CCurl", "ChildProcesses", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual",
+            "CAres", "CCurl", "ChildProcesses", "Curl", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher",
+            "PhiAccrual",
             "Platform", "Probes", "ReceivingService", "ZeroMQ", .logging, .serviceLifecycle,
         ]),
     .module(
@@ -195,6 +196,7 @@ let tests: [Target] = [
         name: "SocketTestSupport", dependencies: ["ZeroMQ"], path: "Tests/SocketTestSupport", swiftSettings: .strict),
     .tests(.base, "BinaryCodingTests", ["BinaryCoding"]),
     .tests(.base, "CivilTimeTests", ["CivilTime"]),
+    .tests(.base, "CurlTests", ["Curl"]),
     .tests(.base, "EventLoopTests", ["EventLoop", "PhiAccrual", "SocketTestSupport", "ZeroMQ"]),
     .tests(.base, "PlainTextTests", ["PlainText"]),
     .tests(.base, "ZeroMQTests", ["EventLoop", "Platform", "SocketTestSupport", "ZeroMQ"]),
@@ -241,7 +243,7 @@ let tests: [Target] = [
         .services, "DetectorClusterTests", ["DetectorCluster", "DetectorService", "HeartbeatProtocol", "PhiAccrual"]),
     .tests(
         .services, "DetectorHTTPTests",
-        ["DetectorHTTP", "DetectorService", "HeartbeatProtocol", "PhiAccrual", "PhiConfiguration", "TestSupport"],
+        ["DetectorHTTP", "DetectorService", "HeartbeatProtocol", "PhiAccrual", "PhiConfiguration", "Roles", "TestSupport"],
         exclude: ["Golden"]),
     .tests(
         .services, "DetectorServiceTests",

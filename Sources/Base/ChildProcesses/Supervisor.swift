@@ -7,6 +7,8 @@ package struct Supervisor: Sendable {
     package enum Event: Hashable, Sendable {
         /// The program has succeeded, or has ended because it was asked to stop. Either this or `failed` comes, once.
         case finished
+        /// The program ends because it was asked to stop. This comes before `finished`.
+        case interrupted
         /// The program has failed. Other processes of its group may still run.
         case failed
         /// The program has ended by itself, and other processes of its group do not follow.

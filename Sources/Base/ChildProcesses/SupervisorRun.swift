@@ -51,6 +51,7 @@ struct SupervisorRun {
         // at once in a stop, and leaves us the command that shuts down.
         let isRequested = !stopSignals.isEmpty && isClean(status)
         let isDraining = isRequested && program.isBehindShell
+        if isRequested { emit(.interrupted) }
         if !isDraining { emit(isRequested || status.code == 0 ? .finished : .failed) }
         // SIGINT is not enough: a shell lets the commands that it starts with `&` ignore it.
         if isRequested || status.code != 0, !stopSignals.contains(SIGTERM) { group.stop(with: SIGTERM) }

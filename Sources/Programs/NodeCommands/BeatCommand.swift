@@ -22,11 +22,16 @@ package struct BeatCommand: AsyncParsableCommand {
             Signals are passed on to the program, so SIGHUP can reload it. After SIGTERM, SIGINT, or the time of --for, \
             heartbeats continue until all processes of the program's group have ended. The node then says goodbye.
 
+            With --once, the node is a job, as with a URL: the command runs the program, if there is one, and then sends one \
+            heartbeat, or a failure with the exit status. If no detector subscribes within ten seconds, it exits with status 2, \
+            unless the program has failed.
+
             With --lines, each line of standard input is a heartbeat of the node that it names. When the input ends, \
             there is no goodbye, because the nodes may still run.
 
             Examples:
             phi beat --group edge --node edge-1 --every 1s -- ./my-service --port 8080
+            phi beat --group jobs --node backup --once --every 1d -- ./backup
             mosquitto_sub -v -t 'fleet/+/state' | phi beat --group fleet --lines --pattern 'fleet/([^/]+)/'
             """)
 
@@ -48,6 +53,8 @@ package struct BeatCommand: AsyncParsableCommand {
     var group: String
     @Option(help: "Name of the node within its group. Not with --lines.")
     var node: String?
+    @Flag(help: "Send one heartbeat of a job, after the program has succeeded.")
+    var once = false
     @Flag(help: "Send a heartbeat for each line of standard input, as the node with this name.")
     var lines = false
     @Option(
@@ -57,7 +64,7 @@ package struct BeatCommand: AsyncParsableCommand {
     var pattern: String?
     @Option(
         help: ArgumentHelp(
-            "Time between heartbeats (default 1s). With --lines: how often a node's lines usually come, if that is known.",
+            "Time between heartbeats (default 1s). With --lines or --once: how often lines or runs usually come, if that is known.",
             valueName: "duration"), transform: Parsing.duration)
     var every: Duration?
     @Option(
@@ -92,6 +99,7 @@ package struct BeatCommand: AsyncParsableCommand {
         if lines, let option = [node.map { _ in "--node" }, command.map { _ in "--while" }].compactMap(\.self).first {
             throw ValidationError("\(option) cannot be combined with --lines: leave one of them out")
         }
+        if once, lines { throw ValidationError("--once cannot be combined with --lines: leave one of them out") }
         try validateProgram()
         guard lines || pattern == nil else { throw ValidationError("--pattern needs --lines") }
         _ = try Parsing.explained {
@@ -132,6 +140,7 @@ package struct BeatCommand: AsyncParsableCommand {
                 "--every is longer than a year: a detector ignores it, and learns the interval from the heartbeats")
         }
         if lines { return try await runLines() }
+        if once { return try await runOnce() }
         if let program { return try await run(program) }
         let signals = await trapStopSignals()
         let publisher = try startPublisher()
@@ -142,26 +151,55 @@ package struct BeatCommand: AsyncParsableCommand {
     private func run(_ program: Program) async throws {
         let supervisor = try Supervisor()
         let publisher = try startPublisher()
+        let missingDetector = Task { await reportMissingDetector(of: publisher) }
+        let status = await run(program, under: supervisor) { ending in
+            missingDetector.cancel()
+            if ending == .failed { await publisher.fail() } else if ending == .finished { await publisher.leave() }
+        }
+        if status != 0 { throw ExitCode(status) }
+    }
+
+    /// A run that was stopped has not done its work.
+    private func runOnce() async throws {
+        let (node, (connect, bind)) = (try announcement, try keys.secured(connect: detectors, bind: bind))
+        var (status, isInterrupted) = (Int32(0), false)
+        if let program {
+            status = await run(program, under: try Supervisor()) { if $0 == .interrupted { isInterrupted = true } }
+        }
+        if isInterrupted, status == 0 { status = 128 + SIGTERM }
+        let ping = Ping(
+            status == 0 ? .alive : .failed, of: node, interval: every?.nanoseconds ?? 0,
+            reason: isInterrupted ? "stopped before its end" : "exit status \(status)")
+        try connect.reportSecurityProblems(as: .publish)
+        if try !ping.deliver(to: connect, binding: bind, within: .seconds(10)) {
+            Console.error(Self.noDetector(at: connect + bind))
+            if status == 0 { status = 2 }
+        }
+        if status != 0 { throw ExitCode(status) }
+    }
+
+    /// - Parameter onEnding: Gets `interrupted`, `finished`, and `failed`.
+    /// - Returns: The exit status.
+    private func run(_ program: Program, under supervisor: Supervisor, onEnding: (Supervisor.Event) async -> Void) async
+        -> Int32
+    {
         let events: AsyncStream<Supervisor.Event>
         do {
             events = try supervisor.start(program, stopTimeout: stopTimeout)
         } catch {
-            await publisher.fail()
+            await onEnding(.failed)
             Console.error("\(error)")
-            throw ExitCode(error.exitStatus)
+            return error.exitStatus
         }
         let timeLimit = Task {
             try await Task.sleep(for: time ?? .forever)
             supervisor.stop()
         }
-        let missingDetector = Task { await reportMissingDetector(of: publisher) }
         let serviceManager = Task { await Self.reportToServiceManager() }
         var status: Int32 = 0
         for await event in events {
             switch event {
-            case .finished, .failed:
-                missingDetector.cancel()
-                if event == .failed { await publisher.fail() } else { await publisher.leave() }
+            case .interrupted, .finished, .failed: await onEnding(event)
             case .waitingForGroup:
                 Console.note("the program has ended; waiting for the other processes of its group")
             case .killed(let timeout):
@@ -174,7 +212,7 @@ package struct BeatCommand: AsyncParsableCommand {
         timeLimit.cancel()
         serviceManager.cancel()
         await serviceManager.value
-        if status != 0 { throw ExitCode(status) }
+        return status
     }
 
     private func startPublisher() throws -> HeartbeatPublisher {
@@ -212,6 +250,11 @@ extension BeatCommand {
         ServiceManager.notify(.stopping)
     }
 
+    private static func noDetector(at endpoints: [Endpoint]) -> String {
+        "no detector receives the heartbeats at \(endpoints.joined(separator: ", ")): check that 'phi detect' runs there, "
+            + "that this is its endpoint of heartbeats, and that no detector of a cluster or shard is left out"
+    }
+
     /// Says so when no detector has subscribed for some seconds, and when one does again. Returns when cancelled.
     private func reportMissingDetector(of publisher: HeartbeatPublisher) async {
         // Subscriptions are read with each heartbeat.
@@ -223,10 +266,7 @@ extension BeatCommand {
                 if isReported { Console.note("a detector receives the heartbeats now") }
                 (missingSince, isReported) = (.now, false)
             } else if !isReported, ContinuousClock.now - missingSince >= waitingTime {
-                Console.note(
-                    "no detector receives the heartbeats at \(endpoints.joined(separator: ", ")): check that 'phi detect' runs there, "
-                        + "that this is its endpoint of heartbeats, and that no detector of a cluster or shard is left out; still trying"
-                )
+                Console.note(Self.noDetector(at: endpoints) + "; still trying")
                 isReported = true
             }
         }

@@ -78,9 +78,10 @@ struct ClusterRun: ~Copyable {
         }
         while !etcd.isStopped, link.listening != .stalled, try session.follow() {
             exchangeWithDetector()
+            try sharePings()
             let time = try session.act()
             if session.isWorking { noteSuccess() }
-            etcd.wait(for: min(time ?? Self.tick, Self.tick), orOn: [link.reports.wakeUp])
+            etcd.wait(for: min(time ?? Self.tick, Self.tick), orOn: [link.reports.wakeUp, link.unsharedPings.wakeUp])
         }
         if session.lease == nil { goOnAlone(because: Self.leaseEnded) }
     }
@@ -96,10 +97,21 @@ struct ClusterRun: ~Copyable {
 
     private mutating func exchangeWithDetector() {
         Self.exchange(&session.member, link)
+        link.apply(session.dequeuePings())
         let (detectors, shards) = (isJoined ? session.member.view.detectors.count : 0, session.member.shards.count)
         link.update { ($0.detectors, $0.shards) = (detectors, shards) }
         persist()
         reportWarning(at: MonotonicClock.now)
+    }
+
+    private func sharePings() throws(EtcdError) {
+        var rest = link.unsharedPings.drain()[...]
+        while !rest.isEmpty {
+            let batch = rest.prefix(ClusterMember.maxBatch)
+            guard try session.share(batch.map(\.ping)) else { return }
+            for pending in batch { pending.receipt?.noteShared() }
+            rest = rest.dropFirst(batch.count)
+        }
     }
 
     private static func exchange(_ member: inout ClusterMember, _ link: ClusterLink) {
@@ -143,6 +155,7 @@ struct ClusterRun: ~Copyable {
         guard !etcd.isStopped else { return }
         session.member.goOnAlone(at: MonotonicClock.now)
         link.update { ($0.scope, $0.problem) = (.local, reason) }
+        _ = link.unsharedPings.drain()  // their clients try again
         if problems.isEmpty { link.publish(.clusterLost(reason)) }
         isJoined = false
         guard problems.note(reason) else { return }

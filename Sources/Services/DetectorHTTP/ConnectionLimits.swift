@@ -28,9 +28,13 @@ final class ConnectionTable: Sendable {
     /// Of server-sent events, the oldest first. No request displaces them.
     private let listeners = Mutex<[any Channel]>([])
     private let refusals = Mutex<[Refusal: Int]>([:])
+    /// Until when the bytes that were discarded so far use up `discardRate`.
+    private let discardedUntil = Mutex(NIODeadline.distantPast)
     private let capacity: Int
 
     static let maxListeners = 2000
+    /// Bytes per second that all connections together may send beyond what is kept of their bodies.
+    private static let discardRate: Int64 = 50_000_000
 
     init(capacity: Int) { self.capacity = max(1, capacity) }
 
@@ -41,6 +45,14 @@ final class ConnectionTable: Sendable {
     }
 
     func count(_ refusal: Refusal) { refusals.withLock { $0[refusal, default: 0] += 1 } }
+
+    /// - Returns: When the connection may be read again.
+    fileprivate func discard(_ bytes: Int, at now: NIODeadline) -> NIODeadline {
+        discardedUntil.withLock { until in
+            until = max(until, now) + .nanoseconds(Int64(bytes) * 1_000_000_000 / Self.discardRate)
+            return until
+        }
+    }
 
     fileprivate func add(_ channel: any Channel) {
         let displaced = connections.withLock { connections in
@@ -95,8 +107,10 @@ final class ConnectionTable: Sendable {
     }
 }
 
-/// Limits one connection to one request, in size and in time.
-final class ConnectionLimits: ChannelInboundHandler, RemovableChannelHandler {
+/// Limits one connection to one request, in size and in time. The body of a ping may have any size, and is cut.
+final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
+    typealias OutboundIn = HTTPResponsePart
+    typealias OutboundOut = HTTPResponsePart
     typealias InboundIn = HTTPRequestPart
     typealias InboundOut = HTTPRequestPart
 
@@ -107,12 +121,16 @@ final class ConnectionLimits: ChannelInboundHandler, RemovableChannelHandler {
     private static let responseTime = TimeAmount.seconds(15)
     /// The same for a what-if or a change, which may concern all nodes.
     private static let changeTime = TimeAmount.seconds(75)
+    /// So much of the body of a ping is read at once, in bytes. borgmatic sends 100,000.
+    private static let freeSize = 131_072
     /// What the system may keep for a listener, in bytes. By itself, it would keep megabytes.
     private static let streamBuffer: SocketOptionValue = 131_072
 
     private let table: ConnectionTable
     private var timeout: Scheduled<Void>?
-    private var (hasRequest, isRefused, isStream) = (false, false, false)
+    private var (hasRequest, isRefused, isStream, isPing) = (false, false, false, false)
+    /// Nil unless a long body must wait before more of it is read.
+    private var nextRead: NIODeadline?
     private var bodySize = 0
 
     init(in table: ConnectionTable) { self.table = table }
@@ -138,12 +156,28 @@ final class ConnectionLimits: ChannelInboundHandler, RemovableChannelHandler {
             hasRequest = true
             close(context.channel, after: head.method == .post ? Self.changeTime : Self.responseTime)
             head.headerFields[.connection] = "close"
+            isPing = PingURL.Dialect(of: head.path) != nil
+            if isPing, head.headerFields[.expect]?.lowercased() == "100-continue" {
+                context.writeAndFlush(wrapOutboundOut(.head(HTTPResponse(status: .continue))), promise: nil)
+            }
             context.fireChannelRead(wrapInboundOut(.head(head)))
+        case .body(var bytes) where isPing:
+            let (count, room) = (bytes.readableBytes, max(0, PingURL.keptBytes - bodySize))
+            bodySize += count
+            if bodySize > Self.freeSize { nextRead = table.discard(count, at: context.eventLoop.now) }
+            if room > 0, let kept = bytes.readSlice(length: min(count, room)) {
+                context.fireChannelRead(wrapInboundOut(.body(kept)))
+            }
         case .body(let bytes):
             bodySize += bytes.readableBytes
             if bodySize > Self.maxSize { refuseAsTooLarge(context) } else { context.fireChannelRead(data) }
         case .end: context.fireChannelRead(data)
         }
+    }
+
+    func read(context: ChannelHandlerContext) {
+        guard let time = nextRead.take() else { return context.read() }
+        context.eventLoop.assumeIsolated().scheduleTask(deadline: time) { context.read() }
     }
 
     fileprivate func beginStream(on channel: any Channel) {

@@ -1,4 +1,5 @@
 import DetectorService
+import HTTPTypes
 import HummingbirdCore
 import Logging
 import NIOCore
@@ -19,9 +20,11 @@ package final class HTTPServer: Sendable {
         // Half of the descriptors that `limits.connections` leaves free.
         let connections = ConnectionTable(capacity: min(128, openFileLimit / 8))
         let (ports, continuation) = AsyncThrowingStream<Int?, any Error>.makeStream()
+        let admission = Admission(access, at: address)
         let server = Server(
             childChannelSetup: Self.channel(
-                Routes(of: detector, connections, Admission(access, at: address)), connections),
+                Routes(of: detector, connections, admission),
+                PingRoutes(detector: detector, admission: admission, access: access), connections),
             configuration: ServerConfiguration(
                 address: .hostname(address.host, port: Int(address.port)), backlog: 1024),
             onServerRunning: { channel in
@@ -45,13 +48,21 @@ package final class HTTPServer: Sendable {
         self.address = bound
     }
 
-    private static func channel(_ routes: Routes, _ connections: ConnectionTable) -> HTTP1Channel {
+    private static func channel(_ routes: Routes, _ pings: PingRoutes, _ connections: ConnectionTable) -> HTTP1Channel {
         let size = ConnectionLimits.maxSize
         return HTTP1Channel(
             responder: { (request, writer: consuming ResponseWriter, channel) in
-                let body = request.method == .post ? Array(buffer: try await request.body.collect(upTo: size)) : []
+                let url = PingURL(request.head.path)
+                let hasBody = request.method == .post || url != nil && request.head.announcesBody
+                let body = hasBody ? Array(buffer: try await request.body.collect(upTo: size)) : []
                 connections.set(awaitsResponse: true, of: channel)
-                let response = await routes.response(to: request.head, body: body, on: channel)
+                let response =
+                    if let url {
+                        await pings.response(
+                            to: request.head, at: url, body: body, from: channel.remoteAddress?.ipAddress)
+                    } else {
+                        await routes.response(to: request.head, body: body, on: channel)
+                    }
                 defer { connections.set(awaitsResponse: false, of: channel) }
                 try await writer.write(response: response.head, body: request.method == .head ? .init() : response.body)
             },
@@ -74,6 +85,12 @@ package final class HTTPServer: Sendable {
     package func drain() { detector.state.withLock { $0.phase = .draining } }
     /// Closes the port, without waiting for clients.
     package func stop() { task.cancel() }
+}
+
+extension HTTPRequest {
+    fileprivate var announcesBody: Bool {
+        headerFields.contains(.contentLength) || headerFields.contains(.transferEncoding)
+    }
 }
 
 /// The one thread of the sockets and tasks of HTTP. However busy clients keep it, the threads of the service go first.

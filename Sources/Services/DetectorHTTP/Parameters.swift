@@ -5,10 +5,13 @@ struct Parameters {
     private var values: [String: [String]] = [:]
     private var known: [String] = []
 
-    init(of path: String?) throws(ControlError) {
+    /// - Parameter isRead: Whether a parameter with this name is looked at. Others may be anything.
+    init(of path: String?, only isRead: (Substring) -> Bool = { _ in true }) throws(ControlError) {
         guard let query = path?.split(separator: "?", maxSplits: 1).dropFirst().first else { return }
-        for item in query.split(separator: "&") {
-            let parts = item.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(Self.decoded)
+        for item in query.split(separator: "&") where isRead(item.prefix { $0 != "=" }) {
+            let parts = item.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map {
+                Self.decoded($0, plus: " ")
+            }
             guard parts.count == 2, let name = parts[0], let value = parts[1] else {
                 throw ControlError(
                     .malformed, "invalid parameter \"\(String(item).escapingControls)\": write name=value, in UTF-8")
@@ -23,8 +26,9 @@ struct Parameters {
     }
 
     /// Foundation's decoder drops U+FEFF at the beginning, where a name may have it.
-    private static func decoded(_ text: Substring) -> String? {
-        let parts = text.utf8.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }.split(
+    /// - Parameter plus: What a plus stands for: a space in a query, and itself in a path.
+    static func decoded(_ text: Substring, plus: Unicode.Scalar) -> String? {
+        let parts = text.utf8.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: plus) : $0 }.split(
             separator: UInt8(ascii: "%"), omittingEmptySubsequences: false)
         var bytes = Array(parts[0])
         for part in parts.dropFirst() {

@@ -43,6 +43,8 @@ package final class ClusterLink: Sendable {
         case reportSilence(NodeIdentity)
     }
     package let reports: Mailbox<Report>
+    /// Pings that this detector has received, and the others are to get.
+    package let unsharedPings: Mailbox<PendingPing>
     private let current: Mutex<ClusterStatus>
     private let links: ServiceLinks
 
@@ -51,7 +53,7 @@ package final class ClusterLink: Sendable {
 
     init(_ status: ClusterStatus, _ links: ServiceLinks) throws(ZeroMQError) {
         self.links = links
-        reports = try Mailbox()
+        (reports, unsharedPings) = (try Mailbox(), try Mailbox())
         current = Mutex(status)
     }
 
@@ -62,6 +64,9 @@ package final class ClusterLink: Sendable {
 
     package func update(_ change: (inout ClusterStatus) -> Void) { current.withLock { change(&$0) } }
     package func publish(_ notice: ServiceNotice) { links.publisher.put(.notice(notice, at: MonotonicClock.now)) }
+
+    /// Passes on what other detectors have received.
+    package func apply(_ pings: [Ping]) { links.pings.put(shared: pings) }
 
     package func send(_ all: [Request]) {
         for start in stride(from: 0, to: all.count, by: Self.requestsPerInput) {

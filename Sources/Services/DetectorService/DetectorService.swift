@@ -63,7 +63,7 @@ package final class DetectorService: Service {
 
         let restoredLog = try recovered.restoringLog(of: configuration)
         let links = ServiceLinks(
-            requests: requests, publisher: inputs, report: LoopReport(at: MonotonicClock.now),
+            requests: requests, pings: try PingInbox(), publisher: inputs, report: LoopReport(at: MonotonicClock.now),
             limits: LimitLedger(configuration.limits), delivered: delivered, access: access, clocks: clocks,
             logger: logger)
         let feed = FeedReport(levels: configuration.levels.count)

@@ -6,6 +6,7 @@ import ReceivingService
 struct ServiceLinks: Sendable {
     /// To the detector loop.
     let requests: Mailbox<DetectorLoopInput>
+    let pings: PingInbox
     /// To the event publisher.
     let publisher: Mailbox<EventPublisherInput>
     let report: LoopReport

@@ -35,7 +35,7 @@ package final class AccessControl: Sendable {
         let (keys, folder) = try (
             (settings.key.map(read), settings.previousKey.map(read)), settings.roles.map(RoleFolder.init)
         )
-        if settings.key == nil, let folder, folder.files.contains(where: { $0 != .tokens && !$1.lines.isEmpty }) {
+        if settings.key == nil, let folder, folder.files.contains(where: { !$0.hasHashes && !$1.lines.isEmpty }) {
             throw InvalidSecurity(
                 "the role files in \(folder.path.escapingControls) list keys, but this service has none: add --key or security.key"
             )

@@ -16,6 +16,8 @@ package struct AccessRules: Sendable {
     package private(set) var holders: [Holder] = []
     private var numbers: [[UInt8]: Int] = [:]
     private var tokens: [(hash: [UInt8], value: Holder)] = []
+    /// By the hash of the secret. The time of a look-up can reveal only a part of a hash.
+    private var pings: [[UInt8]: Holder] = [:]
     /// The time in which no line starts or expires, in Unix nanoseconds.
     package private(set) var validity = Int64.min..<Int64.max
 
@@ -25,10 +27,11 @@ package struct AccessRules: Sendable {
     package func number(of key: [UInt8]) -> Int? { numbers[key] }
     package subscript(number: Int?) -> Holder? { number.flatMap { holders.indices.contains($0) ? holders[$0] : nil } }
     package subscript(token: BearerToken) -> Holder? { token.find(in: tokens) }
+    package subscript(pingSecret secret: String) -> Holder? { pings[BearerToken(secret).hash] }
 
     /// Replaces all rights with those of these files.
     package mutating func apply(_ files: [Role: RoleFile], at now: Timestamp) {
-        (holders, tokens, validity) = (holders.map { Holder(name: $0.name) }, [], Int64.min..<Int64.max)
+        (holders, tokens, pings, validity) = (holders.map { Holder(name: $0.name) }, [], [:], Int64.min..<Int64.max)
         for role in Role.allCases {
             for line in files[role]?.lines ?? [] {
                 for change in [line.validity.lowerBound, line.validity.upperBound] {
@@ -37,7 +40,11 @@ package struct AccessRules: Sendable {
                 }
                 var holder = Holder(name: line.name, lapse: line.lapse(in: role, at: now))
                 if holder.lapse == nil { holder.rights = line.rights }
-                if role == .tokens { tokens.append((line.credential, holder)) } else { add(holder, line.credential) }
+                switch role {
+                case .tokens: tokens.append((line.credential, holder))
+                case .pings: pings[line.credential] = holder
+                case .publishers, .watchers, .operators, .peers: add(holder, line.credential)
+                }
             }
         }
     }
@@ -70,7 +77,7 @@ package struct AccessRules: Sendable {
     }
 
     private var holdersByCredential: [[UInt8]: Holder] {
-        numbers.mapValues { holders[$0] }.merging(tokens.map { ($0.hash, $0.value) }) { $1 }
+        numbers.mapValues { holders[$0] }.merging(tokens.map { ($0.hash, $0.value) }) { $1 }.merging(pings) { $1 }
     }
 }
 

@@ -12,7 +12,7 @@ package struct BearerToken: Sendable {
     package init() { text = Self.prefix + hexadecimal((0..<32).map { _ in UInt8.random(in: .min ... .max) }) }
 
     /// The first word of its line in the file of tokens.
-    package var writtenHash: String { Self.hashPrefix + hexadecimal(sha256(Array(text.utf8))) }
+    package var writtenHash: String { Self.hashPrefix + hexadecimal(hash) }
 
     static func hash(writtenAs word: String) -> [UInt8]? {
         let digits = word.dropFirst(hashPrefix.count).compactMap(\.hexDigitValue)
@@ -22,9 +22,11 @@ package struct BearerToken: Sendable {
         return (0..<32).map { UInt8(digits[2 * $0] << 4 | digits[2 * $0 + 1]) }
     }
 
+    var hash: [UInt8] { sha256(Array(text.utf8)) }
+
     /// What belongs to its hash. It compares all hashes, each in constant time.
     func find<Value>(in list: [(hash: [UInt8], value: Value)]) -> Value? {
-        let hash = sha256(Array(text.utf8))
+        let hash = hash
         return list.filter { sodium_memcmp($0.hash, hash, hash.count) == 0 }.first?.value
     }
 }

@@ -12,6 +12,8 @@ package struct Rights: Hashable, Sendable {
     package var topics: Set<String> = []
     package var requests: Set<Request> = []
     package var mayGossip = false
+    /// What a secret in the path of a URL stands for.
+    package var pinged: PingTarget?
 
     package init() {}
 

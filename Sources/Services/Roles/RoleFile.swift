@@ -4,7 +4,10 @@ import ZeroMQ
 
 /// What the holders of keys or tokens are to a service. The raw value is the name of the file that lists them.
 package enum Role: String, CaseIterable, Sendable {
-    case publishers, watchers, operators, peers, tokens
+    case publishers, watchers, operators, peers, tokens, pings
+
+    /// Whether its lines begin with the hash of a secret for HTTP, and not with a public key.
+    package var hasHashes: Bool { self == .tokens || self == .pings }
 
     /// What the second word of a line says, for people.
     package var rightsHelp: String {
@@ -13,7 +16,9 @@ package enum Role: String, CaseIterable, Sendable {
         case .watchers: "prefixes of topics, such as e1/suspect/edge/, or * for all"
         case .operators: "some of read,tune,pause,forget,record, or * for all"
         case .peers: "the word gossip"
-        case .tokens: "some of read,tune,pause,forget,record, or prefixes of topics, such as e1/"
+        case .tokens:
+            "some of read,tune,pause,forget,record, prefixes of topics, such as e1/, or patterns of nodes, such as jobs/*"
+        case .pings: "one node, such as jobs/backup, or one group, such as jobs/*"
         }
     }
 }
@@ -80,11 +85,12 @@ extension RoleFile.Line {
 
     fileprivate init(_ number: Int, _ words: [String], as role: Role) throws {
         guard
-            let credential = role == .tokens
+            let credential = role.hasHashes
                 ? BearerToken.hash(writtenAs: words[0]) : try CurvePublicKey(words[0]).bytes
         else {
             throw Mistake(
-                "expected the hash of a token, and not the token: copy the line that 'phi keygen --token' prints")
+                "expected the hash of a token, and not the token: copy the line that 'phi keygen \(role == .pings ? "--ping" : "--token")' prints"
+            )
         }
         (self.number, self.credential) = (number, credential)
         guard words.count >= 2 else { throw Mistake("the rights are missing: after the key, write \(role.rightsHelp)") }
@@ -102,7 +108,8 @@ extension RoleFile.Line {
     /// Returns false if the role has no such right.
     private mutating func add(_ item: String, as role: Role) -> Bool {
         switch role {
-        case .publishers:
+        case .publishers,
+            .tokens where item.contains("/") && !item.hasPrefix(FeedTopic.prefix):
             guard item == "*" || item.contains("/"), let pattern = try? NodePattern(item) else { return false }
             rights.nodes.append(pattern)
         case .watchers where item == "*": rights.topics.insert(FeedTopic.prefix)
@@ -116,6 +123,9 @@ extension RoleFile.Line {
             else { return false }
             rights.requests.formUnion(requests)
             if requests.contains(.read) { rights.topics.insert(FeedTopic.prefix) }
+        case .pings:
+            guard rights.pinged == nil, let target = PingTarget(item) else { return false }
+            rights.pinged = target
         case .peers:
             guard item == "gossip" else { return false }
             rights.mayGossip = true

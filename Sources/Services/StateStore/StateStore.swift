@@ -192,6 +192,7 @@ extension StoreDatabase {
                 var learned = RowWriter(database, table: "learned")
                 for node in nodes.sorted(by: { $0.key.rawValue < $1.key.rawValue }) { try learned.put(node.row) }
             }
+        case .holding: break
         case .group(let group): try write(rows: 1) { try $0.put(group, into: "group_learned") }
         case .formerGroup(let name):
             try write(rows: 1) {

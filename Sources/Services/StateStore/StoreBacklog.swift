@@ -8,6 +8,8 @@ package enum StoredPage: Sendable {
     case group(StoredGroup)
     /// A group that no longer exists.
     case formerGroup(String)
+    /// Stores nothing. The value is released once the pages before it are stored, or lost.
+    case holding(any Sendable)
 }
 
 /// What the tables lack: records, which are in the journal, and pages of learned state, which are only in memory.

@@ -2,6 +2,7 @@ import ArgumentParser
 import CommandSupport
 import Foundation
 import PhiAccrual
+import PhiConfiguration
 import Platform
 import Roles
 import ZeroMQ
@@ -9,7 +10,7 @@ import ZeroMQ
 struct KeygenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "keygen",
-        abstract: "Create a CURVE key pair, an HTTP token, or all files for a secured detector.",
+        abstract: "Create a CURVE key pair, an HTTP token, a URL for pings, or all files for a secured detector.",
         discussion: """
             The command writes the secret key to NAME.key, which only you can read, and the public key to NAME.pub. It prints \
             the public key. It never overwrites a file. docs/how-to/secure.md shows how to use the keys.
@@ -18,6 +19,7 @@ struct KeygenCommand: ParsableCommand {
             phi keygen --init keys
             phi keygen edge-1
             phi keygen --token prometheus >> keys/roles/tokens
+            phi keygen --ping jobs/backup >> keys/roles/pings
             """)
 
     @Flag(
@@ -28,13 +30,21 @@ struct KeygenCommand: ParsableCommand {
     var makesSet = false
     @Flag(help: "Write a token to NAME.token, and print its line for the file 'tokens', with the permission 'read'.")
     var token = false
-    @Argument(help: "Path of the files, without the extension.")
+    @Flag(help: "Print a line for the file 'pings', and on standard error a secret URL for the node or group NAME.")
+    var ping = false
+    @Option(help: "With --ping: the ping key, UUID, or push token that clients have already; '-' reads standard input.")
+    var secret: String?
+    @Argument(help: "Path of the files, without the extension. With --ping: GROUP/NODE, or GROUP.")
     var name: String
 
     private var title: String { (name.split(separator: "/").last.map(String.init) ?? "").escapingControls }
 
     func validate() throws {
         if makesSet, token { throw ValidationError("--init and --token cannot be combined: use one of them") }
+        if ping, makesSet || token {
+            throw ValidationError("--ping and \(token ? "--token" : "--init") cannot be combined: use one of them")
+        }
+        if secret != nil, !ping { throw ValidationError("--secret needs --ping") }
         if title.isEmpty || !makesSet && name.hasSuffix("/") {
             throw ValidationError("the name is empty: write, for example, edge-1")
         }
@@ -42,6 +52,7 @@ struct KeygenCommand: ParsableCommand {
 
     func run() throws {
         if makesSet { return try makeSet() }
+        if ping { return try makePingURL() }
         if token {
             let token = BearerToken()
             try [NewFile(path: "\(name).token", text: token.text + "\n", isSecret: true)].create()
@@ -50,6 +61,27 @@ struct KeygenCommand: ParsableCommand {
         let key = try CurveSecretKey()
         try key.files(at: name, title: title).create()
         Console.print(key.publicKey.description)
+    }
+
+    private func makePingURL() throws {
+        guard let target = PingTarget(name) else {
+            throw ValidationError(
+                "\"\(name.escapingControls)\" is no node or group: write, for example, jobs/backup or jobs, without blanks, commas, or wildcards"
+            )
+        }
+        let given = secret == "-" ? (readLine() ?? "").trimmingCharacters(in: .whitespacesAndNewlines) : secret
+        // Some clients accept only a UUID for a single check.
+        let text =
+            given ?? (target.node == nil ? String(BearerToken().text.suffix(32)) : UUID().uuidString.lowercased())
+        guard text.count >= 8, text.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) })
+        else {
+            throw ValidationError(
+                "invalid secret: expected at least 8 letters, digits, '-', or '_', without the rest of the URL")
+        }
+        Console.print("\(BearerToken(text).writtenHash) \(target)")
+        let base = "http://\(HTTPAddress.standard)"
+        let urls = target.node == nil ? ["/ping/\(text)/NODE"] : ["/ping/\(text)", "/api/push/\(text)"]
+        Console.note(urls.map { base + $0 }.joined(separator: "\n"))
     }
 
     private func makeSet() throws {
@@ -61,7 +93,7 @@ struct KeygenCommand: ParsableCommand {
         ]
         let roles = Role.allCases.map { role in
             let help =
-                "# \(role == .tokens ? "HASH" : "KEY") RIGHTS [expires=DATE] [COMMENT]\n# Rights: \(role.rightsHelp)\n"
+                "# \(role.hasHashes ? "HASH" : "KEY") RIGHTS [expires=DATE] [COMMENT]\n# Rights: \(role.rightsHelp)\n"
             return NewFile(path: "\(folder)/roles/\(role.rawValue)", text: help + (lines[role] ?? ""))
         }
         let quoted = folder.replacing("'", with: "''")

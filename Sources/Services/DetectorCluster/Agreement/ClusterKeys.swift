@@ -22,6 +22,8 @@ struct ClusterKeys: Sendable {
     func node(_ node: NodeIdentity) -> String { "\(prefix)nodes/\(node)" }
     func opinions(on node: NodeIdentity) -> KeyRange { .below("\(prefix)opinions/\(node)/") }
     func opinion(on node: NodeIdentity, of detector: String) -> String { opinions(on: node).start + detector }
+    var pings: KeyRange { .below(prefix + "pings/") }
+    func pings(at detector: String) -> String { pings.start + detector }
     func presence(_ node: NodeIdentity) -> String { "\(prefix)present/\(node)" }
 
     /// The events. They sort last, so one watch gives a detector all other keys.

@@ -29,6 +29,8 @@ struct ClusterSession<Store: ClusterStore> {
     /// Transactions in a row that had no effect.
     private var misses = 0
     private var nameTakenSince: Instant?
+    /// From other detectors.
+    private var pings: [Ping] = []
 
     private static var leaseSeconds: Int { 5 }
     /// Other detectors do not win so many races. The copy must be wrong.
@@ -151,7 +153,12 @@ struct ClusterSession<Store: ClusterStore> {
     mutating func follow() throws(EtcdError) -> Bool {
         guard try renewIfDue(), let definition = member.view.definition.value else { return false }
         let revision = member.view.definition.revision
-        member.apply(try etcd.dequeueChanges(), at: etcd.now)
+        let changes = try etcd.dequeueChanges()
+        let (folder, own) = (member.keys.pings.start, member.keys.pings(at: member.name))
+        for change in changes where change.key.hasPrefix(folder) && change.key != own {
+            pings += change.value.map(SharedPing.pings) ?? []
+        }
+        member.apply(changes, at: etcd.now)
         guard member.view.definition.revision == revision, !needsSnapshot else {
             needsSnapshot = true
             return false
@@ -160,6 +167,17 @@ struct ClusterSession<Store: ClusterStore> {
         let inUse = member.view.leases
         try presence.renew(ClusterView.presenceLeases(of: definition).filter { inUse[$0] != nil }, in: etcd)
         return true
+    }
+
+    mutating func dequeuePings() -> [Ping] { exchange(&pings, with: []) }
+
+    /// Writes pings to this detector's key for them. Each value replaces the one before, and the watch of every detector brings all.
+    /// - Returns: False without a lease.
+    func share(_ pings: [Ping]) throws(EtcdError) -> Bool {
+        guard let lease else { return false }
+        let key = member.keys.pings(at: member.name)
+        return try etcd.commit(Transaction(operations: [.put(key, json: pings.map(SharedPing.init), lease: lease)]))
+            != nil
     }
 
     /// Commits at most one transaction.

@@ -14,6 +14,7 @@ struct ExpectedNodes {
     private var expected: Set<NodeIdentity> = []
 
     var isEmpty: Bool { expected.isEmpty }
+    func isInShards(_ key: NodeKey) -> Bool { shards.contains(key.firstByte) }
     func contains(_ node: NodeIdentity) -> Bool { expected.contains(node) }
 
     /// Nil leaves the configured nodes or the shards as they are.

@@ -1,7 +1,7 @@
 import HeartbeatProtocol
 import PhiAccrual
 
-/// Why the last probes of nodes failed. A reason speaks for the silence in which it arrived, so heartbeats need not remove it.
+/// Why the last probes or runs of nodes failed. A reason speaks for the silence in which it arrived, so heartbeats need not remove it.
 struct FailureReasons: Sendable {
     private var reasons: [NodeIdentity: (text: String, arrival: Instant)] = [:]
 

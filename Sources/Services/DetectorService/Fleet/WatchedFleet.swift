@@ -27,6 +27,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     var detector: Detector<Model> { @inline(__always) _read { yield recorded.detector } }
 
+    /// Whether the node is in one of the detector's shards.
+    func watches(_ key: NodeKey) -> Bool { expected.isInShards(key) }
+
     // MARK: Inputs and events
 
     mutating func apply(_ input: DetectorInput) { recorded.apply(input, into: &events) }

@@ -42,6 +42,8 @@ struct HeartbeatIntake: ~Copyable {
     /// Received in this turn, by descriptor, while this is counted.
     private var received: [Int32: Int]?
     private var heartbeatsOfTurn = 0
+    /// The nodes whose pings arrived since `dequeuePinged`.
+    private var pinged: [NodeKey] = []
 
     init(
         _ sockets: consuming HeartbeatSockets, newNodes: ServiceConfiguration.NewNodeRate?,
@@ -134,8 +136,10 @@ struct HeartbeatIntake: ~Copyable {
             if newNodes.isChecking {
                 sources.append(message.sourceFileDescriptor.map { .init(socket: index, descriptor: $0) })
             }
+            if heartbeat.isPing { pinged.append(heartbeat.key) }
             guard announces else { return }
-            if let descriptor = message.sourceFileDescriptor {
+            // A job closes its connection after each ping.
+            if !heartbeat.isPing, let descriptor = message.sourceFileDescriptor {
                 let id = Connections.ConnectionID(socket: index, descriptor: descriptor)
                 if !connections.isKnown(heartbeat.key, at: id) {
                     connections.note(heartbeat.key, at: id, address: message.property("Peer-Address"))
@@ -165,6 +169,37 @@ struct HeartbeatIntake: ~Copyable {
             try announcements.parseIfChanged(in: frame, of: key)
         }
     }
+
+    // MARK: Pings
+
+    /// Gives the detector a ping that came by HTTP. For the limit on new nodes, all of these are one connection.
+    mutating func apply<Model>(_ ping: Ping, to fleet: inout WatchedFleet<Model>, at now: Instant) -> PingOutcome {
+        let (key, labels) = (ping.node.key, ping.node.labels)
+        guard fleet.watches(key) else { return .otherShard }
+        let isNew = !fleet.detector.knows(key)
+        if isNew, ping.report == .leaving { return .accepted }
+        if isNew, newNodes.isChecking, !newNodes.admits(from: nil, at: now, isRelay: { false }) {
+            return refuse(by: .newNodes, at: now)
+        }
+        if !fleet.detector.hasName(key) || !labels.isEmpty && labels != fleet.labels[ping.node.identity] {
+            guard fleet.announce(ping.node, at: now) else { return refuse(by: .nodes, at: now) }
+            announcements.forget(key)
+        }
+        if let reason = ping.reason { fleet.note(reason, at: now) }
+        let batch: InlineArray<1, Heartbeat> = [ping.heartbeat]
+        fleet.receive(batch.span, at: now)
+        newNodes.began(isNew && !newNodes.isChecking ? 1 : 0, at: now)
+        pinged.append(key)
+        return isNew ? .registered : .accepted
+    }
+
+    private func refuse(by limit: ServiceLimit, at now: Instant) -> PingOutcome {
+        links.limits.refused(by: limit, at: now)
+        return .refused(by: limit)
+    }
+
+    /// The nodes whose pings arrived since the last call, by any way.
+    mutating func dequeuePinged() -> [NodeKey] { pinged.isEmpty ? [] : exchange(&pinged, with: []) }
 
     // MARK: Limits
 

@@ -28,6 +28,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private let source: LocalSource?
     private var loop: EventLoop
     private let requestSlot: Int
+    private let pingSlot: Int
     private let agentSlot: Int?
     private var lastFlush = MonotonicClock.now
 
@@ -37,6 +38,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     ) throws {
         var loop = EventLoop(until: stop, timer: try DeadlineTimer())
         requestSlot = loop.add(links.requests)
+        pingSlot = loop.add(links.pings.mailbox)
         intake.add(to: &loop)
         agentSlot = if let agent = source?.agent { loop.add(agent.reports) } else { nil }
         self.loop = loop
@@ -94,7 +96,9 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private mutating func detect() throws(ZeroMQError) {
         let start = MonotonicClock.now
         let unread = intake.beginTurn()
-        let isEmpty = try drain(since: start, isDeciding: fleet.recorded.isDue(at: start))
+        let isDeciding = fleet.recorded.isDue(at: start)
+        let receipts = loop.isReadable(pingSlot) || isDeciding && !links.pings.mailbox.isEmpty ? receivePings() : []
+        let isEmpty = try drain(since: start, isDeciding: isDeciding)
         let count = intake.endTurn(since: start, &fleet)
         if isEmpty { turn.rest(after: count, shortestInterval: fleet.recorded.dequeueShortestInterval()) }
         let ending = turn.drained(
@@ -104,6 +108,19 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         if let target = ending.advanceTo { advance(to: target) }
         try intake.updateConnections(of: &fleet, isDrained: isEmpty, isReliable: ending.areClosingsReliable)
         publish()
+        let pinged = intake.dequeuePinged()
+        if !pinged.isEmpty { learnedState?.persist(pinged: pinged, of: &fleet, holding: receipts) }
+    }
+
+    private mutating func receivePings() -> [PingReceipt] {
+        let (pings, now) = (links.pings.mailbox.drain(), MonotonicClock.now)
+        turn.received(at: now)
+        carryOutEffects()
+        for pending in pings {
+            let outcome = intake.apply(pending.ping, to: &fleet, at: now)
+            pending.receipt?.note(outcome)
+        }
+        return pings.compactMap(\.receipt)
     }
 
     /// Returns whether it emptied the sockets.

@@ -6,10 +6,30 @@ import StateStore
 struct LearnedStateWriter {
     private var schedule: LearnedStateSchedule
     private let links: ServiceLinks
+    /// The jobs that were persisted since an instant of the last second, and whose verdicts have not changed since.
+    private var persistedJobs: (keys: Set<NodeKey>, since: Instant) = ([], MonotonicClock.now)
 
     init(_ schedule: LearnedStateSchedule, _ links: ServiceLinks) { (self.schedule, self.links) = (schedule, links) }
 
-    mutating func note(_ transition: Transition) { schedule.note(transition) }
+    mutating func note(_ transition: Transition) {
+        schedule.note(transition)
+        if !persistedJobs.keys.isEmpty { persistedJobs.keys.remove(NodeKey(of: transition.node)) }
+    }
+
+    /// Persists jobs at once, each at most once a second: the next ping may be a month away.
+    /// - Parameter receipts: They are held until that is done, and until the events so far are persisted.
+    mutating func persist<Model>(
+        pinged: [NodeKey], of fleet: inout WatchedFleet<Model>, holding receipts: [PingReceipt]
+    ) {
+        let now = MonotonicClock.now
+        if now - persistedJobs.since >= .seconds(1) { persistedJobs = ([], now) }
+        let keys = pinged.filter { persistedJobs.keys.insert($0).inserted }
+        guard !keys.isEmpty else { return }
+        persist(keys.compactMap { fleet.detector.persistedNode(of: $0, at: now) }, of: Model.self)
+        guard !receipts.isEmpty else { return }
+        links.publisher.put(.learned(.holding(receipts)))
+        links.publisher.put(.reading { _ in withExtendedLifetime(receipts) {} })
+    }
 
     /// Persists the next page, if one is due.
     /// - Parameter receivedUntil: Until when silence was observed.

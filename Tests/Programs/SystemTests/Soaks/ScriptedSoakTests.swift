@@ -22,6 +22,14 @@ extension SystemTests.Soaks {
         .enabled(if: TestBed.hasPythonProgram("schemathesis"), "needs schemathesis: run tools/setup --all-tests"))
     func `the API answers generated requests as its schema says`() async throws { try await runScript(of: .page) }
 
+    @Test(Soak.availability.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
+    func `availability agrees with a month in the state store`() async throws { try await runScript(of: .availability) }
+
+    @Test(
+        Soak.pings.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython),
+        .enabled(if: FileManager.default.fileExists(atPath: "/usr/bin/wrk"), "needs wrk: run tools/setup --all-tests"))
+    func `missed runs are found in a flood of pings`() async throws { try await runScript(of: .pings) }
+
     @Test(Soak.quorum.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `a quorum finds each death and each restart once`() async throws { try await runScript(of: .quorum) }
 

@@ -1,0 +1,85 @@
+import EventLoop
+import HeartbeatProtocol
+import PhiAccrual
+import Synchronization
+import ZeroMQ
+
+/// What became of a ping.
+package enum PingOutcome: Hashable, Sendable {
+    case accepted
+    /// It was accepted, and its node is new.
+    case registered
+    /// Another detector watches the node.
+    case otherShard
+    case refused(by: ServiceLimit)
+    /// The other detectors of the cluster do not have it.
+    case notShared
+    /// The detector is stalled, or too many pings wait for it.
+    case noAnswer
+}
+
+/// Reports the outcome of a ping when the last thread lets go of it. So each thread that must be done first only has to hold it, and
+/// none that drops its work can leave a client waiting.
+package final class PingReceipt: Sendable {
+    private let state: Mutex<(outcome: PingOutcome, isShared: Bool?)>
+    private let deliver: @Sendable (PingOutcome) -> Void
+
+    init(mustBeShared: Bool, deliver: @escaping @Sendable (PingOutcome) -> Void) {
+        state = Mutex((.noAnswer, mustBeShared ? false : nil))
+        self.deliver = deliver
+    }
+
+    deinit {
+        switch state.withLock({ $0 }) {
+        case (_, false?): deliver(.notShared)
+        case (.otherShard, true?): deliver(.accepted)
+        case (let outcome, _): deliver(outcome)
+        }
+    }
+
+    func note(_ outcome: PingOutcome) { state.withLock { $0.outcome = outcome } }
+    package func noteShared() { state.withLock { $0.isShared = true } }
+}
+
+package struct PendingPing: Sendable {
+    package let ping: Ping
+    /// Nil if another detector has answered the client.
+    package let receipt: PingReceipt?
+}
+
+/// The pings that wait for the detector loop.
+final class PingInbox: Sendable {
+    let mailbox: Mailbox<PendingPing>
+    private let unanswered = Atomic(0)
+
+    /// Some milliseconds of the loop.
+    private static let maxPending = 1000
+
+    init() throws(ZeroMQError) { mailbox = try Mailbox() }
+
+    func send(_ ping: Ping, sharedWith cluster: ClusterLink?) async -> PingOutcome {
+        defer { unanswered.subtract(1, ordering: .relaxed) }
+        guard unanswered.add(1, ordering: .relaxed).newValue <= Self.maxPending else { return .noAnswer }
+        return await withCheckedContinuation { continuation in
+            let receipt = PingReceipt(mustBeShared: cluster != nil) { continuation.resume(returning: $0) }
+            let pending = PendingPing(ping: ping, receipt: receipt)
+            mailbox.put(pending)
+            if let cluster, cluster.status.scope == .cluster { cluster.unsharedPings.put(pending) }
+        }
+    }
+
+    /// Pings that another detector has accepted. They are dropped before a loop that hangs.
+    func put(shared pings: [Ping]) {
+        for ping in pings where mailbox.count < 10 * Self.maxPending {
+            mailbox.put(PendingPing(ping: ping, receipt: nil))
+        }
+    }
+}
+
+extension ServiceMonitor {
+    /// Returns when the detector has applied the ping, the state store has its node, and a cluster has the ping.
+    package func send(_ ping: Ping) async -> PingOutcome {
+        guard links.report.turn(at: MonotonicClock.now).listening != .stalled else { return .noAnswer }
+        return await links.pings.send(ping, sharedWith: cluster)
+    }
+}

@@ -1,0 +1,239 @@
+"""Heartbeats by URL, and by 'phi beat --once'."""
+import contextlib
+import http.client
+import json
+import signal
+import subprocess
+import sys
+import time
+import urllib.request
+from datetime import UTC, datetime
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "tools/lib"))
+from etcd import Etcd
+from live import Run, call, free_port, get, until
+from served import Detector
+
+UUID, KEY, TOKEN = "728b3763-ea80-4113-9fc0-f49b3adf226a", "fqOOd6-F4MMNuCEnzTU01w", "Kx7pQ2mN9vB4cR8tY1wZ5aD3fG6hJ0sL"
+
+
+class Site(Detector):
+    def __init__(self, run, *options, secrets=None, **more):
+        super().__init__(run, *options, tokens={"jobs": "jobs/*", "reader": "read"}, **more)
+        self.url = f"http://{self.address}"
+        if secrets:
+            (run.folder / "roles/pings").write_text("".join(run.output("keygen", "--ping", name, "--secret", secret) for name, secret in secrets.items()))
+            self.program.line("Roles changed")
+
+    def send(self, path, method="GET", body=None, **headers):
+        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=60)) as connection:
+            connection.request(method, path, body, headers)
+            response = connection.getresponse()
+            self.last_headers = response.headers
+            return response.status, response.read().decode()
+
+    def changes(self, node):
+        status, text = get(self.address, "/api/v1/log", **self.headers("reader"))
+        assert status == 200, text
+        return [event for event in json.loads(text)["events"] if event.get("node") == node and event.get("level") == "suspect"]
+
+    def wait(self, node, **wanted):
+        """For the last change of verdict to have these fields."""
+        return until(f"{node} with {wanted}", lambda: (changes := self.changes(node)) and wanted.items() <= changes[-1].items() and changes[-1], self.program)
+
+
+def shell(run):
+    """curl and wget: trusted, failed, and missed"""
+    site = Site(run)
+    for node, command, posting in [("curl", ["curl", "-fsS"], "--data-raw"), ("wget", ["wget", "-qO-"], "--post-data")]:
+        url = f"{site.url}/beat/jobs/{node}"
+        assert call(*command, f"{url}/0?every=1d&label=team=storage") == "OK\n"
+        assert site.wait(node, to="trusted")["labels"] == {"team": "storage"}
+        call(*command, posting, "disk\nfull", f"{url}/3")
+        site.wait(node, cause="failure-reported", failure="exit status 3: disk full", labels={"team": "storage"})
+        call(*command, f"{url}/start")
+        assert site.changes(node)[-1]["to"] == "suspected"
+        call(*command, f"{url}?every=500ms")
+        missed = site.wait(node, cause="timeout")
+        assert missed["threshold"]["seconds"] == 0.75 and "disconnected_seconds" not in missed and "failure" not in missed, missed
+        call(*command, f"{url}/leave")
+        site.wait(node, to="left")
+    call("curl", "-fsSI", f"{site.url}/beat/jobs/new")
+    assert "no timeout" in run.output("explain", "jobs/new", "--control", site.at["control"], "--timeout=60s")
+
+
+def borgmatic(run):
+    """both of its hooks, with the secrets that they had: trusted, failed, and missed"""
+    (run.folder / "phi.yaml").write_text("groups: {fast: {interval: 1s}, slow: {interval: 1d}}")
+    site = Site(run, "--config=phi.yaml", secrets={"slow": KEY, "slow/kuma": TOKEN, "fast/check": UUID, "fast/push": TOKEN.lower()})
+    borg = run.folder / "borg"
+    borg.write_text('#!/bin/sh\ncase "$*" in --version*) echo borg 1.2.4;; *--dry-run*) ;; *) seq 100000 >&2; exit $STATUS;; esac\n')
+    borg.chmod(0o755)
+
+    def back_up(ping, push, status):
+        (run.folder / "borgmatic.yaml").write_text(json.dumps({
+            "source_directories": [str(borg)], "repositories": [{"path": "repository"}], "local_path": str(borg),
+            "healthchecks": {"ping_url": f"{site.url}/ping/{ping}", "send_logs": True, "create_slug": "/" in ping},
+            "uptime_kuma": {"push_url": f"{site.url}/api/push/{push}"}}))
+        done = subprocess.run(
+            [Path(sys.executable).parent / "borgmatic", "create", "--config=borgmatic.yaml"], cwd=run.folder, capture_output=True, text=True,
+            env={"STATUS": str(status), "HOME": str(run.folder), "TMPDIR": str(run.folder), "PATH": "/usr/bin:/bin"})
+        assert bool(done.returncode) == bool(status) and "error:" not in done.stderr.replace("borgmatic: error", ""), done.stderr[-2000:]
+
+    back_up(f"{KEY}/home", TOKEN, 0)
+    for node in ("home", "kuma"):
+        assert site.wait(node, to="trusted")["threshold"]["seconds"] == 1.5 * 86400
+    back_up(f"{KEY}/home", TOKEN, 2)
+    assert len(site.wait("home", cause="failure-reported")["failure"]) > 100
+    site.wait("kuma", cause="failure-reported", failure="fail")
+    back_up(UUID, TOKEN.lower(), 0)
+    for node in ("check", "push"):
+        site.wait(node, cause="timeout")
+
+
+def watchdog(run):
+    """Alertmanager's Watchdog: trusted, ended, and missed"""
+    site, address = Site(run), f"127.0.0.1:{free_port()}"
+    (run.folder / "alertmanager.yaml").write_text(json.dumps({
+        "route": {"receiver": "phi", "group_wait": "0s", "group_interval": "1s", "repeat_interval": "1ms"},
+        "receivers": [{"name": "phi", "webhook_configs": [{"url": f"{site.url}/beat/monitoring/prometheus?every=2s"}]}]}))
+    program = run.start("/usr/bin/prometheus-alertmanager", "--config.file=alertmanager.yaml", "--storage.path=data", "--cluster.listen-address=", f"--web.listen-address={address}")
+    until("Alertmanager", lambda: get(address, "/-/ready")[0] == 200, program)
+
+    def alert(**fields):
+        body = json.dumps([{"labels": {"alertname": "Watchdog"}, **fields}]).encode()
+        urllib.request.urlopen(urllib.request.Request(f"http://{address}/api/v2/alerts", body, {"Content-Type": "application/json"}), timeout=60).close()
+
+    alert()
+    site.wait("prometheus", to="trusted")
+    alert(endsAt=datetime.now(UTC).isoformat())
+    # On a slow machine, its timeout comes first.
+    until("the end of the alert", lambda: "has ended" in site.get("node", node="monitoring/prometheus").get("failure", ""), program)
+    site.wait("prometheus", to="suspected")
+    alert()
+    site.wait("prometheus", to="trusted")
+    program.kill()
+    site.wait("prometheus", cause="timeout")
+
+
+def rights(run):
+    """tokens, secrets, browsers, and the replies of each service"""
+    site = Site(run, secrets={"hc": KEY, "hc/one": UUID}, host="0.0.0.0")
+    for token, status in [(None, 401), ("wrong", 401), ("reader", 403), (KEY, 401), ("jobs", 200)]:
+        assert site.send("/beat/jobs/a", **site.headers(token))[0] == status, token
+    assert site.send("/beat/other/a", **site.headers("jobs"))[0] == site.send("/api/v1/status", **site.headers("jobs"))[0] == 403
+    assert [site.send(f"/ping/{KEY}/b?create=1", "POST") for _ in range(2)] == [(201, "Created"), (200, "OK")]
+    assert site.last_headers["Ping-Body-Limit"] == "10000" and site.last_headers["Access-Control-Allow-Origin"] == "*"
+    for path, reply in [
+        (f"/ping/{UUID}/", (200, "OK")), (f"/ping/{KEY}x/b", (404, "not found")), (f"/ping/{KEY}/B", (400, "invalid url format")),
+        (f"/ping/{site.tokens['jobs']}/a", (404, "not found")), (f"/api/push/{UUID}?status=up&msg=OK&ping=", (200, '{"ok":true}')),
+    ]:
+        assert site.send(path, Origin="http://other.example") == reply, path
+    status, text = site.send(f"/api/push/{TOKEN}", "PUT", "body")
+    assert status == 404 and json.loads(text)["ok"] is False
+    assert site.send("/beat/jobs/a", "DELETE")[0] == 405
+    site.program.line("Refused a ping")
+    said = str(site.program.lines) + site.send("/api/v1/log", **site.headers("reader"))[1] + site.send("/metrics", **site.headers("reader"))[1]
+    assert not any(secret in said + (run.folder / "roles/pings").read_text() for secret in (KEY, UUID, TOKEN))
+
+    (run.folder / "phi.yaml").write_text("limits: {nodes: 1}")
+    local = Detector(run, "--config=phi.yaml")
+    for headers in [
+        {"Sec-Fetch-Site": "cross-site"}, {"Sec-Fetch-Site": "none"}, {"Origin": "http://other.example"}, {"Host": "other.example"},
+        {"Referer": "http://other.example/"}, {"Accept-Language": "en"},
+    ]:
+        assert get(local.address, "/beat/jobs/a", **headers)[0] == 403, headers
+    assert local.get("status")["nodes"] == 0
+    assert get(local.address, "/beat/jobs/a?every=1d")[0] == 200
+    status, text = get(local.address, "/beat/jobs/a?every=often")
+    assert status == 400 and "often" in text
+    shard = Detector(run, "--shard=1/2")
+    assert {get(shard.address, f"/beat/jobs/{number}")[0] for number in range(20)} == {200, 421}
+
+
+def bodies(run):
+    """a body of any size is read and cut, also when the ping is refused"""
+    site = Site(run)
+    assert site.send("/beat/jobs/a/1", "POST", b"<b>\xff\x1b" + b"x" * 20_000_000) == (200, "OK\n")
+    assert site.wait("a", to="suspected")["failure"].startswith("exit status 1: <b>\ufffd\\u{1b}xxx")
+    assert site.send("/beat/jobs/a", "POST", (b"y" * 1000 for _ in range(300)), Expect="100-continue")[0] == 200
+    assert site.send("/beat/jobs/-", "POST", b"z" * 1_000_000)[0] == 400
+
+
+def kill(run):
+    """the last arrival survives SIGKILL right after the answer, and a recording has the pings"""
+    site = Site(run, "--state=state", "--record=recording")
+    site.send("/beat/jobs/a?every=1d")
+    time.sleep(1.5)
+    before = time.time()
+    assert site.send("/beat/jobs/a")[0] == site.send("/beat/jobs/b?every=1h")[0] == 200
+    after = time.time()
+    site.kill()
+    site.start()
+    for name, timeout in [("a", 1.5 * 86400), ("b", 1.5 * 3600)]:
+        answer = site.get("node", node=f"jobs/{name}")
+        node, at = answer["node"], datetime.fromisoformat(answer["at"]).timestamp()
+        assert node["state"] == "trusted" and not node.get("silence_is_minimum") and before - 0.1 < at - node["silence_seconds"] < after + 0.1, answer
+        assert node["levels"]["suspect"]["threshold_seconds"] == timeout
+    for report in ("/7", "", "?every=200ms"):
+        site.send(f"/beat/jobs/c{report}")
+    site.wait("c", cause="timeout")
+    live = [change["to"] for change in site.changes("c")]
+    site.program.terminate()
+    site.program.wait()
+    replayed = [json.loads(line) for line in run.output("replay", "recording", "--events", "--json").splitlines()]
+    assert [event["to"] for event in replayed if event.get("node") == "c" and event.get("level") == "suspect"] == live, (live, replayed)
+
+
+def once(run):
+    """phi beat --once reports how its program ended, and its closed connection is no evidence"""
+    site = Site(run)
+
+    def beat(*arguments, to=site.at["heartbeats"]):
+        return run.start(run.phi, "beat", "--once", "--group=jobs", "--node=a", "--to", to, *arguments)
+
+    lost = beat(to=f"ipc://{run.folder}/nobody")
+    assert beat("--every=1d").wait() == 0
+    site.wait("a", to="trusted")
+    assert beat("--", "sh", "-c", "exit 3").wait() == 3
+    site.wait("a", cause="failure-reported", failure="exit status 3")
+    assert beat("--", "true").wait() == 0
+    site.wait("a", to="trusted")
+    assert lost.wait() == 2 and lost.line("no detector")
+    assert site.changes("a")[-1]["to"] == "trusted" and "disconnected_seconds" not in site.get("node", node="jobs/a")
+    stopped = beat("--while", "echo running; exec sleep 100")
+    stopped.line("running")
+    stopped.send_signal(signal.SIGTERM)
+    assert stopped.wait() == 143
+    site.wait("a", failure="stopped before its end")
+
+
+def cluster(run):
+    """each ping reaches both owners of its node, and is not acknowledged without etcd"""
+    etcd = Etcd(run, 1)
+    detectors = [Detector(run, "--cluster=shop", f"--name=d{number}", etcd.option) for number in range(3)]
+    until("the owners", lambda: all(each.get("status")["cluster"]["detectors"] == 3 for each in detectors))
+
+    def ping(path):
+        until(path, lambda: get(detectors[0].address, path)[0] == 200, detectors[0].program)
+
+    def agree(verdict):
+        until(f"all {verdict}", lambda: [event["to"] for event in etcd.values("/phi/shop/verdicts/suspect/jobs/").values()] == [verdict] * 12)
+
+    for number in range(12):
+        ping(f"/beat/jobs/{number}?every=1d")
+    agree("trusted")
+    until("two opinions on each", lambda: etcd.count("/phi/shop/opinions/") >= 24)
+    for number in range(12):
+        ping(f"/beat/jobs/{number}/9")
+    agree("suspected")
+    assert {event.get("failure") for event in etcd.values("/phi/shop/verdicts/suspect/jobs/").values()} == {"exit status 9"}
+    for number in range(12):
+        ping(f"/beat/jobs/{number}")
+    agree("trusted")
+    etcd.kill(0)
+    assert get(detectors[0].address, "/beat/jobs/0")[0] == 503
+
+
+Run(__doc__).main(shell, borgmatic, watchdog, rights, bodies, kill, once, cluster)

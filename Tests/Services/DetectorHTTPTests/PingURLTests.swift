@@ -1,0 +1,75 @@
+import HeartbeatProtocol
+import PhiAccrual
+import Roles
+import Testing
+
+@testable import DetectorHTTP
+
+/// In short: the node, its report, and what else the ping has; or the message of the refusal.
+private func read(_ path: String, as target: String? = nil, body: String = "", agent: String? = nil) -> String {
+    do {
+        guard let url = PingURL(path) else { return "no ping" }
+        guard
+            let ping = try url.request(for: target.flatMap(PingTarget.init), body: Array(body.utf8), agent: agent).ping
+        else { return "ignored" }
+        let labels = ping.node.labels.map { "\($0)=\($1)" }.sorted()
+        let details = [ping.interval > 0 ? Duration.nanoseconds(ping.interval).notation : nil, ping.reason?.text]
+        return (["\(ping.node.identity) \(ping.report)"] + details.compactMap(\.self) + labels).joined(separator: "|")
+    } catch { return Failure(error).error.message }
+}
+
+@Suite struct `The URL of a ping` {
+    @Test(arguments: [
+        ("/beats/a/b", "no ping"), ("/beat/a/b", "a/b alive"), ("/beat/a/b/", "a/b alive"),
+        ("/beat/a/b/0?", "a/b alive"),
+        ("/beat/a/fail", "a/fail alive"), ("/beat/a%20b/c+%C3%BC", "a b/c+ü alive"), ("/beat/a/b/leave", "a/b leaving"),
+        ("/beat/a/b/fail", "a/b failed|no reason given"), ("/beat/a/b/255", "a/b failed|exit status 255"),
+        ("/beat/a/b/start", "ignored"), ("/beat/a/b/log?create=1", "ignored"),
+        ("/beat/a/b/3?every=1d&label=team=storage&label=x=%2Flog", "a/b failed|1d|exit status 3|team=storage|x=/log"),
+        ("/beat/a/b?every=1h30m/start", "ignored"), ("/beat/a/b?every=5+min?create=1", "a/b alive|5m"),
+        ("/beat/a/b?label=t=u&every=1d/fail?create=1", "a/b failed|1d|no reason given|t=u"),
+    ])
+    func `is read`(path: String, meaning: String) { #expect(read(path) == meaning) }
+
+    @Test(arguments: [
+        ("/beat/a", "a group and a node"), ("/beat/a/-", "reserved"), ("/beat/a/b%2Fc", "separates"),
+        ("/beat/a/%ff", "UTF-8"),
+        ("/beat/a/%1b", "control"), ("/beat/a/b/256", "invalid suffix"), ("/beat/a/b/+1", "invalid suffix"),
+        ("/beat/a/b/fail/1", "invalid suffix"), ("/beat/a/b?every=60", "with its unit"), ("/beat/a/b?every=0s", "1ms"),
+        ("/beat/a/b?every=2y", "366d"), ("/beat/a/b?evry=1d", "every"), ("/beat/a/b?label=x", "no value"),
+        ("/beat/a/b?every=1d&label=a=b/fail", "ends like a suffix"),
+        ("/beat/a/b?label=a=" + String(repeating: "x", count: 1000), "too long"),
+    ])
+    func `is refused with its cause`(path: String, cause: String) { #expect(read(path).contains(cause)) }
+
+    @Test(arguments: [
+        ("/ping/S/backup?create=1&x&y=%ff", "g", "g/backup alive"), ("/ping/S/start/start", "g", "ignored"),
+        ("/ping/S/Backup", "g", "invalid url format"), ("/ping/S/start", "g/n", "ignored"),
+        ("/ping/S/", "g/n", "g/n alive"),
+        ("/ping/S/other", "g/n", "invalid url format"), ("/ping/S/256", "g/n", "invalid url format"),
+        ("/ping/S?rid=1", "g/n", "invalid uuid format"),
+        ("/ping/S/1?rid=728b3763-ea80-4113-9fc0-f49b3adf226a", "g/n", "g/n failed|exit status 1"),
+        ("/api/push/S?status=up&msg=OK&ping=", "g/n", "g/n alive"),
+        ("/api/push/S?status=&ping&every=1m", "g/n", "g/n alive|1m"),
+        ("/api/push/S?status=UP&msg=disk+full", "g/n", "g/n failed|disk full"),
+        ("/api/push/S?ping=-1", "g/n", "invalid ping: expected 0 to 100000000000 ms"),
+        ("/api/push/S", "g", "the secret stands for a group: write /ping/SECRET/NODE"),
+    ])
+    func `of another service is read as there`(path: String, target: String, meaning: String) {
+        #expect(read(path, as: target) == meaning)
+    }
+
+    @Test func `gives the beginning of a body as one line without controls`() {
+        let reason = read("/beat/a/b/2", body: "\ndisk\r\n  full \u{1b}[2J" + String(repeating: "ü", count: 500))
+        #expect(reason.hasPrefix("a/b failed|exit status 2: disk full \\u{1b}[2Jüü") && reason.utf8.count < 220)
+    }
+
+    @Test func `takes the end of Alertmanager's alert for a failure`() {
+        func body(_ status: String) -> String {
+            #"{"receiver":"phi","status":"\#(status)","alerts":[{"status":"resolved"}]}"#
+        }
+        #expect(read("/beat/a/b", body: body("firing"), agent: "Alertmanager/0.25.0") == "a/b alive")
+        #expect(read("/beat/a/b", body: body("resolved"), agent: "Alertmanager/0.25.0").hasPrefix("a/b failed"))
+        #expect(read("/beat/a/b", body: body("resolved"), agent: "curl/8") == "a/b alive")
+    }
+}

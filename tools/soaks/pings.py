@@ -1,0 +1,50 @@
+"""Floods of pings from wrk, beside nodes that send heartbeats over ZeroMQ."""
+import re
+import statistics
+import sys
+from datetime import datetime
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from live import Run, call, get, require, until
+from served import Detector
+
+# For wrk: each request has a name that no other had.
+NEW_NAMES = """local count = 0
+request = function() count = count + 1; return wrk.format("GET", "/beat/flood/" .. os.time() .. "-" .. count) end
+"""
+
+
+def flood(address: str, path: str, seconds: int, *options: str) -> tuple[float, int]:
+    """Requests per second, and how many were refused."""
+    report = call(require("/usr/bin/wrk", "wrk"), "--threads=1", "--connections=32", f"--duration={seconds}", "--timeout=60", *options, f"http://{address}{path}")
+    refused = re.findall(r"Non-2xx or 3xx responses: (\d+)", report)
+    return float(re.findall(r"Requests/sec: +([\d.]+)", report)[0]), sum(map(int, refused))
+
+
+def rate(run: Run) -> None:
+    """pings per second, as a ratio to /livez in alternating rounds; then a flood of new names"""
+    nodes, seconds, rounds = (20, 1, 1) if run.short else (1000, 5, 5)
+    detector = Detector(run, "--state=state")
+    events = run.transitions(detector.at["events"])
+    detector.swarm(nodes)
+    until("the nodes", lambda: detector.get("overview")["states"]["trusted"] == nodes)
+    ratios = []
+    for _ in range(rounds):
+        (floor, _), (pings, refused) = (flood(detector.address, path, seconds) for path in ("/livez", "/beat/jobs/one?every=1d"))
+        ratios.append(pings / max(1, floor))
+        print(f"  /livez {floor:.0f}/s, pings {pings:.0f}/s, of which {refused} were refused")
+    print(f"  median ratio {statistics.median(ratios):.2f}")
+
+    (run.folder / "names.lua").write_text(NEW_NAMES)
+    for number in range(10):
+        run.expect(get(detector.address, f"/beat/missed/{number}?every={(number + 1) * seconds * 200}ms")[0] == 200, "a ping is accepted")
+    names, refused = flood(detector.address, "/", 4 * seconds, f"--script={run.folder}/names.lua")
+    missed = until("the missed runs", lambda: len(found := [each for each in events if (each["group"], each["level"], each["to"]) == ("missed", "suspect", "suspected")]) == 10 and found)
+    delay = max(each["received"] - datetime.fromisoformat(each["at"]).timestamp() for each in missed)
+    false = [each for each in events if each["to"] == "suspected" and each["group"] != "missed"]
+    print(f"  new names {names:.0f}/s, of which {refused} were refused; suspicions arrived at most {delay * 1000:.0f} ms late; {len(false)} false ones")
+    run.expect(run.short or statistics.median(ratios) >= 0.7 and not false and delay < 0.5, "a ratio of 0.7, and verdicts that are right and in time")
+
+
+Run(__doc__).main(rate)
