@@ -25,6 +25,24 @@ package struct ReplayDigest {
         /// The oldest first.
         var before: [JudgedGap]
     }
+    /// The gaps of one node.
+    struct Node {
+        var gaps = 0, lost: Int64 = 0, mistakes = 0, outages = 0
+        var seconds = 0.0, longest = 0.0  // s
+        /// Of its last gap, in seconds.
+        var timeout: Double?
+
+        mutating func add(_ gap: JudgedGap) {
+            gaps += 1
+            lost = lost.addingSaturated(gap.lost)
+            seconds += gap.seconds
+            longest = max(longest, gap.seconds)
+            timeout = gap.timeout
+            if gap.ending == .mistake { mistakes += 1 }
+            if gap.ending == .outage { outages += 1 }
+        }
+    }
+    private(set) var nodes: [String: Node] = [:]
     private(set) var start: Int64?  // ns
     /// Doubles when the periods are used up.
     private(set) var periodLength = 1e-3  // s
@@ -46,6 +64,7 @@ package struct ReplayDigest {
 
     package mutating func add(_ gap: JudgedGap, of node: String) {
         start = start ?? gap.end
+        nodes[node, default: Node()].add(gap)
         let time = time(of: gap)
         while time / periodLength >= Self.maxPeriods {
             periodLength *= 2

@@ -10,6 +10,8 @@ package struct ReplayPage {
     private let digest: ReplayDigest
     private let periods: [(time: Double, gaps: ReplayDigest.Period)]
 
+    private static let maxNodes = 1000
+
     /// - Parameter facts: What the command prints.
     package init(facts: [(name: String, value: String)], _ quality: QualityReport, _ digest: ReplayDigest) {
         (self.facts, self.quality, self.digest) = (facts, quality, digest)
@@ -32,7 +34,7 @@ package struct ReplayPage {
             </dl>
             <div class="charts">
             \(charts)</div>
-            \(mistakes)<h2>All figures</h2>
+            \(nodes)\(mistakes)<h2>All figures</h2>
             <table><tbody>
             \(rows)</tbody></table>
 
@@ -111,6 +113,34 @@ package struct ReplayPage {
                 .line(quality.margin.map { [Point($0, fewest), Point($0, 1)] } ?? [], .threshold),
             ],
             legend: [.init("gaps", .accent), .init("mean timeout", .threshold)])
+    }
+
+    /// The worst first.
+    private var nodes: Markup {
+        guard !digest.nodes.isEmpty else { return "" }
+        let sorted = digest.nodes.sorted {
+            ($1.value.mistakes, $1.value.outages, $0.key) < ($0.value.mistakes, $0.value.outages, $1.key)
+        }
+        let rows = sorted.prefix(Self.maxNodes).map { name, node -> Markup in
+            let cells = [
+                "\(node.mistakes)", "\(node.outages)", "\(node.gaps)", "\(node.lost)",
+                (node.seconds / Double(node.gaps)).spokenDuration, node.longest.spokenDuration,
+                node.timeout?.spokenDuration ?? "-",
+            ].map { cell -> Markup in "<td>\(cell)</td>" }
+            return "<tr><th scope=\"row\">\(name.escapingControls)</th>\(cells)</tr>\n"
+        }
+        let heads = ["node", "false suspicions", "outages", "gaps", "lost", "mean gap", "longest gap", "last timeout"]
+            .map { name -> Markup in "<th scope=\"col\">\(name)</th>" }
+        let part = rows.count < sorted.count ? ": the \(rows.count) worst of \(sorted.count)" : ""
+        return """
+            <h2>Nodes\(part)</h2>
+            <div class="wide"><table>
+            <thead><tr>\(heads)</tr></thead>
+            <tbody>
+            \(rows)</tbody>
+            </table></div>
+
+            """
     }
 
     private var mistakes: Markup {

@@ -9,7 +9,9 @@ struct Admission: Sendable {
     enum Need: Sendable {
         /// Health checks, under any name of the host.
         case nothing
-        /// Scripts and styles, which a browser loads without a token.
+        /// Scripts and styles, which contain no data. A browser loads them without a token, and without the page's header.
+        case file
+        /// No token, and no page of another site.
         case ownSite
         case page, someTopics, allTopics, read
         /// A token on every address. The service checks its right for the change.
@@ -44,10 +46,10 @@ struct Admission: Sendable {
             throw refusal(
                 .forbidden, "the header Host names another machine: use localhost or 127.0.0.1, also in a proxy")
         }
-        if Self.isFromOtherSite(request, toPage: need == .page) {
+        if Self.isFromOtherSite(request, needing: need) {
             throw refusal(.forbidden, "a page of another site sent the request: open the detector's own page")
         }
-        if need == .ownSite { return nil }
+        if need == .ownSite || need == .file { return nil }
         guard access.settings.roles != nil, let header = request.headerFields[.authorization] else {
             if need == .token, !hasTokens {
                 throw refusal(
@@ -65,7 +67,7 @@ struct Admission: Sendable {
         if let lapse = holder.lapse { throw refusal(.unauthorized, by: holder.name, lapse) }
         let isAllowed =
             switch need {
-            case .nothing, .ownSite, .token: true
+            case .nothing, .file, .ownSite, .token: true
             case .someTopics: !holder.rights.topics.isEmpty
             case .allTopics: holder.rights.seesAllTopics
             case .page, .read: holder.rights.requests.contains(.read)
@@ -77,16 +79,17 @@ struct Admission: Sendable {
     }
 
     /// Browsers say so in `Sec-Fetch-Site` (W3C, “Fetch Metadata Request Headers”), which is also right behind a proxy. Without TLS they
-    /// send only `Origin`. Any site may link to the page.
-    private static func isFromOtherSite(_ request: HTTPRequest, toPage: Bool) -> Bool {
+    /// send only `Origin`, which differs from `Host` behind a proxy. So the page adds a header. For another site, a browser would first ask
+    /// whether it may send that header (Fetch Standard, “CORS-preflight fetch”), and that request is refused. Any site may link to the page.
+    private static func isFromOtherSite(_ request: HTTPRequest, needing need: Need) -> Bool {
         let site = request[field: "Sec-Fetch-Site"]
         if site == "same-origin" { return false }
-        if let origin = request.headerFields[.origin],
+        if need != .file, request[field: "Phi-Page"] == nil, let origin = request.headerFields[.origin],
             !["http://", "https://"].contains(where: { origin == $0 + (request.authority ?? "") })
         {
             return true
         }
-        return site != nil && site != "none" && !(toPage && request[field: "Sec-Fetch-Dest"] == "document")
+        return site != nil && site != "none" && !(need == .page && request[field: "Sec-Fetch-Dest"] == "document")
     }
 
     private static func hasToken(_ part: Substring) -> Bool {

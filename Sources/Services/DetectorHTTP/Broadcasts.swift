@@ -179,7 +179,7 @@ final class Broadcasts: Sendable {
 /// Makes the messages `overview`, `names`, and `cells`.
 private struct FleetView {
     private var cells = FleetCells()
-    private var names: [NodeIdentity?] = []
+    private var names: [FleetCells.Name?] = []
     private(set) var hasCountdown = false
 
     /// Limits the cells to 200 kB a second.
@@ -194,14 +194,12 @@ private struct FleetView {
         let isFirst = names.isEmpty
         (self.cells, hasCountdown) = (cells, overview.nodes.contains { $0.reason != nil && $0.left != nil })
         names += repeatElement(nil, count: max(0, cells.codes.count - names.count))
-        for (slot, node) in cells.newNames { names[slot] = node }
+        for name in cells.newNames { names[name.slot] = name }
         if !cells.newNames.isEmpty { messages.write(event: "names", json: FleetCells.json(of: cells.newNames)) }
         messages.write(event: "cells", json: Array("\"".utf8) + cells.codes + "\"".utf8)
         let basis = Once { [names] in
             var message = ByteBuffer()
-            message.write(
-                event: "names",
-                json: FleetCells.json(of: names.enumerated().compactMap { slot, node in node.map { (slot, $0) } }))
+            message.write(event: "names", json: FleetCells.json(of: names.lazy.compactMap { $0 }))
             return message
         }
         return Broadcasts.View(messages: messages, basis: isFirst ? nil : basis)
@@ -209,16 +207,37 @@ private struct FleetView {
 }
 
 extension FleetCells {
-    /// Pairs of slot and name. Names have no control characters, and a general encoder would take half a second for a large fleet.
-    fileprivate static func json(of names: [(slot: Int, node: NodeIdentity)]) -> [UInt8] {
+    /// Once a message is this long, the remaining names have no labels.
+    private static let maxBytesWithLabels = 16 << 20
+
+    /// Arrays of slot, name, and labels. A general encoder would take half a second for a large fleet.
+    fileprivate static func json(of names: some Sequence<Name>) -> [UInt8] {
         var json = Array("[".utf8)
-        for (slot, node) in names {
-            json += "\(json.count > 1 ? "," : "")[\(slot),\"".utf8
-            for byte in node.description.utf8 {
+        func add(_ text: String, after separator: Unicode.Scalar) {
+            json.append(UInt8(ascii: separator))
+            json.append(UInt8(ascii: "\""))
+            for byte in text.utf8 {
                 if byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") { json.append(UInt8(ascii: "\\")) }
-                json.append(byte)
+                if byte < 0x20 {
+                    json += "\\u00\(byte >> 4)\(String(byte & 15, radix: 16))".utf8
+                } else {
+                    json.append(byte)
+                }
             }
-            json += "\"]".utf8
+            json.append(UInt8(ascii: "\""))
+        }
+        for name in names {
+            json += "\(json.count > 1 ? "," : "")[\(name.slot)".utf8
+            add(name.node.description, after: ",")
+            if !name.labels.isEmpty, json.count < maxBytesWithLabels {
+                json.append(UInt8(ascii: ","))
+                for (index, label) in name.labels.enumerated() {
+                    add(label.key, after: index == 0 ? "{" : ",")
+                    add(label.value, after: ":")
+                }
+                json.append(UInt8(ascii: "}"))
+            }
+            json.append(UInt8(ascii: "]"))
         }
         return json + "]".utf8
     }

@@ -20,10 +20,13 @@ struct StreamOptions: Sendable {
     /// How many of the last events stand in for a snapshot; nil for the state of all nodes.
     let tail: UInt64?
     let views: [Broadcasts.Source]
+    /// All of the detector, the least certain first.
+    let levels: [String]
     private let lastID: String?
 
     init(_ parameters: Parameters, lastID: String?, levels: [String]) throws {
         var query = parameters
+        self.levels = levels
         filter = try EventFilter(
             levels: Set(query.all("level")),
             nodes: NodeSelection(groups: query.all("group"), nodes: query.all("node"), labels: query.all("label")),
@@ -56,7 +59,7 @@ struct EventStream: Sendable {
     /// Waits while the connection is full.
     typealias Send = (ByteBuffer) async throws -> Void
 
-    private struct Hello: Encodable { var version = PageFile.version, tokens: Bool, rights: [String] }
+    private struct Hello: Encodable { var version = PageFile.version, tokens: Bool, rights: [String], levels: [String] }
     private struct Position: Encodable {
         var epoch: UInt64, sequence: UInt64
         var reason: StreamOptions.Reason?
@@ -80,9 +83,9 @@ struct EventStream: Sendable {
     mutating func run(_ send: Send) async throws {
         let views = options.views.filter(broadcasts.hasRoom)
         let changes = broadcasts.subscribe(to: [.events, .beacon] + views, filter: options.filter)
-        try await send(
-            ByteBuffer(
-                event: "hello", Hello(tokens: hasTokens, rights: rights?.requests.map(\.rawValue).sorted() ?? [])))
+        let hello = Hello(
+            tokens: hasTokens, rights: rights?.requests.map(\.rawValue).sorted() ?? [], levels: options.levels)
+        try await send(ByteBuffer(event: "hello", hello))
         if views != options.views {
             let error = ControlError(
                 .busy, "the pages of too many other nodes are open: close one, and load this one again")

@@ -45,7 +45,7 @@ struct Routes: Sendable {
             case .metrics: .allTopics  // they say no more than all events do
             case .events: .someTopics
             case .page: .page
-            case .file: .ownSite
+            case .file: .file
             case .api(let operation): operation.need
             case .unknown: .read
             }
@@ -120,7 +120,11 @@ struct Routes: Sendable {
     }
 
     private func listen(_ request: HTTPRequest, _ channel: any Channel) async throws -> Response {
-        let (monitor, address) = (try detector.monitor.answered(), channel.remoteAddress?.ipAddress)
+        guard let monitor = detector.monitor else {
+            // `EventSource` connects again after a stream that ends, but never after another status (WHATWG HTML, section 9.2.3).
+            return Response(.ok, "text/event-stream", ByteBuffer(string: "retry: 1000\n\n"))
+        }
+        let address = channel.remoteAddress?.ipAddress
         let options = try StreamOptions(
             Parameters(of: request.path), lastID: request[field: "Last-Event-ID"], levels: monitor.levels)
         let stream = try EventStream(options, from: broadcasts, hasTokens: admission.hasTokens) {

@@ -129,7 +129,22 @@ private func words(_ line: String) -> String {
     @Test func `caps huge figures, and marks missing ones`() throws {
         let fields = #""state":"held","share":1e300,"phi":1e300,"gaps_seconds":[]"#
         #expect(
-            try words(line(of: "a", fields, width: 79, hasUnicode: true)) == "edge/a >999% >999 - held - - 0.0% - -")
+            try words(line(of: "a", fields, width: nil, hasUnicode: true)) == "edge/a >999% >999 - held - - 0.0% - -")
+    }
+
+    @Test func `keeps the reason at 80 columns, and reads well for a daily job`() throws {
+        let fields = """
+            "state":"suspected","down":true,"silence_seconds":129600,"expected_seconds":86400,"gaps_seconds":[],\
+            "since":"1970-01-01T00:51:18Z","reason":"its connection closed without a goodbye"
+            """
+        #expect(
+            try words(line(of: "a", fields, width: 79, hasUnicode: true))
+                == "edge/a 1d12h down 1d 9m its connection closed without a goodbye")
+    }
+
+    @Test func `says that a node without a timeout is never suspected`() throws {
+        let fields = #""state":"learning","silence_seconds":45000,"gaps_seconds":[]"#
+        #expect(try words(line(of: "a", fields, width: 79, hasUnicode: true)) == "edge/a 12h never - -")
     }
 
     @Test func `fits the terminal by cutting the beginning of a name`() throws {

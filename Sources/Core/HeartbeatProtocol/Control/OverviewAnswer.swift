@@ -23,6 +23,10 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
         /// Why the node needs attention; nil if it does not.
         package var reason: String?
         package var since: Timestamp?
+        /// True if the last level suspects the node; else nil.
+        package var isDown: Bool?
+        /// What a suspected node or its prober said about the failure.
+        package var failure: String?
         package let share, phi: Double?
         package let loss: Double
         /// In seconds.
@@ -38,7 +42,8 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
             gaps = glance.gaps.deviations.map { max(0, (((glance.expected?.seconds ?? 0) + $0) * 1e6).rounded() / 1e6) }
         }
         private enum CodingKeys: String, CodingKey {
-            case group, node, state, reason, since, share, phi, loss
+            case group, node, state, reason, failure, since, share, phi, loss
+            case isDown = "down"
             case silence = "silence_seconds"
             case left = "seconds_left"
             case expected = "expected_seconds"
@@ -49,6 +54,9 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
     package var at: Timestamp
     /// Of the last event.
     package var epoch: UInt64 = 0, sequence: UInt64 = 0
+    /// Nil from a detector before version 0.3, as is `incidents`.
+    package var headline: Headline?
+    package var incidents: OpenIncidents?
     package var summary = ""
     package var warnings: [String] = []
     /// Numbers of nodes.
@@ -62,7 +70,7 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
 
     package init(at: Timestamp) { self.at = at }
     private enum CodingKeys: String, CodingKey {
-        case at, epoch, sequence, summary, warnings, states, mistakes, selected, problems, nodes
+        case at, epoch, sequence, headline, incidents, summary, warnings, states, mistakes, selected, problems, nodes
         case budgetPerDay = "budget_per_day"
     }
 
@@ -158,9 +166,12 @@ extension NodesAnswer.Node {
         case (.left, _): return isAwaited ? "said goodbye, and is expected back" : nil
         case (.paused, _):
             return pause.map {
-                "planned absence for another \($0.secondsLeft.formattedDuration)"
+                "planned absence for another \($0.secondsLeft.spokenDuration)"
                     + ($0.reason.isEmpty ? "" : ": \($0.reason)")
             }
+        case (.trusted, _), (.learning, _):
+            let hasTimeout = levels.values.contains { $0.thresholdSeconds != nil }
+            return hasTimeout ? absence : "no timeout yet: its interval is unknown"
         default: return absence
         }
     }

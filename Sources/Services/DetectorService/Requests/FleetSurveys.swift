@@ -18,11 +18,15 @@ struct OverviewSurvey: FleetSurvey {
     private let deliver: @Sendable (OverviewAnswer, FleetCells?) -> Void
     private var cells: FleetCells?
     private var states = StateCounts()
+    private var conditions = [Int](repeating: 0, count: NodeCondition.allCases.count)
     private var budget = 0.0  // per second
     private var young = ProvisionalBudgets()
     private var (selected, problems) = (0, 0)
     /// In order.
     private var first: [Candidate] = []
+
+    /// Between a paused node and one that was never heard.
+    private static let urgencyWithoutTimeout = 1.5
 
     /// - Parameters:
     ///   - cells: Of the last survey, to be updated; nil if none are wanted.
@@ -38,27 +42,32 @@ struct OverviewSurvey: FleetSurvey {
         let (last, selectsAll) = (first.count < request.limit ? nil : first.last, request.nodes == NodeSelection())
         var found: [Candidate] = []
         for glance in page {
-            count(glance)
+            let condition = fleet.detector.condition(of: glance)
+            count(glance, condition)
+            cells?.add(glance, condition) { fleet.labels[glance.identity] }
             guard selectsAll || fleet.isSelected(glance.identity, by: request.nodes) else { continue }
             selected += 1
-            if glance.urgency > 0 { problems += 1 }
-            let candidate = (score(glance) { fleet.detector.phi(of: glance.key, at: now) } ?? -1, glance)
+            let urgency = condition == .withoutTimeout ? Self.urgencyWithoutTimeout : glance.urgency
+            if urgency > 0 { problems += 1 }
+            let candidate = (
+                score(glance, urgency: urgency) { fleet.detector.phi(of: glance.key, at: now) } ?? -1, glance
+            )
             if last.map({ Self.precedes(candidate, $0) }) ?? true { found.append(candidate) }
         }
         if !found.isEmpty { first = Array((first + found).sorted(by: Self.precedes).prefix(request.limit)) }
         return nil
     }
 
-    private mutating func count(_ glance: NodeGlance) {
-        cells?.add(glance)
+    private mutating func count(_ glance: NodeGlance, _ condition: NodeCondition) {
+        conditions[condition.rawValue] += 1
         states.add(glance.state)
         budget += glance.budget
         if let provisional = glance.provisionalBudget { young.add(provisional) }
     }
 
-    private func score(_ glance: NodeGlance, phi: () -> Double?) -> Double? {
+    private func score(_ glance: NodeGlance, urgency: Double, phi: () -> Double?) -> Double? {
         switch request.order {
-        case .worst: glance.urgency
+        case .worst: urgency
         case .share: glance.share
         case .phi: phi()
         case .silence: glance.silence?.seconds
@@ -85,7 +94,13 @@ struct OverviewSurvey: FleetSurvey {
         // Once more, so that all figures of a row are of the same instant.
         let rows = first.flatMap { fleet.detector.glances(from: $0.glance.slot, limit: 1, at: now).page }
             .compactMap { glance in
-                fleet.detector.status(of: glance.key, at: now).map { (glance, fleet.describe($0, at: now)) }
+                fleet.detector.status(of: glance.key, at: now).map { status in
+                    (
+                        glance, fleet.describe(status, at: now), fleet.detector.condition(of: glance),
+                        glance.state == .suspected
+                            ? fleet.failures.text(of: glance.identity, after: status.lastArrival) : nil
+                    )
+                }
             }
         links.publisher.put(
             .reading { [overview] feed in
@@ -94,11 +109,16 @@ struct OverviewSurvey: FleetSurvey {
                     feed.log.epoch, feed.log.lastSequence, feed.mistakes
                 )
                 overview.summarize(young: young)
-                for case (let glance, var node) in rows {
+                overview.incidents = feed.incidents
+                overview.headline = Headline(incidents: feed.incidents) { conditions[$0.rawValue] }
+                for case (let glance, var node, let condition, let failure) in rows {
                     feed.complete(&node)
                     let left = node.levels[feed.levels[0].name]?.secondsLeft
-                    overview.nodes.append(
-                        .init(glance, phi: node.phi, left: left, reason: node.reason, since: node.since))
+                    var row = OverviewAnswer.Row(
+                        glance, phi: node.phi, left: left, reason: node.reason, since: node.since)
+                    row.failure = failure
+                    if condition == .down { row.isDown = true }
+                    overview.nodes.append(row)
                 }
                 deliver(overview, cells)
             })

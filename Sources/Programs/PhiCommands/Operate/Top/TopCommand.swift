@@ -45,7 +45,8 @@ struct TopCommand: AsyncParsableCommand {
         guard Terminal.isInteractive, !once, !options.json else {
             return try options.answer(.overview(request)) { (overview: OverviewAnswer) in
                 let table = TopTable(overview, width: nil, text: TerminalText(hasUnicode: Terminal.hasUnicode))
-                return ([overview.summary] + overview.warnings).map(table.text.plain) + [table.heading]
+                let facts = ([overview.summary] + overview.warnings).map(table.text.plain)
+                return TopHeadline(overview: overview, text: table.text).lines() + facts + [table.heading]
                     + overview.nodes.map(table.line)
             }
         }

@@ -18,12 +18,14 @@ struct TopScreen {
         Esc       back to the table             q      quit
 
         SHARE     how much of its timeout the node's silence has used up
-        SUSPECTED when the first level suspects the node, unless a heartbeat arrives
+        SUSPECTED when the first level suspects the node, unless a heartbeat arrives;
+                  down: the last level suspects it; never: it has no timeout yet
         EVERY     the expected time between heartbeats
         JITTER    the median deviation from that, in the last 16 gaps
         LOSS      the share of heartbeats that were lost since the node started
         GAPS      the last gaps, the newest on the right
         SINCE     for how long the node has had its state
+        A narrow terminal leaves statistics out. Sort by one to see it.
         """
 
     init(of state: TopState, size: (columns: Int, rows: Int), times: TimeText) {
@@ -41,8 +43,10 @@ struct TopScreen {
             return wrapped(["phi top needs 80 x 12, found \(width) x \(height). Press q to quit."])
         }
         let warnings = state.failure.map { ["Not up to date: \($0)"] } ?? state.overview.warnings
+        let headline = TopHeadline(overview: state.overview, text: text).lines(width: width, maxIncidents: height / 8)
         let head =
-            wrapped([state.overview.summary]) + wrapped(warnings.map { "! \($0)" }).map { Colour.amber($0) } + [
+            headline + wrapped([state.overview.summary]) + wrapped(warnings.map { "! \($0)" }).map { Colour.amber($0) }
+            + [
                 text.cut(facts, to: width), "",
             ]
         let foot = wrapped(state.answer).prefix(height / 2) + [text.cut(footer, to: width)]
@@ -81,7 +85,9 @@ struct TopScreen {
             guard let explanation = state.explanation else { return wrapped(["No explanation of \(node) yet."]) }
             return wrapped(explanation.sentences) + [""] + explanation.verdicts.reversed().map(line)
         case .table:
-            let (table, selected) = (TopTable(state.overview, width: width - 1, text: text), state.selectedRow)
+            let (table, selected) = (
+                TopTable(state.overview, width: width - 1, order: state.request.order, text: text), state.selectedRow
+            )
             let count = rows - 1 - (rows > 12 ? rows / 4 + 1 : 0)
             let nodes = state.overview.nodes.enumerated().dropFirst((selected ?? 0) / count * count).prefix(count)
             return [" " + table.heading] + nodes.map { ($0 == selected ? ">" : " ") + table.line($1) } + [""]

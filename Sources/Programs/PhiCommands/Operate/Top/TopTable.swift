@@ -2,53 +2,80 @@ import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
 
-/// The table of `phi top`. Beyond 80 columns, names get more room, and then the reason.
+/// The table of `phi top`. Where a terminal is too narrow for the reason, statistics give way to it.
 struct TopTable {
+    private struct Column {
+        let title: String, width: Int
+        /// What it shows, if the table can be sorted by it.
+        var order: OverviewRequest.Order?
+    }
     let text: TerminalText
     private let now: Timestamp
     private let nameWidth, reasonWidth: Int
+    /// Indices of `columns`.
+    private let shown: [Int]
 
     private static let columns = [
-        ("SHARE", 5), ("φ", 4), ("SILENCE", 7), ("SUSPECTED", 9), ("EVERY", 5), ("JITTER", 6), ("LOSS", 4), ("GAPS", 8),
-        ("SINCE", 5),
+        Column(title: "SHARE", width: 5, order: .share), Column(title: "φ", width: 4, order: .phi),
+        Column(title: "SILENCE", width: 7), Column(title: "SUSPECTED", width: 9), Column(title: "EVERY", width: 5),
+        Column(title: "JITTER", width: 6, order: .jitter), Column(title: "LOSS", width: 4, order: .loss),
+        Column(title: "GAPS", width: 8), Column(title: "SINCE", width: 5),
     ]
+    /// The first one gives way first.
+    private static let dispensable = ["JITTER", "LOSS", "φ", "GAPS", "SHARE"]
+    /// Columns give way until the reason has the wanted width, and then names until it has the minimum.
+    private static let (wantedReason, minReason) = (39, 22)
 
-    /// - Parameter width: Nil to cut nothing.
-    init(_ overview: OverviewAnswer, width: Int?, text: TerminalText) {
+    /// - Parameters:
+    ///   - width: Nil to cut nothing.
+    ///   - order: Its column stays.
+    init(_ overview: OverviewAnswer, width: Int?, order: OverviewRequest.Order = .worst, text: TerminalText) {
         (self.text, now) = (text, overview.at)
-        let rest = (width ?? 10_000) - Self.columns.reduce(0) { $0 + $1.1 + 1 }
-        nameWidth = min(
-            rest, max(4, overview.nodes.map { text.name("\($0.group)/\($0.node)", within: rest).columns }.max() ?? 0))
-        reasonWidth = rest - nameWidth - 2
+        let width = width ?? 10_000
+        let longest = overview.nodes.map { text.name("\($0.group)/\($0.node)", within: width).columns }.max() ?? 0
+        var shown = Array(Self.columns.indices)
+        func rest() -> Int { shown.reduce(width - 2) { $0 - Self.columns[$1].width - 1 } }
+        for title in Self.dispensable where rest() - longest < Self.wantedReason {
+            shown.removeAll { Self.columns[$0].title == title && Self.columns[$0].order != order }
+        }
+        nameWidth = max(4, min(longest, rest() - Self.minReason))
+        reasonWidth = rest() - nameWidth
+        self.shown = shown
     }
 
-    var heading: String { line(name: "NODE", Self.columns.map(\.0), reason: "REASON") }
+    var heading: String { line(name: "NODE", Self.columns.map(\.title), reason: "REASON") }
 
     func line(_ row: OverviewAnswer.Row) -> String {
+        let state = NodeStatus.State(rawValue: row.state)
+        let lacksTimeout = (state == .trusted || state == .learning) && row.share == nil
+        let verdict = row.isDown == true ? "down" : lacksTimeout ? "never" : row.state
         let cells = [
             row.share.map { $0 > 9.99 ? ">999%" : "\(($0 * 100).decimals(0))%" },
             row.phi.map { $0 > 999 ? ">999" : $0.decimals($0 < 99 ? 1 : 0) },
-            row.silence.map(Self.short), row.left.map { "in \(Self.short($0))" } ?? row.state,
+            row.silence.map(Self.short), row.left.map { "in \(Self.short($0))" } ?? verdict,
             row.expected.map(Self.short),
             row.jitter.map(Self.short), "\((row.loss * 100).decimals(row.loss < 0.099 ? 1 : 0))%", sparkline(row),
             row.since.map { Self.short(now.unixNanoseconds.subtractingSaturated($0.unixNanoseconds).seconds) },
         ]
-        let line = line(name: "\(row.group)/\(row.node)", cells.map { $0 ?? "-" }, reason: row.reason)
-        return row.state == NodeStatus.State.suspected.rawValue
-            ? Colour.red(line) : row.reason == nil ? line : Colour.amber(line)
+        let reason = row.failure.map { "failed: \($0)" } ?? row.reason
+        let line = line(name: "\(row.group)/\(row.node)", cells.map { $0 ?? "-" }, reason: reason)
+        return state == .suspected ? Colour.red(line) : row.reason == nil ? line : Colour.amber(line)
     }
 
     private func line(name: String, _ cells: [String], reason: String?) -> String {
         let name = text.name(name, within: nameWidth)
-        let figures = zip(cells, Self.columns).map { text.plain($0).paddedLeft(to: $1.1) }.joined(separator: " ")
-        let end = reason.flatMap { reasonWidth < 12 ? nil : "  " + text.cut($0, to: reasonWidth) } ?? ""
+        let figures = shown.map { text.plain(cells[$0]).paddedLeft(to: Self.columns[$0].width) }.joined(separator: " ")
+        let end = reason.map { "  " + text.cut($0, to: reasonWidth) } ?? ""
         return name + String(repeating: " ", count: max(0, nameWidth - name.columns) + 1) + figures + end
     }
 
-    /// At most five characters.
+    /// At most five characters: `500ms`, `9m`, `2h5m`, `1d12h`.
     private static func short(_ seconds: Double) -> String {
-        let units = [(1e-6, "µs"), (1e-3, "ms"), (1, "s"), (60, "m"), (3600, "h")]
-        let (size, unit) = units.first { seconds < ($0.0 < 1 ? 999.5 : 99.5) * $0.0 } ?? (86_400, "d")
+        guard seconds < 99.5 else {
+            let words = seconds.spokenDuration.replacing("min", with: "m").split(separator: " ")
+            return words.joined().count <= 5 ? words.joined() : words.prefix(2).joined()
+        }
+        let (size, unit) = [(1e-6, "µs"), (1e-3, "ms")].first { seconds < 999.5 * $0.0 } ?? (1, "s")
         let value = max(0, seconds) / size
         return value.decimals(value < 9.95 ? 1 : 0) + unit
     }
