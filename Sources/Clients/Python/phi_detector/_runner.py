@@ -5,6 +5,7 @@ import json
 import logging
 import math
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -75,6 +76,7 @@ class Runner:
         logger.log(level, "%s: %s", self._name, text)
 
     def _send(self, sender: Sender, commands: socket.socket) -> None:
+        _leave_signals_to_the_program()
         with commands:
             sender.run()
 
@@ -99,6 +101,7 @@ class Runner:
         raise Error(f"cannot start {sys.executable} to send heartbeats: {problem}; its standard error may have the cause")
 
     def _follow(self, child: "subprocess.Popen[bytes]") -> None:
+        _leave_signals_to_the_program()
         with contextlib.suppress(OSError), self._channel.makefile("rb") as reader:
             for fields in map(parse_object, reader):
                 if "subscribed" in fields:
@@ -108,3 +111,9 @@ class Runner:
         self.note_subscribed(False)
         if status := child.wait():
             self.log(logging.ERROR, f"heartbeats have stopped: the process that sent them ended with status {status}")
+
+
+def _leave_signals_to_the_program() -> None:
+    """A signal that this thread received would not interrupt a call in which the main thread waits."""
+    faults = {signal.SIGSEGV, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGABRT}
+    signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals() - faults)

@@ -11,7 +11,7 @@ import zmq
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[4] / "examples/python"))
 sys.dont_write_bytecode = True
-import node
+import bare_node
 
 endpoint, name, count = sys.argv[1], sys.argv[2], int(sys.argv[3])
 signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR1})
@@ -24,7 +24,7 @@ numbers = iter(range(count + 5))
 
 def say(amount):
     for _ in range(amount):
-        socket.send(node.heartbeat("edge", name, 1, 1, next(numbers), 0))
+        socket.send(bare_node.heartbeat("edge", name, 1, 1, next(numbers), 0))
 
 
 say(5)

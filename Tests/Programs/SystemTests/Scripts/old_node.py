@@ -10,7 +10,7 @@ import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[4] / "examples/python"))
 sys.dont_write_bytecode = True
-import node
+import bare_node
 
 SIGNATURE = b"\xff" + bytes(7) + b"\x01\x7f"
 REVISION_2, PUB, NO_IDENTITY = b"\x01", b"\x01", b"\x00\x00"
@@ -37,7 +37,7 @@ def is_open(connection):
 def main(endpoint, group, name, interval):
     incarnation, sequence, connection = int(time.time()), 0, connect(endpoint)
     while True:
-        frame = node.heartbeat(group, name, interval, incarnation, sequence, time.monotonic_ns())
+        frame = bare_node.heartbeat(group, name, interval, incarnation, sequence, time.monotonic_ns())
         sequence += 1
         try:
             connection.sendall(bytes([0, len(frame)]) + frame)

@@ -1,4 +1,4 @@
-"""Prints in hexadecimal the bytes that examples/python/node.py makes from these fields.
+"""Prints in hexadecimal the bytes that examples/python/bare_node.py makes from these fields.
 
     one_heartbeat.py GROUP NAME INTERVAL INCARNATION SEQUENCE SENT
 """
@@ -8,7 +8,7 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[4] / "examples/python"))
 sys.dont_write_bytecode = True
-import node
+import bare_node
 
 group, name, interval, *numbers = sys.argv[1:]
-print(node.heartbeat(group, name, float(interval), *map(int, numbers)).hex())
+print(bare_node.heartbeat(group, name, float(interval), *map(int, numbers)).hex())

@@ -13,7 +13,7 @@ import zmq
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[4] / "examples/python"))
 sys.dont_write_bytecode = True
-import node
+import bare_node
 
 endpoint, group, name, interval, *restarts = sys.argv[1:]
 interval = float(interval)
@@ -24,7 +24,7 @@ while True:
     socket.connect(endpoint)
     socket.recv()  # the detector's subscription: without it the heartbeat would be dropped
     numbers = (incarnation + run, 0) if restarts else (incarnation, run)
-    socket.send(node.heartbeat(group, name, interval, *numbers, time.monotonic_ns()))
+    socket.send(bare_node.heartbeat(group, name, interval, *numbers, time.monotonic_ns()))
     socket.close(linger=1000)  # milliseconds for the heartbeat to leave
     run += 1
     time.sleep(max(0, start + run * interval - time.monotonic()))

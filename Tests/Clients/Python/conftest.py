@@ -1,0 +1,30 @@
+import contextlib
+import os
+import sys
+from pathlib import Path
+
+import pytest
+
+sys.path.insert(0, str(Path(__file__).parent))
+from support import Bed
+
+PROGRAM = os.environ.get("PHI_PROGRAM")
+
+
+@pytest.fixture(autouse=True)
+def no_settings(monkeypatch):
+    for name in [name for name in os.environ if name.startswith("PHI_")]:
+        monkeypatch.delenv(name)
+
+
+@pytest.fixture
+def bed(tmp_path):
+    if not PROGRAM:
+        pytest.skip("needs the program phi in PHI_PROGRAM: run tools/test")
+    with contextlib.ExitStack() as stack:
+        yield Bed(PROGRAM, tmp_path, stack)
+
+
+@pytest.fixture
+def detector(bed):
+    return bed.detector()

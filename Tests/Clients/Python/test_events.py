@@ -1,0 +1,173 @@
+"""Subscribers and clients of a real detector."""
+import asyncio
+import json
+import signal
+import subprocess
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import phi_detector as phi
+import pytest
+from support import BOUND, ROOT, read, until
+
+
+def appear(detector, *names, **options):
+    """Each node causes one transition at each level."""
+    for name in names:
+        node = phi.heartbeat("lab", name, every=3600, to=detector.heartbeats, **options)
+        detector.bed.stack.callback(node.stop)
+        until(lambda name=name: any(node.get("node") == name for node in detector.client.nodes()))
+
+
+def nodes(events):
+    return [event.node for event in events if event.kind == "transition"]
+
+
+def test_no_event_is_missed_or_repeated_over_a_restart_and_the_silence_is_reported(bed, caplog):
+    detector = bed.detector("--state", "state")
+    feed = detector.feed(level=None)
+    appear(detector, "a")
+    events = read(feed, node="a")
+    detector.kill()
+    events += read(feed, kind="silent")
+    assert detector.events in events[-1].explanation and events[-1].explanation in caplog.text
+    appear(detector.start(), "b")
+    events += read(feed, node="b")
+    sequences = [event.cursor.sequence for event in events if event.cursor]
+    assert sequences == list(range(1, len(sequences) + 1)) and "gap" not in [event.kind for event in events]
+    read(feed, kind="live")
+
+
+def test_a_new_log_is_a_gap_after_which_the_state_follows(detector):
+    feed = detector.feed(start="snapshot")
+    appear(detector, "a")
+    before = read(feed, node="a")[-1]
+    detector.kill()
+    detector.start()
+    read(feed, kind="gap")
+    assert read(feed, node="a")[-1].cursor.epoch > before.cursor.epoch
+
+
+def test_a_feed_that_loses_repeats_forgets_and_rolls_back_gives_what_phi_watch_gets(bed):
+    fake = bed.start(sys.executable, ROOT / "Tests/Programs/SystemTests/Scripts/lossy_feed.py", "1", stderr=subprocess.PIPE)
+    wanted, (_, endpoint, control) = fake.stdout.readline().split(), fake.stderr.readline().split()
+    with phi.events(endpoint=endpoint, control=control, start_over=False) as feed:
+        events = read(feed, cursor=(7, 13))
+        fake.send_signal(signal.SIGUSR1)
+        events += read(feed, cursor=(8, 2))
+    assert [f"{event.cursor.epoch}:{event.cursor.sequence}" for event in events if event.cursor] == wanted
+    assert [event.kind for event in events].count("gap") == 2
+
+
+def test_a_cursor_continues_after_what_is_done(bed, detector):
+    appear(detector, "a", "b", "c", "d")
+    path = bed.folder / "cursor"
+    with detector.feed(cursor=path) as feed:
+        first = read(feed, node="a")[-1]
+    with pytest.raises(ZeroDivisionError), detector.feed(cursor=path) as feed:
+        assert nodes(read(feed, node="c")) == ["b", "c"]
+        raise ZeroDivisionError
+    with detector.feed(cursor=path) as feed:
+        assert nodes(read(feed, node="c")) == ["c"]
+    assert nodes(read(detector.feed(cursor=json.loads(json.dumps(first.cursor))), kind="live")) == ["b", "c", "d"]
+    watch = bed.start(bed.program, "watch", "--json", "--level=suspect", "--exec=true", "--cursor", path, "--from", detector.events,
+                      "--control", detector.control)
+    assert json.loads(watch.stdout.readline())["node"] == "d"
+
+
+def test_cancelled_waits_of_a_task_lose_no_event(detector):
+    async def follow():
+        adding, events = asyncio.create_task(asyncio.to_thread(appear, detector, *"abcdefgh")), []
+        async with detector.feed() as feed:
+            while len(nodes(events)) < 7:
+                waiting = asyncio.ensure_future(anext(feed))
+                await asyncio.sleep(0.001)
+                waiting.cancel()
+                await asyncio.wait([waiting])
+                events += [] if waiting.cancelled() else [waiting.result()]
+            async for event in feed:
+                events.append(event)
+                if event.node == "h":
+                    feed.close()
+        await adding
+        return nodes(events)
+
+    assert asyncio.run(asyncio.wait_for(follow(), BOUND)) == list("abcdefgh")
+
+
+def test_another_thread_ends_the_loop(detector):
+    feed, is_live = detector.feed(), threading.Event()
+    with ThreadPoolExecutor() as pool:
+        loop = pool.submit(lambda: [is_live.set() for event in feed if event.kind == "live"])
+        assert is_live.wait(BOUND)
+        feed.close()
+        assert loop.result(BOUND)
+
+
+def test_an_unknown_level_raises(detector):
+    with pytest.raises(ValueError, match="expected one of 'evict', 'suspect'"):
+        read(detector.feed(level="suspcet"), kind="transition")
+
+
+def test_parent_and_forked_child_both_go_on_with_a_feed_and_a_client(detector):
+    program = detector.script("""
+        feed, client = phi.events(level="suspect"), phi.Client(timeout=60)
+        next(event for event in feed if event.kind == "live")
+        child = os.fork()
+        os.write(1, b"forked\\n")
+        name = next(event.node for event in feed if event.node)
+        feed.close()
+        if child:
+            assert os.waitpid(child, 0)[1] == 0
+        print(name, client.status()["nodes"])
+        """)
+    assert [program.stdout.readline() for _ in range(2)] == ["forked\n"] * 2
+    appear(detector, "a")
+    assert program.communicate(timeout=BOUND)[0] == "a 1\n" * 2 and program.returncode == 0
+
+
+def test_a_client_asks_and_changes(detector):
+    client = detector.client
+    appear(detector, "a", labels={"rack": "2"})
+    with ThreadPoolExecutor(4) as pool:
+        assert [status["nodes"] for status in pool.map(lambda _: client.status(), range(8))] == [1] * 8
+    client.pause("lab/a", seconds=600, reason="upgrade")
+    assert client.explain("lab/a")["pause"]["reason"] == "upgrade"
+    assert client.resume("lab/a")["was_paused"]
+    assert client.pause(labels={"rack": "2"}, seconds=600, until_heard=True)["nodes"] == client.resume(labels={"rack": "2"})["nodes"] == 1
+    assert client.tune("suspect", "phi=8", group="lab")["policy"].startswith("phi=8")
+    assert [override["group"] for override in client.tune()["overrides"]] == ["lab"]
+    assert client.tune("suspect", unset=True, group="lab")["origin"] == "default"
+    assert client.incidents() == {"open": [], "closed": []}
+    client.forget("lab/a")
+    with pytest.raises(phi.Refused) as raised:
+        client.explain("lab/a")
+    assert raised.value.code == "unknown-node"
+
+
+def test_a_client_without_a_detector_names_the_endpoint(bed):
+    control = bed.planned_detector().control
+    with pytest.raises(phi.NoAnswer, match=f"no answer from {control} within 0.2 s"):
+        phi.Client(control, timeout=0.2).status()
+
+
+def test_keys_work_on_all_sockets_also_if_the_detector_gets_its_key_later(bed, caplog):
+    public = bed.run("keygen", "own").strip()
+    bed.run("keygen", "detector")
+    (bed.folder / "roles").mkdir(0o700)
+    for role in ("publishers", "operators"):
+        (bed.folder / "roles" / role).touch(0o600)
+        (bed.folder / "roles" / role).write_text(f"{public} *\n")
+    keys = {"key": bed.folder / "own.key", "server_key": bed.folder / "detector.pub"}
+    detector = bed.detector()
+    feed = detector.feed(**keys)
+    with phi.heartbeat("lab", "a", to=detector.heartbeats, **keys), phi.Node("lab", "b", to=detector.heartbeats, process=True, **keys):
+        until(lambda: "lab/a: no detector receives heartbeats" in caplog.text)
+        assert detector.client.nodes() == []
+        detector.kill()
+        detector.options, detector.client = ["--key=detector.key", "--roles=roles"], phi.Client(detector.control, timeout=BOUND, **keys)
+        detector.start()
+        assert set(nodes(read(feed, to="learning") + read(feed, to="learning"))) == {"a", "b"}
+    with pytest.raises(phi.NoAnswer):
+        phi.Client(detector.control, timeout=0.5).status()
