@@ -78,11 +78,13 @@ package final class HTTPTransfers {
         phi_curl_set_pointer(easy, CURLOPT_ERRORBUFFER, transfer.errorText)
         phi_curl_set_pointer(easy, CURLOPT_PRIVATE, Unmanaged.passUnretained(transfer).toOpaque())
         for case (let option, let text?) in [
-            (CURLOPT_URL, url), (CURLOPT_PROXY, settings.usesProxy ? nil : ""), (CURLOPT_CAINFO, settings.caFile),
+            (CURLOPT_URL, url), (CURLOPT_PROXY, settings.usesProxy ? nil : ""),
             (CURLOPT_SSLCERT, settings.certFile), (CURLOPT_SSLKEY, settings.keyFile),
         ] { phi_curl_set_pointer(easy, option, text) }
-        // Otherwise the system's authorities would be trusted, too.
-        if settings.caFile != nil { phi_curl_set_pointer(easy, CURLOPT_CAPATH, nil) }
+        CertificateAuthorities.current(chosen: settings.caFile).apply(to: easy)
+        if settings.usesProxy {
+            phi_curl_set_pointer(easy, CURLOPT_PROXY_CAINFO, CertificateAuthorities.current().file)
+        }
         for (option, value) in [
             (CURLOPT_NOSIGNAL, 1), (CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1),
             (CURLOPT_TCP_KEEPALIVE, 1), (CURLOPT_TCP_KEEPIDLE, 3), (CURLOPT_TCP_KEEPINTVL, 1),
@@ -122,11 +124,14 @@ package final class HTTPTransfers {
             guard let pointer else { continue }
             let transfer = Unmanaged<Transfer>.fromOpaque(pointer).takeUnretainedValue()
             transfer.outcome =
-                code == CURLE_OK ? .success(()) : .failure(Self.reason(code, String(cString: transfer.errorText)))
+                code == CURLE_OK ? .success(()) : .failure(reason(code, String(cString: transfer.errorText)))
         }
     }
 
-    private static func reason(_ code: CURLcode, _ detail: String) -> Failure {
+    private func reason(_ code: CURLcode, _ detail: String) -> Failure {
+        if code == CURLE_SSL_CACERT_BADFILE, settings.caFile == nil {
+            return .unreachable(CertificateAuthorities.current().unreadable)
+        }
         let tls = [
             CURLE_SSL_CONNECT_ERROR, CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CERTPROBLEM, CURLE_SSL_CACERT_BADFILE,
         ]

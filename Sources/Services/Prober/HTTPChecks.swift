@@ -1,4 +1,5 @@
 import CCurl
+import Curl
 import PhiAccrual
 import Platform
 import Probes
@@ -115,6 +116,7 @@ final class HTTPChecks {
             (CURLOPT_PROTOCOLS, 3), (CURLOPT_REDIR_PROTOCOLS, 3),
         ] { phi_curl_set(easy, option, value) }
         phi_curl_set_close_on_exec(easy)
+        if verifies { CertificateAuthorities.current().apply(to: easy) }
         // With this folder, libcurl would read all certificates anew for each probe. The file of the system has them, too.
         phi_curl_set_pointer(easy, CURLOPT_CAPATH, nil)
         phi_curl_set_pointer(easy, CURLOPT_PROXY, "")  // none, whatever the environment says
@@ -181,6 +183,7 @@ final class HTTPChecks {
     private func failure(of easy: UnsafeMutableRawPointer, _ transfer: Transfer, _ code: CURLcode) -> ProbeOutcome? {
         let isLongBody = code == CURLE_WRITE_ERROR && transfer.received > Self.maxBody
         guard code != CURLE_OK, !isLongBody, transfer.answer?.isComplete != true else { return nil }
+        if code == CURLE_SSL_CACERT_BADFILE { return .failure(CertificateAuthorities.current().unreadable) }
         var reason = String(cString: curl_easy_strerror(code)).lowercased()
         guard code == CURLE_COULDNT_CONNECT else {
             return .failure(transfer.answer == nil ? reason : "no gRPC answer: \(reason)")
