@@ -6,6 +6,7 @@ import Testing
 /// of them, and lists them with the comments here. `tools/test --all` runs the short form of each, which takes at most
 /// 20 s.
 package enum Soak: String, CaseIterable, Sendable {
+    case availability  // asks about 30 days of history of 10 or 1,000 nodes; in full also how that delays verdicts
     case cable  // pulls the cable between a detector and 200 nodes, and puts it back: once, or ten times for up to 20 s
     case coldStart = "cold-start"  // kills and stops young nodes, and closes connections: for 20 s or 20 minutes
     case corruption  // damages files of a state folder after a crash: 60 or 1,000 times
@@ -24,6 +25,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case names  // watches 5,000 nodes whose names are ever new for 30 minutes, or 300 for 15 s
     case packages  // installs, runs, upgrades, and purges the Debian packages: in an empty folder, or in a new system
     case page  // checks the API against its schema; in full also the page with 100,000 nodes, listeners, and a flood
+    case pings  // floods a detector of 20 or 1,000 nodes with pings from wrk; in full also their rate beside /livez
     case probes  // probes 200 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed
     case quorum  // counts the votes of three detectors that are cut off, stopped, and killed; in full also with loss
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred

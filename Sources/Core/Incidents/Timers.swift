@@ -49,7 +49,7 @@ struct Moment {
 
     /// For people: the time that has passed.
     func elapsed(since earlier: Timestamp) -> String {
-        max(0, time.unixNanoseconds.subtractingSaturated(earlier.unixNanoseconds)).seconds.formattedDuration
+        max(0, time.unixNanoseconds.subtractingSaturated(earlier.unixNanoseconds)).seconds.spokenDuration
     }
 }
 

@@ -8,7 +8,7 @@ import Roles
 /// The operations below `/api/v1/` that have one answer. Most are requests of the control socket. `Page/openapi.yaml` describes them.
 struct API: Sendable {
     enum Operation: String, CaseIterable {
-        case status, overview, incidents, nodes, node, groups, log, history, policies, configuration
+        case status, overview, incidents, nodes, node, groups, log, history, availability, policies, configuration
         case tune, pause, resume, forget
         case whatIf = "what-if"
 
@@ -20,6 +20,8 @@ struct API: Sendable {
     // Apart, so that readers cannot keep an operator waiting.
     private let reads = RequestLane(capacity: 128), changes = RequestLane(capacity: 128)
     private let arrivals = RequestLane(capacity: 32), whatIfs = RequestLane(capacity: 1)
+    /// After a start, these wait until the history is read.
+    private let past = RequestLane(capacity: 128)
 
     /// - Returns: JSON.
     func answer(
@@ -32,7 +34,12 @@ struct API: Sendable {
         if case .detector(.explain(let node)) = request {
             return try WireJSON.encode(NodeDocument(of: try await arrivals(of: node)))
         }
-        return try await (operation.isChange ? changes : operation == .whatIf ? whatIfs : reads).run {
+        let lane =
+            switch request {
+            case .availability, .pastIncidents: past
+            default: operation.isChange ? changes : operation == .whatIf ? whatIfs : reads
+            }
+        return try await lane.run {
             try await detector.monitor.answered().answer(request, of: sender, at: address).answered().get()
         }
     }
@@ -46,14 +53,21 @@ struct API: Sendable {
 
     static func frame(of operation: Operation, _ parameters: Parameters, _ body: [UInt8]) throws -> ControlFrame {
         var (frame, query) = (ControlFrame(id: 0, action: operation.rawValue), parameters)
-        if [.overview, .nodes, .history].contains(operation) {
+        if [.overview, .nodes, .history, .availability].contains(operation) {
             (frame.group, frame.nodes) = (try query.text("group"), try query.text("node"))
         }
-        if [.overview, .nodes].contains(operation) { frame.labels = query.all("label") }
-        if [.nodes, .groups, .history].contains(operation) { frame.cursor = try query.number("cursor") }
-        if [.overview, .nodes, .groups, .log].contains(operation) { frame.limit = try query.number("limit") }
+        if [.overview, .nodes, .availability].contains(operation) { frame.labels = query.all("label") }
+        if [.nodes, .groups, .history, .incidents].contains(operation) { frame.cursor = try query.number("cursor") }
+        if [.overview, .nodes, .groups, .log, .incidents, .availability].contains(operation) {
+            frame.limit = try query.number("limit")
+        }
+        if [.history, .availability].contains(operation) {
+            (frame.from, frame.to, frame.level) = (
+                try query.time("from"), try query.time("to"), try query.text("level")
+            )
+        }
         switch operation {
-        case .status, .incidents, .groups, .configuration: break
+        case .status, .incidents, .groups, .history, .configuration: break
         case .overview: frame.order = try query.text("order")
         case .nodes:
             (frame.state, frame.fields) = (
@@ -65,10 +79,9 @@ struct API: Sendable {
             (frame.action, frame.since, frame.epoch, frame.prefix) = (
                 "events", try query.number("since"), try query.number("epoch"), try query.text("prefix")
             )
-        case .history:
-            (frame.from, frame.to, frame.level) = (
-                try query.time("from"), try query.time("to"), try query.text("level")
-            )
+        case .availability:
+            frame.seconds = (try query.number("seconds") as Int?).map(Double.init)
+            (frame.buckets, frame.outages) = (try query.number("buckets"), try query.number("outages"))
         case .whatIf: frame = try ControlFrame(.whatIf, reading: body)
         case .tune:
             frame = try ControlFrame(.tune, reading: body)

@@ -55,7 +55,12 @@ package struct ServiceMonitor: Sendable {
     package func answer(_ request: ControlRequest, of sender: AccessRules.Holder?, at address: String?) async -> Result<
         [UInt8], ControlError
     >? {
-        await reply(within: Self.requestTimeout, needsLoop: request != .incidents) {
+        let needsLoop =
+            switch request {
+            case .incidents, .pastIncidents, .availability: false
+            case .events, .history, .detector: true
+            }
+        return await reply(within: Self.requestTimeout, needsLoop: needsLoop) {
             links.publisher.put(
                 .answered(
                     .request(

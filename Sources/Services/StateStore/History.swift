@@ -171,6 +171,22 @@ extension StateStore {
         return entries
     }
 
+    /// The next entries in the order in which they were added, and the id to continue after; nil after the last one.
+    package func history(after id: Int64, limit: Int) throws(StoreError) -> (entries: [HistoryEntry], last: Int64)? {
+        var page: (entries: [HistoryEntry], last: Int64)?
+        try perform { file in
+            try file.read { database in
+                // By ids, so that a page of damaged rows is not taken for the end.
+                let next = try database.cachedStatement(sql: "SELECT min(id) FROM history WHERE id > ?")
+                guard let first = try Int64.fetchOne(next, arguments: [id]) else { return }
+                let last = first.addingSaturated(Int64(limit - 1))
+                let sql = "SELECT * FROM history WHERE id BETWEEN ? AND ? ORDER BY id"
+                page = (try database.select(sql, [.number(first), .number(last)]), last)
+            }
+        }
+        return page
+    }
+
     /// The events of the log before this one. They leave it some at a time, so there may be some more than its capacity.
     package func events(before sequence: UInt64) throws(StoreError) -> [StoredEvent] {
         var events: [StoredEvent] = []

@@ -12,6 +12,8 @@ import Testing
         (#"{"do":"status","id":0}"#, .detector(.status)),
         (#"{"cursor":5,"do":"nodes","id":0,"limit":10}"#, .detector(.nodes(from: 5, limit: 10))),
         (#"{"do":"incidents","id":0}"#, .incidents),
+        (#"{"cursor":5,"do":"incidents","id":0,"limit":10}"#, .pastIncidents(before: 5, limit: 10)),
+        (#"{"buckets":0,"do":"availability","id":0,"limit":100,"outages":0}"#, .availability(AvailabilityRequest())),
         (#"{"cursor":5,"do":"groups","id":0,"limit":10}"#, .detector(.groups(from: 5, limit: 10))),
         (
             #"{"do":"overview","group":"lab","id":0,"limit":10,"order":"phi"}"#,

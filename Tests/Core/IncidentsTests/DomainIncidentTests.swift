@@ -14,7 +14,7 @@ import Testing
         #expect(
             watch.lines == [
                 "10 opened: 40 of 40 nodes with rack=2 are down",
-                "139 closed: The nodes with rack=2 are back after 139 s",
+                "139 closed: The nodes with rack=2 are back after 2 min",
             ])
         let incident = try #require(watch.opened.first)
         #expect(incident.labels == ["rack": "2", "zone": "a", "env": "prod", "version": "1"])
@@ -76,7 +76,7 @@ import Testing
             watch.lines == [
                 "10 opened: 37 of 40 nodes with rack=2 are down", "80 changed: 40 of 40 nodes with rack=2 are down",
                 "210 opened: api/api-1 is down: its heartbeats stopped",
-                "210 closed: Some nodes with rack=2 are back after 210 s; 1 node is still down, in another incident",
+                "210 closed: Some nodes with rack=2 are back after 4 min; 1 node is still down, in another incident",
             ])
         #expect(watch.messages.last?.incident.endReason == .merged)
     }

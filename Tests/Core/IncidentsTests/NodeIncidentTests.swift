@@ -18,7 +18,7 @@ import Testing
         watch.run(to: 999)
         #expect(
             watch.lines == [
-                "11 opened: db/db-1 is down: its connection closed", "61 closed: db/db-1 is back after 60 s",
+                "11 opened: db/db-1 is down: its connection closed", "61 closed: db/db-1 is back after 1 min",
             ])
         #expect(watch.tracker.recentlyClosed.map(\.id) == [incident.id] && watch.tracker.nextDeadline == nil)
     }
@@ -91,7 +91,7 @@ import Testing
         watch.set(all, .suspected, at: 0, apart: 1)
         watch.set(["net/switch"] + children, .trusted, at: 60, apart: 2)
         watch.run(to: 999)
-        #expect(watch.lines == ["10 opened: \(summary)", "68 closed: net/switch is back after 68 s"])
+        #expect(watch.lines == ["10 opened: \(summary)", "68 closed: net/switch is back after 1 min"])
         #expect(watch.opened.first?.nodes.first == "net/switch")
     }
 

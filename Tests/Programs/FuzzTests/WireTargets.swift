@@ -3,6 +3,7 @@ import HeartbeatProtocol
 import Incidents
 import PhiAccrual
 import Probes
+import Roles
 import TestSupport
 
 @testable import DetectorCluster
@@ -13,7 +14,7 @@ import TestSupport
 extension FuzzTarget {
     /// What arrives from a network.
     static let wire: [FuzzTarget] = [
-        heartbeat, announcement, gossip, request, query, event, etcd, etcdValues, dns, grpc,
+        heartbeat, announcement, gossip, request, query, ping, event, etcd, etcdValues, dns, grpc,
     ]
 
     private static let sampleKey = NodeKey(rawValue: 7)
@@ -114,6 +115,22 @@ extension FuzzTarget {
         try parameters.finish()
     }
 
+    private static let ping = FuzzTarget(
+        "ping-url",
+        texts: [
+            "/beat/jobs/b%C3%BC/3?label=a=b&every=1d/fail?create=1\ndisk full", "/api/push/S?status=down&msg=a+b&ping=",
+            #"/ping/S/0?rid=728b3763-ea80-4113-9fc0-f49b3adf226a\#n{"status":"resolved"}"#,
+        ]
+    ) { text in
+        let path = text.prefix { $0 != "\n" }
+        let url = try accepted(PingURL(String(path)))
+        let target = url.secret.flatMap { PingTarget($0 == "S" ? "jobs/a" : "jobs") }
+        guard let ping = try url.request(for: target, body: Array(text[path.endIndex...].utf8), agent: "Alertmanager/").ping
+        else { return }
+        let shared = SharedPing.pings(in: try WireJSON.encode([SharedPing(ping)]))
+        try require(shared.map(\.heartbeat) == [ping.heartbeat], "a ping passes through etcd")
+    }
+
     private static let event = FuzzTarget("event") {
         try Fixture.lines("0.2.0/killed.events").prefix(40).map { Array($0.utf8) }
             + goldenEntries("Tests/Core/IncidentsTests/Golden/incidents.txt").filter { $0.key == "notice" }.map(\.value)
@@ -121,6 +138,12 @@ extension FuzzTarget {
         _ = (FeedHeader(decoding: bytes), try? WireJSON.decode(Beacon.self, from: bytes))
         let message = try WireJSON.decode(EventMessage.self, from: bytes)
         try require((try? EventMessage(StoredEvent(message))) != nil, "an event can be stored and read again")
+        var book = AvailabilityBook(levels: ["suspect"], maxAge: .seconds(86_400))
+        AvailabilityEvent(json: bytes, topic: message.topic, at: message.place.at.unixNanoseconds).map {
+            book.apply($0)
+        }
+        book.apply(AvailabilityEvent(message, json: bytes))
+        _ = try? book.answer(AvailabilityRequest(), defaultLevel: "suspect", at: message.place.at)
         var tracker = IncidentTracker(IncidentSettings(), firstLevel: "suspect")
         tracker.apply(snapshot: [], epoch: message.place.epoch, at: Instant(nanoseconds: 0))
         tracker.apply(message, at: Instant(nanoseconds: 1))

@@ -7,6 +7,13 @@ extension ControlFrame {
         case .events(let query): self.init(id: id, query)
         case .history(let request): self.init(id: id, request)
         case .incidents: self.init(id: id, do: .incidents)
+        case .pastIncidents(let cursor, let limit):
+            self.init(id: id, do: .incidents)
+            (self.cursor, self.limit) = (cursor, limit)
+        case .availability(let request):
+            self.init(id: id, do: .availability, to: .all(request.nodes))
+            (level, from, to, seconds) = (request.level, request.from, request.to, request.seconds)
+            (buckets, limit, outages) = (request.buckets, request.limit, request.outages)
         case .detector(let request): self.init(id: id, request)
         }
     }

@@ -6,7 +6,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package enum Action: String, Hashable, Sendable, CaseIterable {
         case status, nodes, events, snapshot, explain, tune
         case whatIf = "what-if"
-        case pause, resume, forget, record, history, overview, groups, incidents
+        case pause, resume, forget, record, history, overview, groups, incidents, availability
     }
     /// An integer that is returned with the reply; 0 if the request has none.
     package var id: Int64
@@ -18,13 +18,13 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var epoch: UInt64?
     /// `events`, `snapshot`: only topics with this prefix.
     package var prefix: String?
-    /// `nodes`, `history`: the cursor to continue from.
+    /// `nodes`, `history`, `incidents`: the cursor to continue from.
     package var cursor: Int?
     /// Maximum number of items per answer.
     package var limit: Int?
     /// The node concerned, as `group/name`.
     package var node: String?
-    /// `history`: only events from this instant on, and before the second one.
+    /// `history`, `availability`: only from this instant on, and before the second one.
     package var from: Timestamp?
     package var to: Timestamp?
     /// `history`, `pause`, `resume`, `forget`: the nodes whose names match this pattern.
@@ -37,7 +37,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var policy: String?
     /// `tune`: remove the policy that was set.
     package var unset: Bool?
-    /// `pause`: the duration in seconds.
+    /// `pause`, `availability`: the duration in seconds.
     package var seconds: Double?
     /// `pause`, `resume`, `forget`: only nodes with all of these labels, as `name=value` or `name`.
     package var labels: [String]?
@@ -53,10 +53,14 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var fields: [String]?
     /// `overview`: what the nodes are sorted by.
     package var order: String?
+    /// `availability`: the number of parts of each bar.
+    package var buckets: Int?
+    /// `availability`: the number of last outages of each node.
+    package var outages: Int?
 
     private enum CodingKeys: String, CodingKey {
         case id, since, epoch, prefix, cursor, limit, node, group, level, policy, unset, seconds, reason, on
-        case from, to, nodes, labels, state, fields, order
+        case from, to, nodes, labels, state, fields, order, buckets, outages
         case untilHeard = "until_heard"
         case action = "do"
     }
@@ -88,5 +92,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         state = try object.decodeIfPresent(String.self, forKey: .state)
         fields = try object.decodeIfPresent([String].self, forKey: .fields)
         order = try object.decodeIfPresent(String.self, forKey: .order)
+        buckets = try object.decodeIfPresent(Int.self, forKey: .buckets)
+        outages = try object.decodeIfPresent(Int.self, forKey: .outages)
     }
 }

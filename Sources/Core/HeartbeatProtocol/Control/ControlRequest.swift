@@ -6,6 +6,9 @@ package enum ControlRequest: Hashable, Sendable {
     case events(EventQuery)
     case history(HistoryRequest)
     case incidents
+    /// The open incidents, and one page of those that ended.
+    case pastIncidents(before: Int?, limit: Int)
+    case availability(AvailabilityRequest)
     case detector(DetectorRequest)
 
     /// Maximum number of items per answer, so that a long answer never delays events.
@@ -171,7 +174,10 @@ extension ControlFrame.Action {
     /// The fields that `request()` reads for it, besides `id` and `do`.
     package var fields: [String] {
         switch self {
-        case .status, .incidents: []
+        case .status: []
+        case .incidents: ["cursor", "limit"]
+        case .availability:
+            ["nodes", "group", "labels", "level", "from", "to", "seconds", "buckets", "limit", "outages"]
         case .nodes: ["node", "nodes", "group", "labels", "state", "fields", "cursor", "limit"]
         case .overview: ["nodes", "group", "labels", "order", "limit"]
         case .groups: ["cursor", "limit"]
@@ -215,7 +221,10 @@ extension ControlFrame {
         case .events: return .events(query(.all))
         case .snapshot: return .events(query(.snapshot))
         case .history: return .history(try historyRequest())
-        case .incidents: return .incidents
+        case .incidents:
+            guard cursor != nil || limit != nil else { return .incidents }
+            return .pastIncidents(before: cursor, limit: min(boundedLimit, IncidentsAnswer.pageLimit))
+        case .availability: return .availability(try AvailabilityRequest(self, of: try selection(labels: labels ?? [])))
         case .explain: return .detector(.explain(try identity()))
         case .tune: return .detector(try tuning())
         case .whatIf:

@@ -1,9 +1,14 @@
 /// Answer to `incidents`.
 package struct IncidentsAnswer: Codable, Hashable, Sendable {
+    /// Maximum number of ended incidents.
+    package static let pageLimit = 200
+
     /// The oldest first.
     package var open: [Incident]
     /// Those that ended last, in the order of their ends.
     package var closed: [Incident]
+    /// The cursor for those that ended before; nil without any, and unless a page was requested.
+    package var next: Int?
 
     package init(open: [Incident], closed: [Incident]) { (self.open, self.closed) = (open, closed) }
 }

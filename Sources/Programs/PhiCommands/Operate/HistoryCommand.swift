@@ -17,6 +17,9 @@ struct HistoryCommand: ParsableCommand {
             A time is a time of day (22:00), a date (2026-12-19, '2026-12-19 22:00', 'yesterday 22:00'), or a duration before now (2h). A time of \
             day that is still to come means yesterday.
 
+            Availability is the trusted share of the time in which a node was trusted or suspected. Pauses, the time after a goodbye, \
+            and time in which the detector could not judge count as neither. The 500 nodes with the most suspected time are listed.
+
             Example: phi history --since 22:00 --until 06:00 --group db
             """)
 
@@ -32,6 +35,9 @@ struct HistoryCommand: ParsableCommand {
     var group: String?
     @Option(help: "Only events of this level, such as suspect.")
     var level: String?
+    @Flag(
+        help: "Show the availability and outages of each node and group instead, by default at the level of incidents.")
+    var availability = false
     @OptionGroup var times: TimeOptions
     @OptionGroup var service: RequestOptions
 
@@ -66,6 +72,7 @@ struct HistoryCommand: ParsableCommand {
     func run() throws {
         var client = try service.makeClient()
         var request = try request(at: .now)
+        if availability { return try printAvailability(of: request, from: &client) }
         let text = EventText(times: times.text())
         var isMemoryOnly = false
         while true {
@@ -80,6 +87,22 @@ struct HistoryCommand: ParsableCommand {
             Console.note(
                 "the detector runs without --state, so it has only its last events, and none from before its start")
         }
+    }
+
+    private func printAvailability(of events: HistoryRequest, from client: inout ControlClient) throws {
+        var request = AvailabilityRequest()
+        (request.nodes, request.level) = (events.nodes, events.level)
+        (request.from, request.to) = (events.from, until == nil ? nil : events.to)
+        (request.limit, request.outages) = (AvailabilityRequest.maxNodes, AvailabilityTable.listedOutages)
+        let answer: AvailabilityAnswer = try client.request(
+            ControlFrame(.availability(request)), within: service.timeout ?? .seconds(60))
+        let table = AvailabilityTable(times: times.text())
+        if service.json {
+            Console.print(try WireJSON.encode(answer))
+        } else {
+            for line in table.lines(answer) { Console.print(line) }
+        }
+        if let limitation = table.limitation(of: answer) { Console.note(limitation) }
     }
 
     private func print(_ entry: HistoryAnswer<JSONValue>.Entry, _ text: EventText) throws {

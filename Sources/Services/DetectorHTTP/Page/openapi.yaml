@@ -67,6 +67,10 @@ paths:
     get:
       operationId: incidents
       summary: The open incidents, and the last 200 that ended
+      description: With `limit` or `cursor`, the ended ones come from the history, a page at a time, the last page first.
+      parameters:
+        - $ref: "#/components/parameters/cursor"
+        - $ref: "#/components/parameters/limit"
       responses:
         "200":
           description: Both lists begin with the oldest
@@ -78,6 +82,46 @@ paths:
                 properties:
                   open: {type: array, items: {$ref: "#/components/schemas/Incident"}}
                   closed: {type: array, items: {$ref: "#/components/schemas/Incident"}}
+                  next: {type: integer, description: The cursor for those that ended earlier}
+        default: {$ref: "#/components/responses/Error"}
+  /availability:
+    get:
+      operationId: availability
+      summary: How long the selected nodes were trusted and suspected, in all, by group, and each
+      description: docs/reference/http.md has the definition. Send at most two of `from`, `to`, and `seconds`. By default, the range is the day that ends now.
+      parameters:
+        - $ref: "#/components/parameters/group"
+        - $ref: "#/components/parameters/pattern"
+        - $ref: "#/components/parameters/label"
+        - {name: level, in: query, description: By default that of incidents, schema: {type: string}}
+        - {name: from, in: query, schema: {$ref: "#/components/schemas/Time"}}
+        - {name: to, in: query, schema: {$ref: "#/components/schemas/Time"}}
+        - {name: seconds, in: query, description: The length of the range, schema: {type: integer, minimum: 1}}
+        - {name: buckets, in: query, description: Equal parts of each bar, schema: {type: integer, minimum: 0, maximum: 200, default: 0}}
+        - {name: outages, in: query, description: Last outages of each node, schema: {type: integer, minimum: 0, maximum: 100, default: 0}}
+        - name: limit
+          in: query
+          description: Maximum number of `nodes`. An answer has at most 500, with 50,000 buckets and 10,000 outages in all
+          schema: {type: integer, default: 100}
+      responses:
+        "200":
+          description: The figures
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [from, to, level, known_since, memory_only, bucket_seconds, count, total, groups, nodes]
+                properties:
+                  from: {$ref: "#/components/schemas/Time"}
+                  to: {$ref: "#/components/schemas/Time"}
+                  level: {type: string}
+                  known_since: {$ref: "#/components/schemas/Time", description: Earlier time is in no figure}
+                  memory_only: {type: boolean, description: Whether the detector has no state store. It then knows only its present run}
+                  bucket_seconds: {type: [number, "null"]}
+                  count: {type: integer, description: Number of selected nodes that were watched in the range}
+                  total: {$ref: "#/components/schemas/Availability"}
+                  groups: {type: array, maxItems: 100, description: "Those with the most suspected time, by name", items: {$ref: "#/components/schemas/Availability"}}
+                  nodes: {type: array, maxItems: 500, description: The most suspected time first, items: {$ref: "#/components/schemas/Availability"}}
         default: {$ref: "#/components/responses/Error"}
   /groups:
     get:
@@ -392,6 +436,36 @@ components:
         labels: {$ref: "#/components/schemas/Labels"}
         groups: {$ref: "#/components/schemas/Texts"}
         label_values: {type: object, additionalProperties: {$ref: "#/components/schemas/Texts"}}
+    Seconds: {type: number, minimum: 0}
+    Buckets: {type: array, maxItems: 200, items: {$ref: "#/components/schemas/Seconds"}}
+    Availability:
+      type: object
+      description: The times of several nodes add up. Time in which a node was not watched is in none
+      required: [availability, outages, longest_outage_seconds, trusted_seconds, suspected_seconds, paused_seconds, left_seconds, unknown_seconds, bar]
+      properties:
+        group: {type: string}
+        node: {type: string}
+        count: {type: integer, description: Number of nodes in a group}
+        availability: {type: [number, "null"], minimum: 0, maximum: 1, description: trusted / (trusted + suspected)}
+        outages: {type: integer}
+        longest_outage_seconds: {$ref: "#/components/schemas/Seconds", description: Its part of `suspected_seconds`}
+        trusted_seconds: {$ref: "#/components/schemas/Seconds"}
+        suspected_seconds: {$ref: "#/components/schemas/Seconds"}
+        paused_seconds: {$ref: "#/components/schemas/Seconds"}
+        left_seconds: {$ref: "#/components/schemas/Seconds"}
+        unknown_seconds: {$ref: "#/components/schemas/Seconds"}
+        bar:
+          type: [object, "null"]
+          description: The same five times, for each bucket
+          required: [trusted_seconds, suspected_seconds, paused_seconds, left_seconds, unknown_seconds]
+          additionalProperties: {$ref: "#/components/schemas/Buckets"}
+        last_outages:
+          type: array
+          description: Of a node, the newest first. Each is whole, also if it reaches beyond the range
+          items:
+            type: object
+            required: [began, ended, seconds]
+            properties: {began: {$ref: "#/components/schemas/Time"}, ended: {type: [string, "null"], format: date-time}, seconds: {type: number}}
     Overview:
       type: object
       required: [at, epoch, sequence, summary, warnings, states, mistakes, budget_per_day, selected, problems, nodes]
@@ -400,6 +474,14 @@ components:
         epoch: {type: integer}
         sequence: {type: integer, description: Of the last event}
         summary: {type: string}
+        headline:
+          type: object
+          description: The answer to "is something wrong?"
+          properties: {severity: {enum: [ok, waiting, warning, outage]}, text: {type: string}}
+        incidents:
+          type: object
+          description: The number of open incidents, and the 20 with the most nodes
+          properties: {count: {type: integer}, worst: {type: array, items: {$ref: "#/components/schemas/Incident"}}}
         warnings: {$ref: "#/components/schemas/Texts", description: Why verdicts are delayed at present}
         states: {$ref: "#/components/schemas/Counts"}
         mistakes:
@@ -415,6 +497,8 @@ components:
             type: object
             required: [group, node, state, loss, gaps_seconds]
             properties:
+              failure: {type: string, description: What a suspected node or its prober said about the failure}
+              down: {type: boolean, description: Present if the last level suspects it}
               group: {type: string}
               node: {type: string}
               state: {$ref: "#/components/schemas/State"}

@@ -1,5 +1,6 @@
 import EventLoop
 import HeartbeatProtocol
+import Incidents
 import Logging
 import PhiAccrual
 import Platform
@@ -68,6 +69,7 @@ struct EventPublisher: ~Copyable {
         self.cluster = cluster.map(ClusterOutbox.init)
         self.incidents = IncidentOutbox(incidents)
         self.links = links
+        incidents.availability.inputs.put(.past(EarlierEvents(in: log, store: store)))
     }
 
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
@@ -149,7 +151,8 @@ struct EventPublisher: ~Copyable {
             let answer = describe(status)
             Reply(content: .answer { try WireJSON.encode(answer) }, sink: sink).deliver()
         case .reading(let read):
-            read(FeedState(log: log, levels: levels, mistakes: counter.recentMistakes))
+            let worst = incidents.link.report.worst
+            read(FeedState(log: log, levels: levels, mistakes: counter.recentMistakes, incidents: worst))
         case .request(let request): answer(request)
         case .reply(let reply): reply.deliver()
         }
@@ -215,6 +218,7 @@ struct EventPublisher: ~Copyable {
         let event = StoredEvent(message)
         log.append(event, of: message)
         pendingEvents.append(event)
+        incidents.link.availability.add(AvailabilityEvent(message, json: event.json))
         if pendingEvents.count >= Self.eventsPerCommit { try publishPending() }
     }
 
@@ -308,6 +312,9 @@ struct EventPublisher: ~Copyable {
                 received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
             case .history(let request): answer(request, to: received.sink)
             case .incidents: try incidents.link.request(to: received.sink)
+            case .pastIncidents(let cursor, let limit):
+                try incidents.link.request(before: cursor, limit: limit, to: received.sink)
+            case .availability(let request): incidents.link.availability.ask(.availability(request), to: received.sink)
             case .detector(let request):
                 try forward(request, received.sink)
                 if received.sender == nil { operatorLog.log(request, from: received.address) }

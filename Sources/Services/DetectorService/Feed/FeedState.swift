@@ -6,6 +6,7 @@ struct FeedState: ~Copyable {
     let log: EventLog
     let levels: [Level]
     let mistakes: MistakeCount
+    let incidents: OpenIncidents
 
     func complete(_ node: inout NodesAnswer.Node) {
         log.complete(&node, levels: levels)

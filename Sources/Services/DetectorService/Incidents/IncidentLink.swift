@@ -19,9 +19,11 @@ final class IncidentLink: Sendable {
     let inputs: Mailbox<Input>
     let notifier: Notifier
     let report: IncidentReport
+    let availability: AvailabilityLink
 
     init(_ notifier: Notifier, _ report: IncidentReport) throws {
         (self.notifier, self.report, inputs) = (notifier, report, try Mailbox())
+        availability = try AvailabilityLink()
     }
 
     var statistics: IncidentStatistics {
@@ -35,6 +37,15 @@ final class IncidentLink: Sendable {
         report.waitingRequests.add(1, ordering: .relaxed)
         inputs.put(.request(sink))
     }
+
+    /// The ended incidents are looked up after the open ones, so that one that ends meanwhile is not missing.
+    func request(before cursor: Int?, limit: Int, to sink: ReplySink) throws(ControlError) {
+        try request(
+            to: ReplySink { [availability] reply in
+                guard case .success(let json) = reply else { return sink.put(reply) }
+                availability.ask(.pastIncidents(before: cursor, limit: limit, present: json), to: sink)
+            })
+    }
 }
 
 /// What `IncidentLoop` last reported.
@@ -44,15 +55,20 @@ final class IncidentReport: Sendable {
 
     let waitingRequests = Atomic(0)
     private let counts = Mutex<[IncidentStatistics.Class: Int]?>(nil)
+    private let listed = Mutex(OpenIncidents())
     private let lastJudgement: Mutex<Instant>
 
     init(at now: Instant) { lastJudgement = Mutex(now) }
 
     var open: [IncidentStatistics.Class: Int]? { counts.withLock { $0 } }
+    /// For the overview.
+    var worst: OpenIncidents { listed.withLock { $0 } }
 
     func note(open: [Incident]) {
         let classes = open.map { (IncidentStatistics.Class(kind: $0.kind, isSilenced: $0.isSilenced), 1) }
         counts.withLock { $0 = Dictionary(classes, uniquingKeysWith: +) }
+        let worst = OpenIncidents(open)
+        listed.withLock { $0 = worst }
     }
 
     /// A beacon has passed every thread between a heartbeat and a notification, so it vouches for all of them.

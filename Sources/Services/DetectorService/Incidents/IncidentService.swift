@@ -6,11 +6,11 @@ import PhiConfiguration
 import ReceivingService
 import ZeroMQ
 
-/// Starts, reloads, and stops what turns published verdicts into incidents and notifications.
+/// Starts, reloads, and stops what turns published verdicts into incidents, notifications, and availability.
 struct IncidentService: Sendable {
     let link: IncidentLink
     private let stopLoop: WakeUp
-    private let thread: SocketThread
+    private let threads: [SocketThread]
 
     /// - Parameter pauses: Of nodes, with the time that is left of each.
     init(
@@ -26,15 +26,27 @@ struct IncidentService: Sendable {
             configuration.notify, restoring: acknowledgements?.read(),
             canJudge: { report.canJudge(at: MonotonicClock.now) }, save: { try acknowledgements?.write($0) },
             log: { sentence, isProblem in logger.log(level: isProblem ? .warning : .info, "\(sentence)") })
+        let now = links.clocks.wall()
+        let restored = AvailabilityLoop.Restored(
+            labels: verdicts.labels ?? NodeLabels(), pauses: pauses.mapValues { now.addingSaturated($0.nanoseconds) })
+        var threads: [SocketThread] = []
         do {
             let link = try IncidentLink(notifier, report)
             link.inputs.put(.verdicts(verdicts))
-            thread = try SocketThread(name: "phi-incidents") {
-                var loop = IncidentLoop(configuration, pauses: pauses, file: incidents, link, links, stop: stop)
-                failure.catching { try loop.run() }
-            }
-            (self.link, stopLoop) = (link, stop)
+            threads.append(
+                try SocketThread(name: "phi-incidents") {
+                    var loop = IncidentLoop(configuration, pauses: pauses, file: incidents, link, links, stop: stop)
+                    failure.catching { try loop.run() }
+                })
+            threads.append(
+                try SocketThread(name: "phi-past") {
+                    var loop = AvailabilityLoop(configuration, restored, link.availability, links, stop: stop)
+                    failure.catching { try loop.run() }
+                })
+            (self.link, stopLoop, self.threads) = (link, stop, threads)
         } catch {
+            stop.signal()
+            for thread in threads { thread.join() }
             notifier.stop()
             throw error
         }
@@ -43,12 +55,13 @@ struct IncidentService: Sendable {
     func reload(_ configuration: ServiceConfiguration) {
         link.notifier.reload(configuration.notify)
         link.inputs.put(.settings(configuration.incidentsOfDetector))
+        link.availability.inputs.put(.defaultLevel(configuration.levelOfIncidents))
     }
 
     /// Open incidents stay open: a detector that stops says nothing about its nodes.
     func stop() {
         stopLoop.signal()
-        thread.join()
+        for thread in threads { thread.join() }
         link.notifier.stop()
     }
 }

@@ -7,7 +7,8 @@ import PhiAccrual
 struct PublishedVerdicts: Sendable {
     let epoch: UInt64
     private let state: [PackedEvent]
-    private let labels: NodeLabels?
+    /// Nil unless they were parsed already.
+    let labels: NodeLabels?
 
     /// - Parameter labels: Those in the log, if they are parsed already.
     init(in log: EventLog, labels: NodeLabels? = nil) { (epoch, state, self.labels) = (log.epoch, log.state, labels) }

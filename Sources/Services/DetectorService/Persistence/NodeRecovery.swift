@@ -76,7 +76,7 @@ struct NodeRecovery {
         var unpersisted: [NodeKey] = []
         /// Number of nodes and groups whose stored state cannot be read. They start without it.
         var unread = 0
-        /// When the earlier run last heard any node, in Unix nanoseconds, as far as it was persisted.
+        /// Until when the earlier run heard any node or observed its silence, in Unix nanoseconds, as far as that was persisted.
         var lastArrival: Int64 = 0
         /// Verdicts of restored nodes at levels that have not published them yet.
         var events: [Event] = []
@@ -132,7 +132,10 @@ struct NodeRecovery {
         restore(group: "")  // for nodes whose names are not known yet
         do throws(StoreError) {
             result.unread += try store.forEachStoredNode { learned in
-                result.lastArrival = max(result.lastArrival, learned.lastArrival)
+                if learned.lastArrival > 0 {
+                    let silence = Detector<Model>.persistedSilence(in: learned.state, of: learned.model)
+                    result.lastArrival = max(result.lastArrival, learned.lastArrival.addingSaturated(silence))
+                }
                 // A new log does not have events of all nodes yet. A forgotten node is forgotten in the state store as
                 // well.
                 guard let node = published.removeValue(forKey: learned.key) ?? learned.identity.map(PublishedState.init)

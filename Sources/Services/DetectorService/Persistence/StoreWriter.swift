@@ -80,6 +80,11 @@ final class StoreWriter: Sendable {
         (try? store?.history(matching: query, limit: limit)) ?? []
     }
 
+    /// The next entries of the history, and the id to continue after; nil after the last one, and without a working state store.
+    func history(after id: Int64, limit: Int) -> (entries: [HistoryEntry], last: Int64)? {
+        try? store?.history(after: id, limit: limit)
+    }
+
     /// Stores what it can until `end`, and closes the state store.
     func close(by end: Instant) {
         endThread()

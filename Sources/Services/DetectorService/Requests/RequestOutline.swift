@@ -58,7 +58,9 @@ extension RequestOutline: Decodable {
         switch action {
         case .pause, .resume, .forget, .record: true
         case .tune: ["level", "policy", "unset"].contains { names.contains($0) }
-        case .status, .nodes, .events, .snapshot, .explain, .whatIf, .history, .overview, .groups, .incidents: false
+        case .status, .nodes, .events, .snapshot, .explain, .whatIf, .history, .overview, .groups, .incidents,
+            .availability:
+            false
         }
     }
 

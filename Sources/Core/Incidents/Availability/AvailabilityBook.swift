@@ -1,0 +1,176 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// What the published events say of each node's past, in 16 bytes for each change. `AvailabilitySurvey` makes figures of it.
+///
+/// Give it the stored events in their order, then `restore` the state, and then give it each new event. Times are Unix nanoseconds.
+package struct AvailabilityBook: Sendable {
+    /// A run that begins a new log publishes the verdicts of the nodes that it restored within this time.
+    private static let restorationTime: Int64 = 60_000_000_000
+
+    let levels: [String]
+    private let maxAge: Int64
+    private let maxChanges: Int
+    private(set) var nodes: [NodeIdentity: NodeTimeline] = [:]
+    /// When the detector could not judge the nodes of a group; nil: of all groups.
+    private var blindTimes: [GroupName?: Spans] = [:]
+    private var blindSince: [AvailabilityEvent.Blindness: Int64] = [:]
+    /// `.max` before the first event.
+    private var horizon = Int64.max
+    private var missing = MissingEvents()
+    /// When the log before the present one ended, until the start of the detector is known.
+    private var endOfEarlierLog: Int64?
+    private var eventsSinceTrim = 0
+    package private(set) var incidents = PastIncidents()
+
+    /// - Parameters:
+    ///   - levels: Transitions of other levels are ignored.
+    ///   - maxChanges: Beyond so many, the oldest time is given up. The default is more than a history of 1 GB has.
+    package init(levels: [String], maxAge: Duration, maxChanges: Int = 2_000_000) {
+        (self.levels, self.maxAge, self.maxChanges) = (levels, maxAge.nanoseconds, maxChanges)
+    }
+
+    /// Nothing is known of earlier times.
+    func knownSince(at now: Int64) -> Int64 { max(0, min(now, max(horizon, now.subtractingSaturated(maxAge)))) }
+
+    func index(ofLevel name: String) -> UInt8? {
+        levels.firstIndex { $0.utf8.elementsEqual(name.utf8) }.map(UInt8.init(clamping:))
+    }
+
+    /// When the detector could not judge, also for reasons that last; by group, and under nil for all groups.
+    func blindTimes(until now: Int64) -> [GroupName?: Spans] {
+        blindSince.reduce(into: blindTimes) { $0[$1.key.group, default: Spans()].add(from: $1.value, to: now) }
+    }
+
+    // MARK: Events
+
+    package mutating func apply(_ event: AvailabilityEvent) {
+        let time = event.at
+        if horizon == .max { horizon = time }
+        if let last = missing.last, last.epoch != event.epoch { beginLog(at: time, after: last.at) }
+        missing.note(epoch: event.epoch, sequence: event.sequence, at: time)
+        switch event.content {
+        case .transition(let transition): apply(transition, of: event)
+        case .restarted(let node, let incarnation):
+            if nodes[node] == nil { missing.noteRestart(of: node, from: incarnation) }
+            if let labels = event.labels { nodes[node]?.labels = labels }
+        case .paused(let node, let length):
+            nodes[node, default: NodeTimeline()].pauses.remove(from: time)
+            nodes[node]?.pauses.add(from: time, to: time.addingSaturated(length))
+        case .resumed(let node):
+            restore(pauseOf: node, until: time)
+            nodes[node]?.pauses.remove(from: time)
+        case .started(let away): start(at: time, away: away)
+        case .absent(let length):
+            blindTimes[nil, default: Spans()].add(from: time.subtractingSaturated(length), to: time)
+        case .blind(let reason): blindSince[reason] = blindSince[reason] ?? time
+        case .sighted(let reason): end(reason, at: time)
+        case .clockSet(let step): followClock(setBy: step, to: time)
+        case .incidentClosed(let json): incidents.append(json, at: time)
+        case .other: break
+        }
+        eventsSinceTrim += 1
+        if eventsSinceTrim > maxChanges / 8 { trim(at: Timestamp(unixNanoseconds: time)) }
+    }
+
+    private mutating func apply(_ transition: AvailabilityEvent.Transition, of event: AvailabilityEvent) {
+        guard let level = index(ofLevel: transition.level) else { return }
+        let (from, to) = (NodeTimeline.Condition(transition.from), NodeTimeline.Condition(transition.to))
+        var timeline = nodes.removeValue(forKey: transition.node) ?? NodeTimeline()
+        let last = timeline.last(at: level)
+        if from != .unwatched, from != last?.condition, let time = missing.time(before: transition) {
+            timeline.set(from, level: level, at: min(max(time, last?.at ?? .min), event.at))
+        }
+        // A node that was only ever trusted has no event in the history of an earlier log.
+        let isOfEarlierLog =
+            last == nil && to == .trusted && transition.isRestored
+            && event.at.subtractingSaturated(Self.restorationTime) / 1_000_000 < Int64(clamping: event.epoch)
+        let start = Int64(transition.incarnation) * 1_000_000_000
+        timeline.set(to, level: level, at: isOfEarlierLog && start > 0 ? min(start, event.at) : event.at)
+        if to == .unwatched { timeline.pauses.remove(from: event.at) }
+        if let labels = event.labels, to != .unwatched || !labels.isEmpty { timeline.labels = labels }
+        nodes[transition.node] = timeline
+    }
+
+    /// A new log repeats the verdicts of the nodes that are still watched. Others must not stay trusted.
+    private mutating func beginLog(at time: Int64, after end: Int64) {
+        endOfEarlierLog = end
+        for index in nodes.values.indices {
+            for level in levels.indices { nodes.values[index].set(.unwatched, level: UInt8(clamping: level), at: time) }
+        }
+    }
+
+    private mutating func start(at time: Int64, away: Int64?) {
+        // A start never reports a negative absence, so 0 means that the clock was set back meanwhile.
+        if away == 0 { followClock(setBy: 0, to: time) }
+        for (reason, since) in blindSince where since <= time { end(reason, at: time) }
+        if let since = away.map(time.subtractingSaturated) ?? endOfEarlierLog {
+            blindTimes[nil, default: Spans()].add(from: since, to: time)
+        }
+        endOfEarlierLog = nil
+    }
+
+    private mutating func end(_ reason: AvailabilityEvent.Blindness, at time: Int64) {
+        guard let since = blindSince.removeValue(forKey: reason) else { return }
+        blindTimes[reason.group, default: Spans()].add(from: since, to: time)
+    }
+
+    /// Time that the clock skipped is unknown. Of time that it shows twice, the second pass counts.
+    private mutating func followClock(setBy step: Int64, to time: Int64) {
+        horizon = min(horizon, time)
+        for index in nodes.values.indices { nodes.values[index].followClock(setBy: step, to: time) }
+        for index in blindTimes.values.indices { blindTimes.values[index].remove(from: time) }
+        blindSince = blindSince.mapValues { min($0, time) }
+        blindTimes[nil, default: Spans()].add(from: time.subtractingSaturated(step), to: time)
+    }
+
+    // MARK: The state of an earlier run
+
+    /// Adds the last transition of a node, which the history may lack.
+    package mutating func restore(last event: AvailabilityEvent) {
+        guard case .transition(let transition) = event.content, let level = index(ofLevel: transition.level) else {
+            return
+        }
+        if nodes[transition.node]?.last(at: level)?.condition != NodeTimeline.Condition(transition.to) {
+            apply(transition, of: event)
+        } else if let labels = event.labels {
+            nodes[transition.node]?.labels = labels
+        }
+    }
+
+    /// Adds a pause, unless its beginning is known: it is older than all events then.
+    package mutating func restore(pauseOf node: NodeIdentity, until end: Int64) {
+        guard nodes[node]?.pauses.isEmpty ?? true else { return }
+        nodes[node, default: NodeTimeline()].pauses.add(from: horizon, to: end)
+    }
+
+    /// Frees what only stored events need.
+    package mutating func endRestoration() { missing.removeAll() }
+
+    // MARK: Bounds
+
+    /// Drops what is too old, and more while there are too many changes.
+    package mutating func trim(at now: Timestamp) {
+        eventsSinceTrim = 0
+        guard horizon != .max else { return }
+        let now = max(0, now.unixNanoseconds)
+        horizon = knownSince(at: now)
+        while drop(before: horizon) > maxChanges, horizon < now { horizon += (now - horizon) / 4 + 1 }
+        incidents.remove(before: now.subtractingSaturated(maxAge))
+    }
+
+    /// - Returns: The size of what is left, in changes.
+    private mutating func drop(before time: Int64) -> Int {
+        for index in nodes.values.indices { nodes.values[index].trim(before: time) }
+        for index in blindTimes.values.indices { blindTimes.values[index].remove(endedBy: time) }
+        if nodes.values.contains(where: \.isEmpty) { nodes = nodes.filter { !$0.value.isEmpty } }
+        blindTimes = blindTimes.filter { !$0.value.isEmpty }
+        return nodes.values.reduce(0) { $0 + $1.excess(levels: levels.count) }
+            + blindTimes.values.reduce(0) { $0 + $1.ranges.count }
+    }
+}
+
+extension AvailabilityEvent.Blindness {
+    /// Nil if it concerns all groups.
+    fileprivate var group: GroupName? { if case .hold(let group) = self { group } else { nil } }
+}

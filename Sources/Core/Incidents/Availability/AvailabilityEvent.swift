@@ -1,0 +1,173 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// What availability needs of a published event. Times are Unix nanoseconds.
+package struct AvailabilityEvent: Hashable, Sendable {
+    struct Transition: Hashable, Sendable {
+        var node: NodeIdentity
+        var level: String
+        var from, to: Verdict
+        /// Sequence of the transition before it.
+        var previous: UInt64
+        /// When the node started, in Unix seconds of its own clock.
+        var incarnation: UInt32
+        /// Whether an earlier run had watched the node.
+        var isRestored: Bool
+    }
+    /// Why the detector cannot judge, until a further event ends that.
+    enum Blindness: Hashable, Sendable {
+        case stopped, overloaded
+        /// Nil: of all groups.
+        case hold(GroupName?)
+    }
+    enum Content: Hashable, Sendable {
+        case transition(Transition)
+        case restarted(NodeIdentity, oldIncarnation: UInt32)
+        case paused(NodeIdentity, for: Int64)
+        case resumed(NodeIdentity)
+        /// The detector started, so long after the last sign of life of its earlier run.
+        case started(away: Int64?)
+        /// The detector has not run for this long.
+        case absent(for: Int64)
+        case blind(Blindness)
+        case sighted(Blindness)
+        case clockSet(by: Int64)
+        /// The JSON of the notice.
+        case incidentClosed([UInt8])
+        case other
+    }
+
+    package let epoch: UInt64
+    package let sequence: UInt64
+    let at: Int64
+    let content: Content
+    /// Those of its node; nil if they were not read.
+    var labels: [String: String]?
+
+    /// - Parameter json: Of the same event.
+    package init(_ message: EventMessage, json: [UInt8]) {
+        let place = message.place
+        (epoch, sequence, at) = (place.epoch, place.sequence, place.at.unixNanoseconds)
+        switch message {
+        case .transition(let transition): content = Content(transition)
+        case .notice(let notice): content = Content(notice, json: json)
+        }
+        labels = message.labels
+    }
+
+    /// Reads an event of the state store. A month may have a million, so only the rare ones are parsed in full.
+    ///
+    /// - Parameter labels: Gives the present labels of a node.
+    /// - Returns: Nil if it is no event.
+    package init?(
+        json: [UInt8], topic: FeedTopic, at: Int64, labels: (NodeIdentity) -> [String: String]? = { _ in nil }
+    ) {
+        let fields = EventFields(json: json)
+        guard let epoch = fields.number(first: "epoch"), let sequence = fields.number(last: "sequence") else {
+            return nil
+        }
+        (self.epoch, self.sequence, self.at) = (epoch, sequence, at)
+        let (level, group, name) = topic.names
+        let node = NodeIdentity(group, name)
+        if let level, let node {
+            guard let transition = Transition(fields, of: node, at: level) else { return nil }
+            content = .transition(transition)
+            self.labels = transition.to == .forgotten ? Self.message(json)?.labels : labels(node)
+            return
+        }
+        let code = fields.text(first: "code") ?? ""
+        if code == Notice.Code.restarted.rawValue, let node {
+            content = .restarted(node, oldIncarnation: UInt32(clamping: fields.number(last: "old_incarnation") ?? 0))
+        } else if code == Code.incidentClosed.rawValue {
+            content = .incidentClosed(json)
+        } else if Code(rawValue: code) != nil, case .notice(let notice)? = Self.message(json) {
+            content = Content(notice, json: json)
+        } else {
+            content = .other
+        }
+    }
+
+    private static func message(_ json: [UInt8]) -> EventMessage? {
+        try? WireJSON.decode(EventMessage.self, from: json)
+    }
+}
+
+/// The codes of the notices that matter, besides `restarted`.
+private enum Code: String {
+    case paused, resumed, suspended, overloaded, begins, released, expired
+    case started = "detector-started"
+    case stopped = "detector-stopped"
+    case detectorPaused = "detector-paused"
+    case caughtUp = "caught-up"
+    case clockStep = "clock-step"
+    case incidentClosed = "incident-closed"
+}
+
+extension AvailabilityEvent.Content {
+    fileprivate init(_ message: TransitionMessage) {
+        guard let node = NodeIdentity(message.group, message.node) else {
+            self = .other
+            return
+        }
+        self = .transition(
+            AvailabilityEvent.Transition(
+                node: node, level: message.level, from: message.from, to: message.to, previous: message.place.previous,
+                incarnation: message.incarnation, isRestored: message.cause == Evidence.Cause.restored.rawValue))
+    }
+
+    fileprivate init(_ notice: NoticeMessage, json: [UInt8]) {
+        func time(_ name: String) -> Int64? { notice.numbers[name].map { Int64(saturating: ($0 * 1e9).rounded()) } }
+        let (node, length) = (NodeIdentity(notice.group, notice.node), time("seconds") ?? 0)
+        let hold = AvailabilityEvent.Blindness.hold(notice.group.map(GroupName.init))
+        if notice.code == Notice.Code.restarted.rawValue, let node {
+            let incarnation = Int64(saturating: notice.numbers["old_incarnation"] ?? 0)
+            self = .restarted(node, oldIncarnation: UInt32(clamping: incarnation))
+            return
+        }
+        self =
+            switch Code(rawValue: notice.code) {
+            case .paused: node.map { .paused($0, for: time("seconds") ?? .max) } ?? .other
+            case .resumed: node.map { .resumed($0) } ?? .other
+            case .started: .started(away: time("away_seconds"))
+            case .stopped: .blind(.stopped)
+            // The sum of a minute's further pauses does not say when they were.
+            case .detectorPaused: notice.numbers["count"] == nil ? .absent(for: length) : .other
+            case .suspended: .absent(for: length)
+            case .overloaded: .blind(.overloaded)
+            case .caughtUp: .sighted(.overloaded)
+            case .begins: .blind(hold)
+            case .released, .expired: .sighted(hold)
+            case .clockStep: .clockSet(by: length)
+            case .incidentClosed: .incidentClosed(json)
+            case nil: .other
+            }
+    }
+}
+
+extension AvailabilityEvent.Transition {
+    fileprivate init?(_ fields: EventFields, of node: NodeIdentity, at level: String) {
+        guard let from = fields.text(first: "from").flatMap(Verdict.init(rawValue:)),
+            let to = fields.text(last: "to").flatMap(Verdict.init(rawValue:))
+        else { return nil }
+        self.init(
+            node: node, level: level, from: from, to: to, previous: fields.number(last: "prev") ?? 0,
+            incarnation: UInt32(clamping: fields.number(first: "incarnation") ?? 0),
+            isRestored: fields.text(first: "cause") == Evidence.Cause.restored.rawValue)
+    }
+}
+
+extension NodeIdentity {
+    fileprivate init?(_ group: String?, _ name: String?) {
+        guard let group, let name else { return nil }
+        try? self.init(group: group, name: name)
+    }
+}
+
+/// The name of a group, compared byte by byte, as topics are.
+struct GroupName: Hashable, Sendable {
+    let text: String
+
+    init(_ text: String) { self.text = text }
+
+    static func == (a: GroupName, b: GroupName) -> Bool { a.text.utf8.elementsEqual(b.text.utf8) }
+}

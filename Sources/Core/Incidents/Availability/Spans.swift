@@ -1,0 +1,54 @@
+import PhiAccrual
+
+/// A set of instants from 1970 on, in Unix nanoseconds.
+struct Spans: Hashable, Sendable {
+    /// In order. None is empty, and no two touch.
+    private(set) var ranges: [Range<Int64>] = []
+
+    var isEmpty: Bool { ranges.isEmpty }
+
+    init() {}
+
+    init(_ first: Spans, _ second: Spans) {
+        for range in (first.ranges + second.ranges).sorted(by: { $0.lowerBound < $1.lowerBound }) {
+            add(from: range.lowerBound, to: range.upperBound)
+        }
+    }
+
+    mutating func add(from start: Int64, to end: Int64) {
+        var (start, end) = (max(0, start), end)
+        guard start < end else { return }
+        let first = firstIndex(endingAfter: start - 1)
+        var last = first
+        while last < ranges.count, ranges[last].lowerBound <= end {
+            (start, end) = (min(start, ranges[last].lowerBound), max(end, ranges[last].upperBound))
+            last += 1
+        }
+        ranges.replaceSubrange(first..<last, with: CollectionOfOne(start..<end))
+    }
+
+    mutating func remove(from instant: Int64) {
+        let first = firstIndex(endingAfter: instant)
+        guard first < ranges.count else { return }
+        let start = ranges[first].lowerBound
+        ranges.removeSubrange(first...)
+        add(from: start, to: instant)
+    }
+
+    /// Removes the ranges that are over at this instant.
+    mutating func remove(endedBy instant: Int64) { ranges.removeFirst(firstIndex(endingAfter: instant)) }
+
+    func firstIndex(endingAfter instant: Int64) -> Int { ranges.firstIndex(bisecting: { $0.upperBound > instant }) }
+}
+
+extension Array {
+    /// The first index from which on all elements satisfy the predicate; `count` if none does.
+    func firstIndex(bisecting predicate: (Element) -> Bool) -> Int {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = low + (high - low) / 2
+            if predicate(self[middle]) { high = middle } else { low = middle + 1 }
+        }
+        return low
+    }
+}

@@ -1,0 +1,92 @@
+"""Availability and past incidents of a running detector, over HTTP and with phi history."""
+import contextlib
+import json
+import sqlite3
+import subprocess
+import sys
+import time
+from datetime import datetime
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "tools/lib"))
+from live import Run, get, until
+from served import UNUSUAL_NAMES, Detector
+
+
+def unix(text):
+    return datetime.fromisoformat(text).timestamp()
+
+
+def select(run, query):
+    with contextlib.closing(sqlite3.connect(run.folder / "state/phi.sqlite")) as database:
+        return database.execute(query).fetchall()
+
+
+def history(run, detector, *options):
+    return subprocess.run([run.phi, "history", "--availability", "--control", detector.at["control"], *options], check=False, capture_output=True, text=True)
+
+
+def kill(run):
+    """the figures outlast a kill, also after their events have left the log"""
+    detector = Detector(run, "--state=state", PHI_INCIDENTS="{after: 0s}", PHI_LIMITS="{events: 100}")
+    node = detector.beat("g/a", "--every=100ms", "--label=rack=2")
+    until("trust", lambda: detector.get("overview")["states"]["trusted"])
+    for is_last in (False, True):
+        node.kill()
+        until("an incident", lambda: detector.get("incidents")["open"])
+        if not is_last:
+            node = detector.beat("g/a", "--every=100ms", "--label=rack=2")
+            until("its end", lambda: not detector.get("incidents")["open"])
+    detector.announce([f"many/{number}" for number in range(200)])
+    until("the history", lambda: select(run, "SELECT 1 FROM history WHERE node = 'a'"))
+    before = detector.get("availability", label="rack=2", outages=9)
+    assert before["count"] == 1 and not before["memory_only"] and before["nodes"][0]["outages"] >= 2
+    closed = until("the past incident", lambda: detector.get("incidents", limit=9)["closed"])
+    detector.kill()
+    detector.start()
+    after = detector.get("availability", label="rack=2", outages=9)
+    assert [each["began"] for each in after["nodes"][0]["last_outages"]] == [each["began"] for each in before["nodes"][0]["last_outages"]]
+    assert after["nodes"][0]["last_outages"][0]["ended"] is None and after["total"]["unknown_seconds"] > 0
+    assert after["total"]["trusted_seconds"] > 0 and detector.get("availability", group="many", limit=0)["count"] == 200
+    assert detector.get("incidents", limit=9)["closed"] == closed
+
+
+def memory(run):
+    """without a state store it covers the present run, and says so"""
+    detector = Detector(run)
+    assert "no selected node was watched" in history(run, detector).stdout
+    detector.announce([f"{name}/{name}" for name in UNUSUAL_NAMES] + ["web/a", "web/b"])
+    run.output("pause", "web/a", "--for=1h", "--control", detector.at["control"])
+    answer = detector.get("availability", seconds=3600, buckets=6)
+    assert answer["memory_only"] and answer["bucket_seconds"] == 600 and answer["level"] == "suspect" and answer["total"]["availability"] == 1
+    assert sorted(group["group"] for group in answer["groups"]) == sorted([*UNUSUAL_NAMES, "web"])
+    assert answer["total"]["bar"]["paused_seconds"] == [0] * 5 + [answer["total"]["paused_seconds"]] and answer["total"]["paused_seconds"] > 0
+    done = history(run, detector, "--group=web")
+    assert [line.split()[0] for line in done.stdout.splitlines()] == ["level", "NODE", "web/*", "web/a", "web/b"], done
+    assert "100%" in done.stdout and "without a state store" in done.stderr
+    printed = json.loads(history(run, detector, "--json", "--node=web/b", "--level=evict").stdout)
+    assert printed == detector.get("availability", node="web/b", level="evict", **{key: printed[key] for key in ("from", "to")})
+    for query, words in [
+        ("level=x", "suspect, evict"), ("buckets=201", "0 to 200"), ("outages=-1", "0 to 100"), ("seconds=0", "above 0"),
+        ("from=2200-01-01T00:00:00Z", "is not after"), ("from=2020-01-01T00:00:00Z&to=2021-01-01T00:00:00Z&seconds=1", "at most two"),
+    ]:
+        status, text = get(detector.address, f"/api/v1/availability?{query}")
+        assert status == 400 and words in text, (query, text)
+
+
+def silence(run):
+    """a detector that is killed long after its last heartbeat and its last event was not away since then"""
+    detector = Detector(run, "--state=state", "--level=suspect=mistakes=1/1d", PHI_INCIDENTS="{after: 1h}")
+    detector.announce(["g/a"])
+    heard = time.time()
+    time.sleep(2)
+    for _ in range(2):
+        last = select(run, "SELECT state FROM learned")
+        until("a pass over the nodes", lambda last=last: select(run, "SELECT state FROM learned") != last)
+    detector.kill()
+    detector.start()
+    answer = detector.get("availability")
+    assert 0 < answer["total"]["unknown_seconds"] < unix(answer["to"]) - heard - 1, answer
+
+
+Run(__doc__).main(kill, memory, silence)

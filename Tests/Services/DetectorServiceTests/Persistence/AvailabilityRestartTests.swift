@@ -1,0 +1,40 @@
+import EventLoop
+import HeartbeatProtocol
+import PhiAccrual
+import PhiClient
+import TestSupport
+import Testing
+
+@testable import DetectorService
+
+@Suite struct `Availability from a state folder` {
+    @Test(arguments: ["0.1.0/stopped", "0.1.0/killed", "0.2.0/stopped", "0.2.0/killed"])
+    func `has the verdicts of an earlier version, and the hour without a detector as unknown`(name: String) throws {
+        let folder = try Folder()
+        try Fixture.unpack(name, to: "\(folder.path)/state")
+        let events = try Fixture.lines("\(name).events").map { try WireJSON.decode(EventMessage.self, from: $0.utf8) }
+        let end = try #require(events.last).place.at
+        let shift = end.unixNanoseconds + 3_600_000_000_000 - WallClock.now
+        let stage = try Stage(clocks: ServiceClocks(boot: { BootClock.now }, wall: { WallClock.now + shift })) {
+            $0.model = .adaptive()
+            $0.state = "\(folder.path)/state"
+        }
+        var (request, client) = (AvailabilityRequest(), try ControlClient(endpoint: stage.control))
+        request.outages = 100
+        let answer: AvailabilityAnswer = try client.request(ControlFrame(.availability(request)), within: testTimeout)
+        let suspicions = events.compactMap { event -> Timestamp? in
+            guard case .transition(let change) = event, change.level == "suspect", change.to == .suspected else {
+                return nil
+            }
+            return change.place.at
+        }
+        #expect(!suspicions.isEmpty && !answer.isMemoryOnly && answer.knownSince == events[0].place.at)
+        let listed = answer.nodes.flatMap { $0.lastOutages ?? [] }.map(\.began).filter { $0 <= end }
+        #expect(listed.sorted() == suspicions.sorted())
+        #expect(answer.total.seconds.trusted > 0 && answer.nodes.contains { $0.seconds.paused > 3590 })
+        #expect(answer.nodes.allSatisfy { $0.seconds.unknown + $0.seconds.paused > 3590 || $0.seconds.unknown == 0 })
+        #expect(answer.nodes.count { $0.seconds.unknown > 3590 } >= 3)
+        stage.service.stop()
+        withExtendedLifetime(folder) {}
+    }
+}
