@@ -3,7 +3,7 @@
 FROM swift:6.3-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends dpkg-dev python3
 COPY . /phi
-RUN /phi/tools/package --output /dist
+RUN /phi/tools/package --only debian --output /dist
 
 FROM debian:bookworm-slim
 RUN --mount=from=build,source=/dist,target=/dist \

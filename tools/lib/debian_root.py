@@ -1,22 +1,40 @@
-"""A new minimal system of this machine's release, in a folder."""
+"""A new minimal system in a folder."""
 import os
 import platform
 import shlex
 import shutil
 import subprocess
 import sys
+import tempfile
+from pathlib import Path
+
+# What debootstrap made, for each release. It can be removed at any time.
+ORIGINALS = Path("/var/cache/phi-debian-roots")
+
+
+def original(release: str, own_release: str) -> Path:
+    """It comes from the mirror that this machine uses, once."""
+    if not (ORIGINALS / release).exists():
+        sources = subprocess.check_output(["apt-get", "indextargets", "--format", "$(REPO_URI)", f"Release: {own_release}"], text=True).split()
+        ORIGINALS.mkdir(exist_ok=True)
+        unfinished = tempfile.mkdtemp(dir=ORIGINALS)
+        subprocess.run(["debootstrap", "--variant=minbase", release, unfinished, *sources[:1]], check=True, stdout=subprocess.DEVNULL)
+        os.rename(unfinished, ORIGINALS / release)
+    return ORIGINALS / release
 
 
 class DebianRoot:
-    def __init__(self, folder, packages=()):
+    def __init__(self, folder, packages=(), release=None):
+        """Without a release, it has that of this machine."""
         if os.geteuid() != 0 or not shutil.which("debootstrap"):
             sys.exit("a new system needs root and debootstrap: apt-get install debootstrap")
         self.folder = folder
-        release = platform.freedesktop_os_release()["VERSION_CODENAME"]
-        sources = subprocess.check_output(["apt-get", "indextargets", "--format", "$(REPO_URI)", f"Release: {release}"], text=True).split()
-        subprocess.run(["debootstrap", "--variant=minbase", release, folder, *sources[:1]], check=True, stdout=subprocess.DEVNULL)
+        own_release = platform.freedesktop_os_release()["VERSION_CODENAME"]
+        subprocess.run(["cp", "-aT", original(release or own_release, own_release), folder], check=True)
         folder.chmod(0o755)
-        shutil.copy("/etc/hosts", folder / "etc")
+        for name in ("hosts", "resolv.conf"):
+            shutil.copy(f"/etc/{name}", folder / "etc")
+        subprocess.run(self.command("apt-get", "update"), check=True, stdout=subprocess.DEVNULL)
         self.install(*packages)
 
     def command(self, *arguments, mounts=None):

@@ -1,0 +1,1 @@
+"""Parts of the soak "packages": the wheel, the certificates that it finds, and the container image."""
