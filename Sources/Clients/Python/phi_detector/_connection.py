@@ -3,11 +3,11 @@ import contextlib
 import itertools
 import math
 import os
+import struct
 import time
 from collections.abc import Iterator, Sequence
 
 import zmq
-from zmq.utils.monitor import parse_monitor_message
 
 from ._core.attempts import Attempts
 from ._endpoints import Endpoint
@@ -85,7 +85,7 @@ class Connection:
             self._process, self._context, self._lookup = os.getpid(), zmq.Context(), None
             self.wake_up = now
         while self._monitor is not None and has_input(self._monitor):
-            self._apply(parse_monitor_message(self._monitor.recv_multipart())["event"], now)
+            self._apply(struct.unpack_from("=H", self._monitor.recv_multipart()[0])[0], now)
         # What a detector sent before it ended is read first.
         if now >= self.wake_up and not (self._socket is not None and has_input(self._socket)):
             self._close_socket()

@@ -1,5 +1,4 @@
 """The events of a detector, for `for` and `async for`."""
-import asyncio
 import contextlib
 import math
 import os
@@ -78,6 +77,8 @@ class Events:
 
     async def __anext__(self) -> Event:
         """A cancellation loses no event: nothing is awaited between taking one and returning it."""
+        import asyncio  # here, since it takes as long to load as the rest of this package
+
         with self._reading():
             await asyncio.sleep(0)  # a flood must not starve other tasks
             while not self._is_closed:
@@ -118,6 +119,8 @@ class Events:
                 self.close()
 
     async def _input(self) -> None:
+        import asyncio
+
         loop, signalled = asyncio.get_running_loop(), asyncio.Event()
         sources = self._subscriber.sources
         # The descriptor of a ZeroMQ socket signals only what happens after the socket was last asked.

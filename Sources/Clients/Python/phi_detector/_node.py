@@ -1,5 +1,4 @@
 """What tells a detector that this process is up."""
-import asyncio
 import os
 import signal
 import sys
@@ -74,6 +73,8 @@ class Publisher:
         return self.__enter__()
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+        import asyncio  # here, since it takes as long to load as the rest of this package
+
         try:
             # A coroutine that is being closed must not wait.
             if not isinstance(error, GeneratorExit):
@@ -176,4 +177,5 @@ def _is_stop(error: BaseException) -> bool:
     # Task groups wrap what ended them. Python 3.10 has the class only from a library.
     if type(error).__name__ == "BaseExceptionGroup":
         return all(map(_is_stop, getattr(error, "exceptions", ())))
-    return isinstance(error, (KeyboardInterrupt, asyncio.CancelledError, GeneratorExit))
+    asyncio = sys.modules.get("asyncio")
+    return isinstance(error, (KeyboardInterrupt, GeneratorExit)) or asyncio is not None and isinstance(error, asyncio.CancelledError)
