@@ -25,8 +25,8 @@ COVERED = ["-O", "-Xllvm", "-sil-disable-pass=eager-specializer", "-sanitize=fuz
 USED_PACKAGES = r"/(CRandomFill|DequeModule|HeapModule|InternalCollectionsUtilities|ContainersPreview|GRDB|Yams)\.build/"
 # Of these modules, only the files with parsers are compiled, and those that they need.
 PARTS = {
-    "DetectorCluster": "ClusterBallot ClusterEvent ClusterKeys ClusterValues ClusterView EtcdAnswer EtcdError SeenTokens Transaction",
-    "DetectorHTTP": "Parameters",
+    "DetectorCluster": "ClusterBallot ClusterEvent ClusterKeys ClusterValues ClusterView EtcdAnswer EtcdError SeenTokens SharedPing Transaction",
+    "DetectorHTTP": "Parameters PingURL",
     "DetectorService": "ControlRequest+Reading RequestOutline",
     "EventHooks": "CursorFile WatchRecord",
     "Notifications": "Ledger Outbox Receiver Reconciler Request Text",
