@@ -115,11 +115,11 @@ class Listener:
         raise AssertionError(f"the stream ended before {last} {wanted}")
 
 
-def open_page(run, address, script="", **settings):
+def open_page(run, address, script="", arguments=(), **settings):
     """A tab of Debian's Chromium, driven over its DevTools protocol. `errors` and `requested` grow."""
     from playwright.sync_api import expect, sync_playwright
     expect.set_options(timeout=60_000)
-    browser = run.enter_context(sync_playwright()).chromium.launch(executable_path=require(CHROMIUM, "chromium"))
+    browser = run.enter_context(sync_playwright()).chromium.launch(executable_path=require(CHROMIUM, "chromium"), args=arguments)
     run.callback(browser.close)
     page = browser.new_page(**settings)
     page.set_default_timeout(60_000)

@@ -61,7 +61,7 @@ def idle(run):
     detector = Detector(run)
     detector.swarm(400)
     nodes, page = [detector.beat(f"edge/n{number}", "--every=1s") for number in range(10)], open_page(run, detector.address)
-    page.wait_for_selector("text=410 nodes trusted")
+    page.wait_for_selector("text=All 410 nodes are up")
     events, delays = run.transitions(detector.at["events"]), []
 
     def shown(place, text):
@@ -71,7 +71,7 @@ def idle(run):
     for number, node in enumerate(nodes):
         time.sleep(2 + run.random.random())
         node.send_signal(signal.SIGKILL if number % 2 else signal.SIGSTOP)
-        delays.append(shown("problems", f"n{number}✕") - next(unix(e) for e in events if (e["node"], e["to"]) == (f"n{number}", "suspected")))
+        delays.append(shown("verdict", f"{number + 1} of 410") - next(unix(e) for e in events if (e["node"], e["to"]) == (f"n{number}", "suspected")))
     detector.program.send_signal(signal.SIGSTOP)
     broken = -time.time() + shown("banners", "No connection")
     detector.program.send_signal(signal.SIGCONT)
@@ -98,6 +98,7 @@ def record(run):
         run.expect(seconds < 2, "less than 2 s")
     page.goto("about:blank")
     files = {path: get(detector.address, path)[1].encode() for path in ["/", *(f"/page/{file.name}" for file in (ROOT / "Sources/Services/DetectorHTTP/Page").iterdir())]}
+    files["/availability"] = json.dumps(detector.get("availability", buckets=60, seconds=3600, limit=0)).encode()
     messages, end = {}, time.time() + 30
     for kind, data in Listener(detector, "view=fleet&tail=0"):
         messages.setdefault(kind, []).append(data)
@@ -117,6 +118,8 @@ def large(run):
             pass
 
         def do_GET(self):
+            if self.path.startswith("/api/v1/availability"):
+                self.path = "/availability"
             self.send_response(200)
             self.send_header("Content-Type", {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}.get(Path(self.path).suffix, "text/html"))
             self.end_headers()
@@ -134,6 +137,7 @@ def large(run):
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Replay)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     page.goto(f"http://127.0.0.1:{server.server_port}/")
+    page.evaluate("{ const parse = JSON.parse; JSON.parse = text => { const value = parse(text); if (value.kind) window.newest = value.sequence; return value; }; }")
     tools, heaps = page.context.new_cdp_session(page), []
     for minute in range(1, 11):
         page.locator("#legend").scroll_into_view_if_needed()
@@ -141,7 +145,7 @@ def large(run):
             ? requestAnimationFrame(frame) : done(times.slice(1).map((time, index) => time - times[index])); frame(); })""")
         tools.send("HeapProfiler.collectGarbage")
         heaps.append(tools.send("Runtime.getHeapUsage")["usedSize"] / 1e6)
-        newest = int(page.get_attribute("#stream li", "data-key").split("-")[1])
+        newest = page.evaluate("newest")
         print(f"  minute {minute}: frames", *(f"{quantile(frames, p / 100):.0f} ms (p{p})," for p in (50, 95, 99, 100)),
               f"{heaps[-1]:.1f} MB of heap, {tools.send('Memory.getDOMCounters')['nodes']} elements and texts, event {newest}")
         run.expect(quantile(frames, 0.95) < 100 and newest > 57_000 * minute, "the page keeps up")

@@ -7,7 +7,8 @@ export function setToken(token) {
 
 async function send(address, options) {
   const token = sessionStorage.getItem('token');
-  const headers = { ...options.headers, ...(token && { Authorization: `Bearer ${token}` }) };
+  // Behind a proxy without TLS, this header is all that tells the page from another site.
+  const headers = { 'Phi-Page': '1', ...options.headers, ...(token && { Authorization: `Bearer ${token}` }) };
   const response = await fetch(`api/v1/${address}`, { ...options, headers, cache: 'no-store' });
   if (response.ok) return response;
   const { error } = await response.json().catch(() => ({}));
@@ -80,6 +81,7 @@ export class Stream {
     const fields = { event: 'message', id: this.lastID };
     for (const line of message.split('\n')) fields[line.slice(0, line.indexOf(':'))] = line.slice(line.indexOf(':') + 2);
     this.lastID = fields.id;
+    if (!fields.data) return; // a detector that starts sends only `retry`
     try {
       this.handlers[fields.event]?.(JSON.parse(fields.data));
     } catch (error) {

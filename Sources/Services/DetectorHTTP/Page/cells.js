@@ -1,20 +1,23 @@
 // What the character of a cell means, and how it looks. Each state has a sign or a size beside its colour.
 
 const STATES = {
-  S: { words: 'suspected', colour: '--bad', sign: 'M2.5 2.5l5 5m0-5l-5 5' },
-  H: { words: 'held', colour: '--held', sign: 'M5 2.3L7.7 5 5 7.7 2.3 5z' },
-  P: { words: 'paused', colour: '--accent', sign: 'M3.6 2.5v5M6.4 2.5v5' },
-  N: { words: 'not heard yet', colour: '--pale', sign: 'M4 5h2' },
-  L: { words: 'left', colour: '--line', sign: 'M2.5 7.5l5-5' },
+  D: { condition: 'down', words: 'down', colour: '--bad', sign: 'M2.5 2.5l5 5m0-5l-5 5' },
+  S: { condition: 'suspected', words: 'suspected', colour: '--o1', sign: 'M5 2v3.8M5 6.8v1.3' },
+  U: { condition: 'no-timeout', words: 'no timeout yet', colour: '--pale', sign: 'M3.2 3.2h3.6v3.6H3.2z' },
+  H: { condition: 'held', words: 'held', colour: '--held', sign: 'M5 2.3L7.7 5 5 7.7 2.3 5z' },
+  P: { condition: 'paused', words: 'paused', colour: '--accent', sign: 'M3.6 2.5v5M6.4 2.5v5' },
+  N: { condition: 'new', words: 'not heard yet', colour: '--pale', sign: 'M4 5h2' },
+  L: { condition: 'left', words: 'said goodbye', colour: '--line', sign: 'M2.5 7.5l5-5' },
 };
 for (let tenth = 0; tenth < 10; tenth++) {
   const share = `${tenth * 10} to ${tenth * 10 + 10} % of its timeout used`;
-  STATES[tenth] = { words: `on time, ${share}`, colour: '--used', tenth };
-  STATES['abcdefghij'[tenth]] = { words: `heartbeat missing, ${share}`, colour: '--late', sign: 'M5 3l2.3 4H2.7z', tenth };
+  STATES[tenth] = { condition: 'up', words: `up, ${share}`, colour: '--used', tenth };
+  STATES['abcdefghij'[tenth]] = { condition: 'late', words: `late, ${share}`, colour: '--late', sign: 'M5 3l2.3 4H2.7z', tenth };
 }
 
 export const FREE = '-';
-export const LEGEND = [['0369', 'share of the timeout used'], ['j', 'heartbeat missing'], ...[...'SHPNL'].map((code) => [code, STATES[code].words])];
+export const LEGEND = [['0369', 'up: fills as the timeout is used'], ['j', 'late'], ...[...'SDHPNUL'].map((code) => [code, STATES[code].words])];
+export const conditionOf = (code) => STATES[code]?.condition;
 export const describe = (code) => STATES[code]?.words ?? 'forgotten';
 export const colour = (name) => getComputedStyle(document.documentElement).getPropertyValue(name);
 

@@ -45,9 +45,10 @@ export function onSubmit(form, action) {
   });
 }
 
-/** Leaves out parameters without a value. */
+/** Leaves out parameters without a value, and repeats those with a list. */
 export function withQuery(path, parameters = {}) {
-  const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => (value ?? '') !== '')).toString();
+  const query = new URLSearchParams(Object.entries(parameters)
+    .flatMap(([name, values]) => [values].flat().filter((value) => (value ?? '') !== '').map((value) => [name, value]))).toString();
   return query ? `${path}?${query}` : path;
 }
 
@@ -55,9 +56,12 @@ const codePoint = (character) => `U+${character.codePointAt(0).toString(16).toUp
 // Invisible characters, blanks other than the usual one, and usual blanks at an end or after another.
 const DECEPTIVE = /([\p{Cc}\p{Cf}\p{Default_Ignorable_Code_Point}]|[^\P{Z} ]|(?<=^|[/ ]) | (?=$|\/))/u;
 
+/** A policy has no blanks. A line may end after its commas, and so need not end within a word. */
+const breakable = (text) => text.split(/(?<=,)(?=[a-z])/).flatMap((part, index) => (index ? [element('wbr'), part] : part));
+
 /** Text from a peer, in which everything is marked that could make two names look alike. */
 export function marked(text) {
-  const parts = text.split(DECEPTIVE).map((part, index) => (index % 2 ? element('mark', {}, codePoint(part)) : part));
+  const parts = text.split(DECEPTIVE).flatMap((part, index) => (index % 2 ? element('mark', {}, codePoint(part)) : breakable(part)));
   if (text !== text.normalize()) parts.push(element('mark', { title: 'Other bytes look the same' }, 'not NFC'));
   return element('bdi', { dir: 'ltr' }, ...parts);
 }
@@ -69,9 +73,22 @@ export function nodeName(name) {
 }
 export const nodeLink = (name) => element('a', { href: nodeAddress(name) }, nodeName(name));
 
-const SIGNS = { suspected: '✕', held: '◆', paused: '‖', trusted: '✓', missing: '▲' };
-export const badge = (state, text = state) =>
-  element('span', { class: `state ${state}` }, element('span', { 'aria-hidden': true }, `${SIGNS[state] ?? '•'} `), text);
+const SIGNS = { down: '✕', suspected: '!', held: '◆', paused: '‖', up: '✓', trusted: '✓', late: '▲', 'no-timeout': '?' };
+const WORDS = { 'no-timeout': 'no timeout yet', new: 'not heard yet', left: 'said goodbye' };
+const MEANINGS = {
+  down: 'The last level suspects the node.',
+  suspected: 'The node exceeded a timeout. The last level does not suspect it yet.',
+  late: 'A heartbeat is missing, but the timeout has not passed.',
+  held: 'Many nodes fell silent at once, so the detector delays its verdict.',
+  'no-timeout': 'The interval of the node is unknown, so Phi cannot tell when it is late.',
+};
+export const sign = (state) => element('span', { class: 'sign', 'aria-hidden': true }, SIGNS[state] ?? '•');
+/** `text` replaces the word for the state, and a number counts it. */
+export function badge(state, text) {
+  const word = WORDS[state] ?? state;
+  return element('span', { class: `state ${state}`, ...(MEANINGS[state] && { title: MEANINGS[state] }) }, sign(state), ' ',
+    typeof text === 'number' ? `${text.toLocaleString('en')} ${state === 'no-timeout' ? 'with ' : ''}${word}` : text ?? word);
+}
 
 export const paragraph = (text, attributes = {}) => element('p', attributes, marked(text));
 export const counted = (count, noun) => `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;

@@ -1,34 +1,26 @@
 // One cell for each node, on a canvas. All lengths are in the pixels of the device.
-import { FREE, LEGEND, colour, describe, sprites } from './cells.js';
-import { $, counted, element, marked, nodeAddress, nodeName, onSubmit, update } from './dom.js';
+import { LEGEND, colour, describe, sprites } from './cells.js';
+import { $, counted, element, marked, nodeAddress, nodeName, update } from './dom.js';
 
 const MAX_HEADINGS = 40;
 const MAX_ENLARGED = 300;
 const canvas = $('cells');
 const context = canvas.getContext('2d');
 
-const nodes = []; // by slot
+let sections = [];
 let codes = '';
-let total = 0;
-let sorted = []; // of slots; null after new names
 let layout, selected;
 let isPlanned = false;
 
-export function setNames(pairs) {
-  for (const [slot, name] of pairs) {
-    if (nodes[slot]?.name === name) continue;
-    const group = name.slice(0, name.indexOf('/'));
-    // With its length before each number, node-9 comes before node-10.
-    nodes[slot] = { name, group, order: name.replace(/\d+/g, (digits) => String.fromCharCode(47 + digits.length) + digits) };
-    sorted = layout = null;
-  }
+export function show(newSections, newCodes) {
+  if (newSections !== sections) layout = null;
+  [sections, codes] = [newSections, newCodes];
+  draw();
 }
-export function setTotal(count) {
-  total = count;
-}
-export function setCells(newest) {
-  codes = newest;
-  plan();
+
+export function focus() {
+  select(0);
+  canvas.focus();
 }
 
 function plan() {
@@ -36,27 +28,21 @@ function plan() {
   isPlanned = true;
 }
 
-function visibleSlots() {
-  sorted ??= [...nodes.keys()].filter((slot) => nodes[slot]).sort((a, b) => (nodes[a].order < nodes[b].order ? -1 : 1));
-  const wanted = $('search').value.trim().toLowerCase();
-  return sorted.filter((slot) => (codes[slot] ?? FREE) !== FREE
-    && (!wanted || nodes[slot].name.toLowerCase().includes(wanted) || describe(codes[slot]).split(',')[0] === wanted));
-}
-
-/** Each group is a block with a heading. If there are too many for that, a free cell separates them. */
-function arrange(slots) {
+/** Each section is a block with a heading. If there are too many for that, a free cell separates them. */
+function arrange() {
   const [scale, width] = [devicePixelRatio, Math.floor(canvas.clientWidth * devicePixelRatio)];
-  const groups = Map.groupBy(slots, (slot) => nodes[slot].group);
-  const hasHeadings = groups.size <= MAX_HEADINGS;
-  const pitch = Math.max(2, Math.floor(Math.min(26 * scale, Math.sqrt((width * 420 * scale) / (slots.length + groups.size + 1)))));
+  const nodes = sections.flatMap(({ members }) => members);
+  const slots = nodes.map(({ slot }) => slot);
+  const hasHeadings = sections.length <= MAX_HEADINGS;
+  const pitch = Math.max(2, Math.floor(Math.min(26 * scale, Math.sqrt((width * 420 * scale) / (slots.length + sections.length + 1)))));
   const columns = Math.max(1, Math.floor(width / pitch));
   const [xs, ys, headings] = [[], [], []];
   let [top, column] = [0, 0];
-  for (const [name, members] of groups) {
+  for (const { title, members } of sections) {
     if (hasHeadings) {
       top += Math.ceil(column / columns) * pitch + Math.round((headings.length ? 28 : 20) * scale);
       column = 0;
-      headings.push({ text: `${marked(name).textContent} · ${counted(members.length, 'node')}`, y: top - 6 * scale });
+      headings.push({ text: `${marked(title).textContent} · ${counted(members.length, 'node')}`, y: top - 6 * scale });
     }
     for (let rest = members.length; rest > 0; rest--, column++) {
       xs.push((column % columns) * pitch);
@@ -68,7 +54,7 @@ function arrange(slots) {
   const size = pitch < 4 ? pitch : pitch - Math.ceil(pitch / 12);
   const pixels = Object.fromEntries(Object.entries(sprites(size)).map(([code, image]) => [code, new Uint32Array(image.data.buffer)]));
   const enlarged = size < 8 * scale ? sprites(Math.round(10 * scale)) : null;
-  return { slots, xs, ys, pitch, size, pixels, enlarged, headings, groups: groups.size, image: new ImageData(width, canvas.height) };
+  return { nodes, slots, xs, ys, pitch, size, pixels, enlarged, headings, image: new ImageData(width, canvas.height) };
 }
 
 /** Copies pixels: a call of the canvas for each of 100,000 cells would take longer than a frame. */
@@ -80,7 +66,7 @@ function paint({ slots, xs, ys, size, pixels, enlarged, image }) {
     for (let y = 0, start = ys[index] * width + xs[index]; y < size; y++, start += width) {
       for (let x = 0; x < size; x++) target[start + x] = sprite[y * size + x];
     }
-    if (code === 'S' || code === 'H') unusual.push(index);
+    if (code === 'D' || code === 'S' || code === 'H') unusual.push(index);
   }
   context.putImageData(image, 0, 0);
   if (!enlarged || unusual.length > MAX_ENLARGED) return;
@@ -93,17 +79,14 @@ function paint({ slots, xs, ys, size, pixels, enlarged, image }) {
 function draw() {
   isPlanned = false;
   if (!canvas.clientWidth) return;
-  const slots = visibleSlots();
-  if (layout?.slots.length !== slots.length || slots.some((slot, index) => slot !== layout.slots[index])) layout = arrange(slots);
+  layout ??= arrange();
   paint(layout);
   const ink = colour('--text');
   Object.assign(context, { font: `${13 * devicePixelRatio}px system-ui`, fillStyle: ink, strokeStyle: ink, lineWidth: 2 * devicePixelRatio });
   for (const { text, y } of layout.headings) context.fillText(text, 0, y);
-  const index = slots.indexOf(selected);
+  const index = layout.slots.indexOf(selected);
   if (index >= 0) context.strokeRect(layout.xs[index] - 1, layout.ys[index] - 1, layout.size + 2, layout.size + 2);
-  update($('cell'), ...(index < 0 ? [] : [nodeName(nodes[selected].name), `: ${describe(codes[selected])}`]));
-  const part = slots.length < total ? `${slots.length.toLocaleString('en')} of ` : '';
-  update($('found'), `${part}${counted(total, 'node')} in ${counted(layout.groups, 'group')}`);
+  update($('cell'), ...(index < 0 ? [] : [nodeName(layout.nodes[index].name), `: ${describe(codes[selected])}`]));
 }
 
 function drawLegend() {
@@ -120,7 +103,8 @@ function select(index) {
   selected = layout?.slots[index];
 }
 function open() {
-  if (selected != null) location.hash = nodeAddress(nodes[selected].name);
+  const node = layout?.nodes[layout.slots.indexOf(selected)];
+  if (node) location.hash = nodeAddress(node.name);
 }
 
 function point({ offsetX, offsetY }) {
@@ -155,13 +139,6 @@ canvas.onkeydown = (event) => {
   event.preventDefault();
   select(index);
 };
-$('search').oninput = plan;
-onSubmit($('find'), () => {
-  draw();
-  select(0);
-  if (layout.slots.length === 1) open();
-  else canvas.focus();
-});
 
 function restyle() {
   layout = null;

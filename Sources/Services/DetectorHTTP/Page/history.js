@@ -2,7 +2,7 @@
 import { get } from './api.js';
 import { duration, localTime, now, time } from './clock.js';
 import { $, badge, counted, element, marked, onSubmit, shape, update, withQuery } from './dom.js';
-import { eventID, eventRow } from './events.js';
+import { eventID, eventRow, fold } from './events.js';
 
 const PAGE = 300;
 const BARS = 120;
@@ -15,13 +15,15 @@ function downtime(event) {
   return seconds ? { from: Date.parse(event.at) - seconds * 1000, to: Date.parse(event.at), seconds } : null;
 }
 
-function rows({ event, first_heartbeats: first }, wanted) {
+/** `changes` has each list of `fold` under its first event. */
+function rows({ event, first_heartbeats: first }, changes, wanted) {
   if (first) {
     return element('li', {}, element('span', { class: 'pale' }, time(first.at, { date: true })), marked(`group ${first.group}`),
       badge('new', 'first heartbeats'), element('span', {}, `${counted(first.count, 'new node')} within a second.`));
   }
-  const [row, down] = [eventRow(event), downtime(event)];
-  if (eventID(event) === wanted) row.ariaCurrent = 'true';
+  if (!changes.has(event)) return [];
+  const [row, down] = [eventRow(changes.get(event)), downtime(event)];
+  if (changes.get(event).map(eventID).includes(wanted)) row.ariaCurrent = 'true';
   if (!down) return row;
   return [element('li', { class: 'downtime' }, `No node was watched from ${time(down.from)} to ${time(down.to)} (${duration(down.seconds)}).`), row];
 }
@@ -84,8 +86,10 @@ export function open(parameters) {
       const end = isLast ? to : Date.parse(Object.values(entries.at(-1))[0].at);
       await addLinked(entries, parameters.event, signal);
       signal.throwIfAborted();
-      update($('timeline'), ...timeline(entries.flatMap((entry) => entry.event ?? []), from, end));
-      update($('past'), ...entries.flatMap((entry) => rows(entry, parameters.event)));
+      const events = entries.flatMap((entry) => entry.event ?? []);
+      const changes = new Map(fold(events).map((change) => [change[0], change]));
+      update($('timeline'), ...timeline(events, from, end));
+      update($('past'), ...entries.flatMap((entry) => rows(entry, changes, parameters.event)));
       update($('history-note'), `${counted(entries.length, 'event')}, the oldest first${isLast ? '' : '; more follow'}.`,
         parameters.node ? ' Clear the field Nodes to see downtimes of the detector.' : '',
         isMemoryOnly ? ' Without --state, the detector has no events from before its start.' : '');

@@ -1,16 +1,22 @@
 // Connects the stream with the views. The detector decides all that they say; the page only lets its countdowns run.
 import { askForToken, onToken, setRights } from './access.js';
-import { Stream } from './api.js';
-import { hasClock, now, setClock, time } from './clock.js';
-import { $, paragraph, update } from './dom.js';
+import { Stream, get } from './api.js';
+import { Refresher } from './bars.js';
+import { duration, hasClock, now, setClock, time } from './clock.js';
+import { $, counted, paragraph, update } from './dom.js';
 import * as events from './events.js';
-import * as fleet from './fleet.js';
+import * as headline from './headline.js';
 import * as history from './history.js';
+import * as incidents from './incidents.js';
 import * as node from './node.js';
+import * as outages from './outages.js';
 import * as problems from './problems.js';
+import * as roster from './roster.js';
 
 const PAUSE_SHOWN_MS = 15_000;
+const GLANCE_MS = 5000;
 const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
+const pastIncidents = new Refresher(() => incidents.openHistory().then(() => 60_000));
 let subscription = {};
 let lastPause, lastBeacon;
 
@@ -27,31 +33,36 @@ const stream = new Stream({
       location.reload();
     }
     setRights(hello);
+    events.setLevels(hello.levels);
   },
   snapshot: ({ reason }) => events.restart(reason),
   beacon({ at, warnings }) {
     const isFirst = !hasClock();
     setClock((lastBeacon = at));
-    if (isFirst && route().view === 'history') history.open(route().parameters);
+    if (isFirst && route().view === 'period') history.open(route().parameters);
     const wasPaused = lastPause && now() - Date.parse(lastPause.at) < PAUSE_SHOWN_MS;
     showBanners(wasPaused ? [lastPause.explanation, ...warnings] : warnings, { isOffline: false });
   },
   message(event) {
     if (event.code === 'detector-paused') lastPause = event;
     events.add(event);
+    if (event.kind === 'transition') roster.hurry();
+    if (event.incident) pastIncidents.hurry();
+    outages.notice(event);
   },
   overview(overview) {
-    const [counts, mistakes = ''] = overview.summary.split('; ');
-    update($('counts'), counts);
-    update($('mistakes'), mistakes);
+    headline.show(overview.headline);
+    incidents.show(overview);
     problems.show(overview);
-    fleet.setTotal(overview.selected);
+    $('empty').hidden = overview.selected > 0;
+    const { count, seconds } = overview.mistakes;
+    update($('mistakes'), `${counted(count, 'false suspicion')} in the last ${duration(Math.max(60, seconds))}.`);
   },
-  names: fleet.setNames,
-  cells: fleet.setCells,
+  names: roster.setNames,
+  cells: roster.setCells,
   node: node.show,
   broken(error) {
-    if (['malformed', 'unknown-node'].includes(error?.code) && subscription.tail) {
+    if (['malformed', 'unknown-node'].includes(error?.code) && (subscription.tail || 'follow' in subscription)) {
       // The address has an invalid filter or name. The rest of the page goes on.
       events.refuse(error.message);
       node.show({ error });
@@ -61,29 +72,47 @@ const stream = new Stream({
     const age = lastBeacon ? ` This page shows the state of ${time(lastBeacon)}.` : '';
     const reason = error?.status ? `The detector refused: ${error.message}.` : 'No connection to the detector. Trying again.';
     showBanners([reason + age], { isOffline: true });
+    headline.showOffline();
     if (error?.status === 401 || error?.status === 403) askForToken(reason);
   },
 });
 
+/** The history of a period has the address of the incidents, with parameters. */
 function route() {
   const [, name, query] = /^#?([^?]*)(.*)$/s.exec(location.hash);
-  return { view: ['node', 'events', 'history'].includes(name) ? name : 'fleet', parameters: Object.fromEntries(new URLSearchParams(query)) };
+  const view = name === 'history' && query ? 'period' : ['node', 'events', 'history'].includes(name) ? name : 'fleet';
+  return { view, parameters: Object.fromEntries(new URLSearchParams(query)) };
 }
 
-/** A hidden tab receives nothing, and so queues nothing. It also frees one of the six connections that a browser opens to a host. */
+/** A hidden tab has no stream, and so queues nothing. That also frees one of the six connections that a browser opens to a host. */
 function connect() {
   if (document.hidden) stream.close();
   else stream.open(subscription);
 }
 
+/** The title and the icon of a hidden tab are all that its reader sees. */
+async function glance() {
+  if (!document.hidden) return;
+  const overview = await get('overview', { limit: 1 }, AbortSignal.timeout(2 * GLANCE_MS)).catch(() => null);
+  if (!document.hidden) return;
+  if (overview) headline.show(overview.headline);
+  else headline.showOffline();
+}
+
 function navigate() {
   const { view, parameters } = route();
+  document.body.dataset.view = view;
   for (const part of document.querySelectorAll('[data-views]')) part.hidden = !part.dataset.views.split(' ').includes(view);
-  for (const link of document.querySelectorAll('nav a')) link.ariaCurrent = link.hash === `#${view}` ? 'page' : null;
-  document.title = `${view === 'node' ? parameters.name : view} · Phi`;
+  for (const link of document.querySelectorAll('nav a')) link.ariaCurrent = link.hash === `#${view === 'period' ? 'history' : view}` ? 'page' : null;
+  headline.setSubject({ node: parameters.name, events: 'Events', history: 'History', period: 'History' }[view]);
+  for (const part of [roster, outages, history]) part.close();
+  pastIncidents.stop();
+  incidents.closeHistory();
+  if (view === 'fleet') roster.open(parameters);
   if (view === 'node') node.open(parameters.name ?? '');
-  if (view === 'history' && hasClock()) history.open(parameters);
-  else history.close();
+  if (view === 'node') outages.open(parameters);
+  if (view === 'history') pastIncidents.restart();
+  if (view === 'period' && hasClock()) history.open(parameters);
   subscription = { ...events.open(view === 'events' ? parameters : null), view: view === 'fleet' ? view : 'overview' };
   if (view === 'node') subscription.follow = parameters.name;
   stream.lastID = '';
@@ -94,15 +123,19 @@ function tick() {
   setTimeout(() => requestAnimationFrame(tick), reducedMotion.matches ? 1000 : 100);
   if (!hasClock()) return;
   update($('clock'), time(now(), { date: true }));
-  if (!document.body.classList.contains('offline')) problems.tick();
+  if (!document.body.classList.contains('offline')) for (const part of [problems, roster, outages, pastIncidents]) part.tick();
   events.draw();
 }
 
 addEventListener('hashchange', () => {
+  const former = document.body.dataset.view;
   navigate();
+  if (former !== document.body.dataset.view) scrollTo(0, 0);
   if (!document.activeElement.checkVisibility()) $('summary').focus();
 });
 document.addEventListener('visibilitychange', connect);
+update($('base'), new URL('.', location.href).href);
+setInterval(glance, GLANCE_MS);
 onToken(connect);
 navigate();
 tick();

@@ -1,9 +1,9 @@
 // One node: why it is trusted or suspected, and what another threshold would do.
 import { may } from './access.js';
 import { post } from './api.js';
-import { duration, time } from './clock.js';
+import { duration, now, time } from './clock.js';
 import { $, badge, counted, element, marked, nodeName, onSubmit, paragraph, update, updateList, withQuery } from './dom.js';
-import { eventID, eventRow, literally } from './events.js';
+import { changeID, eventRow, fold, literally } from './events.js';
 
 // The stops of the slider, by the kind of the present policy.
 const STOPS = {
@@ -29,8 +29,26 @@ export function open(wanted) {
 
 function levelRow(level) {
   const facts = { origin: level.origin, budget: level.budget_in_force ?? 'none', timeout: duration(level.threshold_seconds) };
-  return element('tr', {}, element('th', { scope: 'row' }, marked(level.name)), element('td', {}, badge(level.state)), element('td', {}, level.policy),
+  return element('tr', {}, element('th', { scope: 'row' }, marked(level.name)), element('td', {}, badge(level.state)), element('td', {}, marked(level.policy)),
     ...Object.entries(facts).map(([label, text]) => element('td', { 'data-label': label }, marked(text))));
+}
+
+function condition({ node, levels: all }) {
+  if (node.state === 'suspected') return all.at(-1).state === 'suspected' ? 'down' : 'suspected';
+  if (!['trusted', 'learning'].includes(node.state)) return node.state;
+  return all[0].threshold_seconds == null ? 'no-timeout' : node.missing ? 'late' : 'up';
+}
+
+/** The state without statistics. */
+function facts({ node, levels: [first] }) {
+  return [
+    node.state === 'suspected' && node.since && `Suspected for ${duration(Math.max(1, Math.round((now() - Date.parse(node.since)) / 1000)))}, since ${time(node.since)}.`,
+    node.pause && `Paused for another ${duration(node.pause.seconds_left)}${node.pause.reason && `: ${node.pause.reason}`}.`,
+    node.silence_seconds == null ? 'It was never heard.' : `Last heard ${node.silence_seconds < 1 ? 'less than a second' : duration(node.silence_seconds)} ago.`,
+    node.expected_seconds != null && `A heartbeat is expected every ${duration(node.expected_seconds)}.`,
+    first.threshold_seconds != null && `Its timeout is ${duration(first.threshold_seconds)}.`,
+    condition({ node, levels: [first] }) === 'no-timeout' && 'It has no timeout yet: Phi needs more heartbeats, or an announced interval, to tell when it is late.',
+  ].filter(Boolean).join(' ');
 }
 
 export function show(answer) {
@@ -41,14 +59,15 @@ export function show(answer) {
     return update($('node-note'), isUnknown && levels ? 'The detector has forgotten this node.' : marked(`Cannot show this node: ${answer.error.message}.`));
   }
   $('node-body').hidden = false;
-  update($('node-title'), nodeName(name), ' ', badge(answer.node.state));
-  update($('node-note'), ...Object.entries(answer.node.labels).flatMap(([key, value]) => [element('code', {}, marked(`${key}=${value}`)), ' ']));
+  update($('node-title'), nodeName(name), ' ', badge(condition(answer)));
+  update($('node-facts'), marked(facts(answer)), answer.failure ? element('q', {}, marked(answer.failure)) : '');
+  update($('node-note'), ...Object.entries(answer.node.labels).flatMap(([key, value]) => [element('span', { class: 'label' }, marked(`${key}=${value}`)), ' ']));
   const notes = !answer.has_earlier_arrivals ? ['The fleet is too large to keep all arrivals. The charts begin when this page was opened.']
     : answer.charts ? [] : ['No two heartbeats arrived in the last minutes, so there are no charts.'];
   update($('sentences'), ...[...answer.sentences, ...notes].map((sentence) => paragraph(sentence)));
   update($('charts'), ...new DOMParser().parseFromString(markup?.createHTML(answer.charts) ?? answer.charts, 'text/html').body.children);
   update($('levels').tBodies[0], ...answer.levels.map(levelRow));
-  updateList($('verdicts'), answer.verdicts.reverse(), eventID, eventRow);
+  updateList($('verdicts'), fold(answer.verdicts.reverse()), changeID, eventRow);
   const isSame = answer.levels.every((level, index) => level.policy === levels?.[index]?.policy);
   levels = answer.levels;
   if (isSame) return;

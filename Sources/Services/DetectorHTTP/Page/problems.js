@@ -1,42 +1,42 @@
-// The nodes that need attention, the worst first.
+// The nodes that need attention and are in no incident, the worst first.
 import { duration, hasClock, now, time } from './clock.js';
-import { $, badge, counted, element, marked, nodeLink, shape, update, updateList } from './dom.js';
+import { $, badge, counted, element, marked, nodeLink, update, updateList } from './dom.js';
+import { coveredCount, covers } from './incidents.js';
 
-const FEW = 8;
+const FEW = 5;
 const SHRINK_MS = 20_000;
+const NO_TIMEOUT = 'Phi needs more heartbeats, or an announced interval, to tell when it is late';
 let overview;
 let showsAll = false;
 let rows = [];
 let filled = 0;
-
-function sparkline({ gaps_seconds: gaps, expected_seconds: expected }) {
-  if (!gaps.length) return '';
-  const top = Math.max(...gaps, 2 * expected) || 1;
-  const label = `${counted(gaps.length, 'gap')}, from ${duration(Math.min(...gaps))} to ${duration(Math.max(...gaps))}`;
-  const bars = gaps.map((gap, index) => `M${index * 5} 20v${-Math.max(1, Math.round((20 * gap) / top))}h4V20z`);
-  return shape('svg', { class: 'spark', viewBox: '0 0 80 20', role: 'img' }, shape('title', {}, label), shape('path', { d: bars.join('') }));
-}
+let listed = -Infinity;
 
 const nameOf = (node) => `${node.group}/${node.node}`;
 const makeRow = (node) => element('tr', {}, element('th', { scope: 'row' }, nodeLink(nameOf(node))),
-  element('td'), element('td'), element('td', { 'data-label': 'silent for' }), element('td'), element('td'));
+  element('td'), element('td'), element('td', { 'data-label': 'silent for' }), element('td'));
+
+function condition({ state, down, share }) {
+  if (!['trusted', 'learning'].includes(state)) return down ? 'down' : state;
+  return share == null ? 'no-timeout' : 'late';
+}
 
 export function show(newest) {
   overview = newest;
-  const all = overview.nodes.filter((node) => node.reason);
+  const all = overview.nodes.filter((node) => node.reason && !covers(node));
   const nodes = showsAll ? all : all.slice(0, FEW);
   rows = updateList($('problems').tBodies[0], nodes, nameOf, makeRow).map(({ cells }, index) => ({ cells, node: nodes[index] }));
   for (const { cells, node } of rows) {
-    update(cells[1], badge(['trusted', 'learning'].includes(node.state) ? 'missing' : node.state, node.state));
-    update(cells[2], marked(node.reason));
-    update(cells[5], sparkline(node));
+    update(cells[1], badge(condition(node)));
+    update(cells[2], condition(node) === 'no-timeout' ? NO_TIMEOUT : marked(node.reason), node.failure ? element('q', {}, marked(node.failure)) : '');
   }
+  if (nodes.length) listed = performance.now();
+  $('problem-list').hidden = !nodes.length && (coveredCount() > 0 || performance.now() - listed > SHRINK_MS);
   $('problems').hidden = !nodes.length;
-  $('empty').hidden = overview.selected > 0;
   $('more-problems').hidden = all.length <= FEW;
-  update($('more-problems'), `Show the worst ${showsAll ? FEW : all.length}`);
-  const rest = overview.problems - nodes.length;
-  update($('problems-note'), !nodes.length ? 'No node needs attention.' : rest > 0 ? `And ${counted(rest, 'other node')}.` : '');
+  update($('more-problems'), `Show ${showsAll ? FEW : all.length}`);
+  const rest = overview.problems - coveredCount() - nodes.length;
+  update($('problems-note'), !nodes.length ? 'No node needs attention now.' : rest > 0 ? `And ${counted(rest, 'other node')}.` : '');
   if (hasClock()) tick();
   keepHeight();
 }
@@ -44,7 +44,7 @@ export function show(newest) {
 /** Rows come and go. The fleet below them must not jump under the pointer each time. */
 function keepHeight() {
   const list = $('problem-list');
-  if (list.offsetHeight < list.parentElement.offsetHeight && performance.now() - filled < SHRINK_MS) return;
+  if (!list.hidden && list.offsetHeight < list.parentElement.offsetHeight && performance.now() - filled < SHRINK_MS) return;
   filled = performance.now();
   list.parentElement.style.minHeight = `${list.offsetHeight}px`;
 }
@@ -54,7 +54,7 @@ addEventListener('resize', () => {
   keepHeight();
 });
 
-const running = (seconds) => (seconds < 100 ? `${Math.max(0, seconds).toFixed(1)} s` : duration(seconds));
+const running = (seconds) => (seconds < 60 ? `${Math.max(0, seconds).toFixed(1)} s` : duration(seconds));
 
 export function tick() {
   for (const { cells, node } of rows) {
