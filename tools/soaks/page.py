@@ -43,7 +43,8 @@ def unix(event):
 
 def schema(run):
     """schemathesis finds no server error, and no answer that differs from the OpenAPI file"""
-    detector = Detector(run, "--state=state", tokens={"admin": "*"})
+    detector = Detector(run, "--state=state", tokens={"admin": "*,*/*"})
+    (run.folder / "roles/pings").write_text(run.output("keygen", "--ping", "jobs/example", "--secret=728b3763-ea80-4113-9fc0-f49b3adf226a"))
     for name in ("edge/edge-1", "edge/edge-2"):
         detector.beat(name, "--every=100ms", "--label=zone=a")
     until("the nodes", lambda: detector.get("overview")["states"]["trusted"] == 2)

@@ -14,6 +14,8 @@ struct Fleet: Sendable {
         var isBackInPause = false
         var domains: [Domains.ID] = []
         var cause: Evidence.Cause?
+        /// It is not saved: the snapshot after a restart has it.
+        var failure: String?
         /// Empty while it is trusted, unless its group has a minimum: such nodes are many, and their labels are not needed.
         var labels: [String: String] = [:]
 
@@ -71,14 +73,16 @@ struct Fleet: Sendable {
     mutating func set(_ verdict: NodeVerdict, isPaused: Bool, under settings: IncidentSettings, at now: Instant) -> Slot
     {
         var node = Node(identity: verdict.node, verdict: verdict.verdict, since: verdict.since, isPaused: isPaused)
-        node.cause = verdict.cause.flatMap(Evidence.Cause.init)
+        (node.cause, node.failure) = (verdict.cause.flatMap(Evidence.Cause.init), verdict.failure)
         node.domains = domains.retain(group: verdict.node.group, labels: verdict.labels, names: settings.domains)
         if node.verdict != .trusted || settings.minTrusted[verdict.node.group] != nil { node.labels = verdict.labels }
         let slot: Slot
         if let known = slots[verdict.node] {
             slot = known
             let old = self[slot]
-            if old.isDown, node.isDown { (node.since, node.cause) = (old.since, old.cause) }
+            if old.isDown, node.isDown {
+                (node.since, node.cause, node.failure) = (old.since, old.cause, old.failure ?? node.failure)
+            }
             node.isBackInPause = isPaused && (old.isDown || old.isBackInPause)
             count(slot, sign: -1)
             domains.noteRelabelling(from: old.domains, to: node.domains, at: now)

@@ -9,6 +9,8 @@ package struct NodeVerdict: Hashable, Sendable {
     package var since: Timestamp
     /// The `cause` of that transition.
     package var cause: String?
+    /// What its prober or job reported.
+    package var failure: String?
     /// The silence at that transition.
     package var silence = Duration.zero
     package var labels: [String: String]
@@ -23,6 +25,7 @@ package struct NodeVerdict: Hashable, Sendable {
     package init?(_ transition: TransitionMessage) {
         guard let node = try? NodeIdentity(group: transition.group, name: transition.node) else { return nil }
         self.init(node, transition.to, since: transition.place.at, cause: transition.cause, labels: transition.labels)
+        failure = transition.failure
         silence = .nanoseconds(Int64(saturating: transition.silenceSeconds * 1e9))
     }
 }

@@ -58,7 +58,8 @@ struct Outage: Sendable {
         var incident: Incident
         switch cause {
         case .node(let identity):
-            let fact = root.map { "is down: \(Self.reason(fleet[$0].cause))" } ?? "is no longer down"
+            let fact =
+                root.map { "is down: \(fleet[$0].failure ?? Self.reason(fleet[$0].cause))" } ?? "is no longer down"
             incident = Incident(.node, about: identity.description, "\(identity) \(fact)")
             (incident.group, incident.node) = (identity.group, identity.name)
         case .domain(let id):

@@ -7,7 +7,7 @@ struct Parameters {
 
     /// - Parameter isRead: Whether a parameter with this name is looked at. Others may be anything.
     init(of path: String?, only isRead: (Substring) -> Bool = { _ in true }) throws(ControlError) {
-        guard let query = path?.split(separator: "?", maxSplits: 1).dropFirst().first else { return }
+        guard let query = path?.drop(while: { $0 != "?" }).dropFirst() else { return }
         for item in query.split(separator: "&") where isRead(item.prefix { $0 != "=" }) {
             let parts = item.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map {
                 Self.decoded($0, plus: " ")

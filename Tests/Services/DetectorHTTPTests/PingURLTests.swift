@@ -37,7 +37,8 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/beat/a/%1b", "control"), ("/beat/a/b/256", "invalid suffix"), ("/beat/a/b/+1", "invalid suffix"),
         ("/beat/a/b/fail/1", "invalid suffix"), ("/beat/a/b?every=60", "with its unit"), ("/beat/a/b?every=0s", "1ms"),
         ("/beat/a/b?every=2y", "366d"), ("/beat/a/b?evry=1d", "every"), ("/beat/a/b?label=x", "no value"),
-        ("/beat/a/b?every=1d&label=a=b/fail", "ends like a suffix"),
+        ("/beat/a/b?every=1d&label=a=b/fail", "ends like a suffix"), ("/beat/a/b?label=a=b/3", "ends like a suffix"),
+        ("/beat/a//1", "empty"),
         ("/beat/a/b?label=a=" + String(repeating: "x", count: 1000), "too long"),
     ])
     func `is refused with its cause`(path: String, cause: String) { #expect(read(path).contains(cause)) }

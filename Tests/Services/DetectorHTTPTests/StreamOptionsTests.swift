@@ -29,6 +29,9 @@ import Testing
         let paths = pageSources["openapi.yaml"]?.split(separator: "\n").filter { $0.hasPrefix("  /") }.map {
             String($0.dropFirst(3).dropLast())
         }
-        #expect(paths?.sorted() == (API.Operation.allCases.map(\.rawValue) + ["events"]).sorted())
+        let dialects = paths?.compactMap { PingURL.Dialect(of: "/" + $0) } ?? []
+        #expect(Set(dialects) == Set(PingURL.Dialect.allCases))
+        #expect(
+            paths?.dropLast(dialects.count).sorted() == (API.Operation.allCases.map(\.rawValue) + ["events"]).sorted())
     }
 }

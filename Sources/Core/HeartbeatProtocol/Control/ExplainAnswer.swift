@@ -95,7 +95,8 @@ extension ExplainAnswer {
         let unnamed = "The node with key \(node.key), whose name is not known yet,"
         let subject = node.node.map { "\(node.group ?? "-")/\($0)" } ?? unnamed
         guard let silence = node.silenceSeconds?.formattedDuration else {
-            return ["\(subject) is expected; no heartbeat received yet."]
+            let isReported = node.cause == Evidence.Cause.failureReported.rawValue
+            return ["\(subject) \(isReported ? "was reported as failed" : "is expected"); no heartbeat received yet."]
         }
         return [([heard(subject, silence)] + missing).joined(separator: " "), basis]
     }
@@ -144,6 +145,10 @@ extension ExplainAnswer {
             if level.state == NodeStatus.State.suspected.rawValue, node.silenceSeconds != nil, let reason = node.reason
             {
                 return "Level \(name): \(state): \(reason)."
+            }
+            if origin == Origin.Source.job.rawValue {
+                return
+                    "Level \(name): \(state). The job has no timeout yet. Until its interval is known, \(policy) applies."
             }
             return "Level \(name): \(state). Policy \(policy) (\(origin)) has no timeout for the node yet."
         }

@@ -15,7 +15,11 @@ enum Explanation {
             return "The node sends heartbeats again after its goodbye."
         case .learning where transition.from == .suspected:
             return "Heartbeat received after \(silence) of silence; too few heartbeats so far for a verdict."
+        case .learning where transition.effectivePolicy.origin.source == .job:
+            return "First heartbeat received. The job has no timeout until its interval is announced or learned."
         case .learning: return "First heartbeat received."
+        case .trusted where transition.from == .new && transition.effectivePolicy.origin.source == .job:
+            return "First heartbeat received."
         case .trusted where transition.from == .suspected:
             return joined(recovery(evidence, silence), missing(evidence))
         case .trusted: return "Heartbeats arrive in order."

@@ -62,6 +62,7 @@ extension Detector {
     }
 
     private func causeOfSuspicion(_ slot: Int, _ level: Int, at now: Instant) -> Evidence.Cause {
+        if hasFailedJob(slot), level == 0 { return .failureReported }
         if nodes[slot].state.phase == .left { return .notBack }
         if level == 0, isClosingDecisive(slot, at: now.nanoseconds) { return .connectionClosed }
         // A restored node without learned state must be heard first.

@@ -39,18 +39,24 @@ struct LocalNode: Sendable {
 
     /// - Parameter now: Nil if an earlier run published it.
     mutating func apply(_ transition: TransitionMessage, level: Int, at now: Instant?) {
+        let isJob = transition.threshold.origin == Origin.Source.job.rawValue
         if level == 0, let now {
             switch (transition.to, transition.cause.flatMap(Evidence.Cause.init)) {
             case (_, .restored): break
             case (.left, _), (.forgotten, _), (.suspected, .failureReported): newsAt = now
             // The end of a split closes connections, too.
             case (.suspected, .connectionClosed): newsAt = now - SelfObservation.reconnectionTime
+            // A detector that was in the cluster from shortly before the run was due has missed no ping.
+            case (.suspected, .timeout) where isJob:
+                let margin = max(0, transition.silenceSeconds - (transition.expectedSeconds ?? 0))
+                newsAt = now - .nanoseconds(Int64(saturating: min(margin, 1e8) * 4 / 3 * 1e9))
             default: break
             }
         }
         if level == 0, transition.from == .new { isHeard = false }
-        // Three heartbeats have two gaps.
-        if transition.to == .trusted || transition.from == .trusted || transition.samples >= 2 {
+        // Three heartbeats have two gaps. A job reports its failure only once.
+        let isReported = isJob && transition.cause == Evidence.Cause.failureReported.rawValue
+        if transition.to == .trusted || transition.from == .trusted || transition.samples >= 2 || isReported {
             isHeard = true
         }
         (transitions[level], incarnation, life, labels) = (

@@ -348,6 +348,113 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Changed"}
         default: {$ref: "#/components/responses/Error"}
+  /beat/{group}/{node}:
+    servers: [{url: /}]
+    parameters:
+      - {name: group, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: jobs}
+      - {name: node, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: backup}
+      - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/newLabel"}
+    get:
+      operationId: getBeat
+      summary: A heartbeat of a job. docs/reference/pings.md has the rules
+      responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/Error"}}
+    post:
+      operationId: postBeat
+      summary: A heartbeat of a job. docs/reference/pings.md has the rules
+      requestBody: {$ref: "#/components/requestBodies/Output"}
+      responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/Error"}}
+  /beat/{group}/{node}/{suffix}:
+    servers: [{url: /}]
+    parameters:
+      - {name: group, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: jobs}
+      - {name: node, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: backup}
+      - {$ref: "#/components/parameters/suffix"}
+      - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/newLabel"}
+    get:
+      operationId: getBeatWithSuffix
+      summary: A heartbeat, a failure, or a goodbye
+      responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/Error"}}
+    post:
+      operationId: postBeatWithSuffix
+      summary: A heartbeat, a failure, or a goodbye
+      requestBody: {$ref: "#/components/requestBodies/Output"}
+      responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/Error"}}
+  /ping/{secret}:
+    servers: [{url: /}]
+    parameters:
+      - {$ref: "#/components/parameters/secret"}
+      - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/newLabel"}
+    get:
+      operationId: getPing
+      summary: A heartbeat in the form of Healthchecks, with the secret of a node
+      security: [{}]
+      responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/PingRefused"}}
+    post:
+      operationId: postPing
+      summary: A heartbeat in the form of Healthchecks, with the secret of a node
+      security: [{}]
+      requestBody: {$ref: "#/components/requestBodies/Output"}
+      responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/PingRefused"}}
+  /ping/{secret}/{slug}:
+    servers: [{url: /}]
+    parameters:
+      - {$ref: "#/components/parameters/secret"}
+      - {name: slug, in: path, required: true, description: "The node, if the secret stands for a group; otherwise a suffix", schema: {type: string, pattern: "^[a-z0-9_-]+$"}}
+      - {$ref: "#/components/parameters/create"}
+      - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/newLabel"}
+    get:
+      operationId: getPingWithSlug
+      summary: The same with a slug or a suffix
+      security: [{}]
+      responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/PingRefused"}}
+    post:
+      operationId: postPingWithSlug
+      summary: The same with a slug or a suffix
+      security: [{}]
+      requestBody: {$ref: "#/components/requestBodies/Output"}
+      responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/PingRefused"}}
+  /ping/{secret}/{slug}/{suffix}:
+    servers: [{url: /}]
+    parameters:
+      - {$ref: "#/components/parameters/secret"}
+      - {name: slug, in: path, required: true, description: "The node, if the secret stands for a group; otherwise a suffix", schema: {type: string, pattern: "^[a-z0-9_-]+$"}}
+      - {$ref: "#/components/parameters/suffix"}
+      - {$ref: "#/components/parameters/create"}
+      - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/newLabel"}
+    get:
+      operationId: getPingWithSlugAndSuffix
+      summary: The same with both
+      security: [{}]
+      responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/PingRefused"}}
+    post:
+      operationId: postPingWithSlugAndSuffix
+      summary: The same with both
+      security: [{}]
+      requestBody: {$ref: "#/components/requestBodies/Output"}
+      responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/PingRefused"}}
+  /api/push/{secret}:
+    servers: [{url: /}]
+    parameters:
+      - {$ref: "#/components/parameters/secret"}
+      - {name: status, in: query, description: Any other value than `up` is a failure, schema: {type: string, default: up}}
+      - {name: msg, in: query, description: The reason of a failure, schema: {type: string}}
+      - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/newLabel"}
+    get:
+      operationId: getPush
+      summary: A heartbeat or a failure in the form of Uptime Kuma
+      security: [{}]
+      responses: {2XX: {$ref: "#/components/responses/Pushed"}, default: {$ref: "#/components/responses/Pushed"}}
+    post:
+      operationId: postPush
+      summary: A heartbeat or a failure in the form of Uptime Kuma
+      security: [{}]
+      responses: {2XX: {$ref: "#/components/responses/Pushed"}, default: {$ref: "#/components/responses/Pushed"}}
 components:
   securitySchemes:
     token: {type: http, scheme: bearer, description: From `phi keygen --token`}
@@ -357,7 +464,21 @@ components:
     label: {name: label, in: query, description: "`zone=eu-1`, or `zone` with any value", schema: {$ref: "#/components/schemas/Texts"}}
     cursor: {name: cursor, in: query, description: From the page before, schema: {type: integer}}
     limit: {name: limit, in: query, description: Maximum number of items, schema: {type: integer}}
+    secret: {name: secret, in: path, required: true, description: From `phi keygen --ping`, schema: {type: string}, example: 728b3763-ea80-4113-9fc0-f49b3adf226a}
+    suffix: {name: suffix, in: path, required: true, schema: {type: string, pattern: "^(start|log|fail|leave|[0-9]{1,3})$"}, example: fail}
+    every: {name: every, in: query, description: The job's interval, schema: {type: string}, example: 1d}
+    newLabel: {name: label, in: query, description: "`team=storage`", schema: {$ref: "#/components/schemas/Texts"}}
+    create: {name: create, in: query, description: "With 1, a new node gets status 201", schema: {type: string}}
+  requestBodies:
+    Output: {description: Any text. A failure quotes its beginning, content: {text/plain: {schema: {type: string}}}}
   responses:
+    Pinged: {description: The detector has the ping, content: {text/plain: {schema: {type: string}}}}
+    PingRefused: {description: "400: invalid. 404: unknown secret. 421: another shard. 429, 503: try again", content: {text/plain: {schema: {type: string}}}}
+    Pushed:
+      description: "200: the detector has the ping. 404: unknown secret, or invalid. 421: another shard. 429, 503: try again"
+      content:
+        application/json:
+          schema: {type: object, required: [ok], properties: {ok: {type: boolean}, msg: {type: string}}}
     Error:
       description: |
         400: invalid. 401: no valid token. 403: no right, or from another site. 404: no such node. 409: not possible now.
@@ -381,6 +502,7 @@ components:
               until: {$ref: "#/components/schemas/Time"}
               was_paused: {type: boolean}
   schemas:
+    Name: {type: string, minLength: 1, maxLength: 64, pattern: "^[^/]+$"}
     Time: {type: string, format: date-time}
     Texts: {type: array, items: {type: string}}
     Counts: {type: object, additionalProperties: {type: integer}}
@@ -577,7 +699,7 @@ components:
         levels: {type: array, items: {$ref: "#/components/schemas/Level"}}
         sentences: {$ref: "#/components/schemas/Texts"}
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
-        failure: {type: string, description: Why the last probe failed}
+        failure: {type: string, description: Why the last probe or run failed}
         has_earlier_arrivals:
           type: boolean
           description: False above 20,000 nodes. Arrivals are then kept from a request until 20 s after the last one
@@ -640,6 +762,6 @@ components:
         from: {$ref: "#/components/schemas/Verdict"}
         to: {$ref: "#/components/schemas/Verdict"}
         cause: {type: [string, "null"]}
-        failure: {type: string, description: Why the last probe failed}
+        failure: {type: string, description: Why the last probe or run failed}
         code: {type: string}
         incident: {$ref: "#/components/schemas/Incident"}

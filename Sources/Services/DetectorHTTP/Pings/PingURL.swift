@@ -48,7 +48,10 @@ struct PingURL: Sendable {
             query.replaceSubrange(
                 value.startIndex..<value.endIndex, with: value.replacing("?", with: "&").replacing(suffix, with: ""))
         }
-        (self.dialect, segments, self.query) = (dialect, path.split(separator: "/"), query)
+        (self.dialect, segments, self.query) = (
+            dialect, path.split(separator: "/", omittingEmptySubsequences: false).dropLast(path.hasSuffix("/") ? 1 : 0),
+            query
+        )
     }
 
     /// Nil in the native form.
@@ -150,7 +153,9 @@ struct PingURL: Sendable {
     private func labels(_ texts: [String]) throws(ControlError) -> [String: String] {
         // A failure must not pass for a success with a longer label.
         let last = query.split(separator: "&").last?.trimmingPrefix("?").prefix { $0 != "?" } ?? ""
-        if last.hasPrefix("label="), ["/start", "/fail", "/log"].contains(where: last.hasSuffix) {
+        if last.hasPrefix("label="), let slash = last.lastIndex(of: "/"), last.last != "/",
+            (try? suffix([last[slash...].dropFirst()])) != nil
+        {
             throw ControlError(
                 .malformed, "the last label ends like a suffix: put every=… last, or write its slash as %2F")
         }

@@ -45,7 +45,8 @@ class Site(Detector):
 
 def shell(run):
     """curl and wget: trusted, failed, and missed"""
-    site = Site(run)
+    (run.folder / "phi.yaml").write_text("incidents: {after: 0s}")
+    site = Site(run, "--config=phi.yaml")
     for node, command, posting in [("curl", ["curl", "-fsS"], "--data-raw"), ("wget", ["wget", "-qO-"], "--post-data")]:
         url = f"{site.url}/beat/jobs/{node}"
         assert call(*command, f"{url}/0?every=1d&label=team=storage") == "OK\n"
@@ -59,6 +60,8 @@ def shell(run):
         assert missed["threshold"]["seconds"] == 0.75 and "disconnected_seconds" not in missed and "failure" not in missed, missed
         call(*command, f"{url}/leave")
         site.wait(node, to="left")
+    call("curl", "-fsS", "--data-raw", "disk full", f"{site.url}/beat/jobs/paged/3")
+    until("an incident with the reason", lambda: "jobs/paged is down: exit status 3: disk full" in str(site.get("incidents")["open"]))
     call("curl", "-fsSI", f"{site.url}/beat/jobs/new")
     assert "no timeout" in run.output("explain", "jobs/new", "--control", site.at["control"], "--timeout=60s")
 
@@ -77,7 +80,7 @@ def borgmatic(run):
             "healthchecks": {"ping_url": f"{site.url}/ping/{ping}", "send_logs": True, "create_slug": "/" in ping},
             "uptime_kuma": {"push_url": f"{site.url}/api/push/{push}"}}))
         done = subprocess.run(
-            [Path(sys.executable).parent / "borgmatic", "create", "--config=borgmatic.yaml"], cwd=run.folder, capture_output=True, text=True,
+            [Path(sys.executable).parent / "borgmatic", "create", "--config=borgmatic.yaml"], cwd=run.folder, capture_output=True, text=True, check=False,
             env={"STATUS": str(status), "HOME": str(run.folder), "TMPDIR": str(run.folder), "PATH": "/usr/bin:/bin"})
         assert bool(done.returncode) == bool(status) and "error:" not in done.stderr.replace("borgmatic: error", ""), done.stderr[-2000:]
 
@@ -232,6 +235,13 @@ def cluster(run):
     for number in range(12):
         ping(f"/beat/jobs/{number}")
     agree("trusted")
+    for each in detectors:  # their successors know nothing of the jobs
+        each.kill()
+        each.start()
+    until("the new owners", lambda: all(each.get("status")["cluster"].get("detectors") == 3 for each in detectors))
+    for number in range(12):
+        ping(f"/beat/jobs/{number}/9")
+    agree("suspected")
     etcd.kill(0)
     assert get(detectors[0].address, "/beat/jobs/0")[0] == 503
 

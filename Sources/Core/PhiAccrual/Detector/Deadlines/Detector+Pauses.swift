@@ -74,11 +74,15 @@ extension Detector {
         for level in 0..<levelCount {
             let deadline = schedule[slot, level]
             guard deadline != DeadlineSchedule.none, deadline <= now.nanoseconds else { continue }
-            let full = allowance(slot, level) ?? deadline.subtractingSaturated(nodes[slot].lastArrival)
+            var full = allowance(slot, level) ?? deadline.subtractingSaturated(nodes[slot].lastArrival)
+            if nodes[slot].state.isWatched {
+                full = nodes.coldStates[slot].job?.time(of: full, afterPauseIn: silence) ?? full
+            }
             let time = wasRenewed ? min(full, deadline.subtractingSaturated(stopped)) : full
             schedule.set(slot, level, max(0, time), after: now.nanoseconds)
             nodes.coldStates[slot].spared.wasRenewed = true
         }
+        if hasFailedJob(slot), !nodes[slot].state.isSuspected(atLevel: 0) { schedule.set(slot, 0, to: now.nanoseconds) }
         var notice = notice(.resumed, slot, at: now)
         (notice.pause, notice.silence) = (pause, nodes[slot].state.phase != .new ? silence : nil)
         events.append(.notice(notice))

@@ -362,8 +362,8 @@ extension Detector {
 
     @inline(__always) func timeout(_ slot: Int, _ level: Int) -> Int64? {
         let stated = timeoutOfPolicy(slot, level)
-        guard nodes[slot].isJob else { return stated }
-        return switch jobTimeout(slot, level, stated: stated) {
+        guard nodes[slot].isJob, nodes[slot].state.phase != .new else { return stated }
+        return switch jobTimeout(slot, level) {
         case .ofPolicy: stated
         case .unknown: nil
         case .own(_, let time): time

@@ -11,10 +11,12 @@ extension Detector {
         (ping.incarnation, ping.sequence, ping.sent) = (nodes[slot].incarnation, nodes[slot].sequence &+ 1, nil)
         guard ping.report == .failed else {
             accept(ping, slot, at: now, into: &events)
+            if nodes[slot].isJob { nodes.coldStates[slot].job?.hasFailed = false }
             return .fresh
         }
         // A job that fails from its first run on must be kept until its next one.
         if nodes[slot].state.phase == .new { announceJob(ping, slot) }
+        if nodes[slot].isJob { nodes.coldStates[slot].job?.hasFailed = true }
         return applyFailure(ping, at: now, into: &events)
     }
 
@@ -24,9 +26,11 @@ extension Detector {
         guard !ping.isLeaving else { return }
         let (node, before) = (nodes[slot], nodes.coldStates[slot].job?.interval)
         let gap = max(0, now.subtractingSaturated(lastHeard(slot)))
-        let wasPaused = node.flags.contains(.paused) || nodes.coldStates[slot].spared.wasRenewed
+        let wasInterrupted =
+            node.flags.contains(.paused) || nodes.coldStates[slot].spared.wasRenewed || hasFailedJob(slot)
         announceJob(ping, slot)
-        let isRun = node.isJob && node.state.isWatched && !wasPaused && nodes.coldStates[slot].job?.observe(gap) == true
+        let isRun =
+            node.isJob && node.state.isWatched && !wasInterrupted && nodes.coldStates[slot].job?.observe(gap) == true
         let interval = nodes.coldStates[slot].job?.interval
         let isSame = before == interval || (0.8...1.25).contains(Double(interval ?? 0) / Double(before ?? 0))
         if !node.isJob || node.state.phase == .new || !isSame {
@@ -49,6 +53,9 @@ extension Detector {
         }
     }
 
+    /// A job reports a failure only once, so that stands until its next ping.
+    func hasFailedJob(_ slot: Int) -> Bool { nodes[slot].isJob && nodes.coldStates[slot].job?.hasFailed == true }
+
     private mutating func announceJob(_ ping: Heartbeat, _ slot: Int) {
         if !nodes[slot].isJob { (nodes[slot].isJob, nodes.coldStates[slot].job) = (true, Job()) }
         let configured = rules(slot).interval
@@ -67,29 +74,40 @@ extension Detector {
     enum JobTimeout {
         case ofPolicy
         case unknown
-        case own(intervals: Double, time: Int64)
+        case own(TimeoutBound, time: Int64)
     }
 
-    /// Policies for a job's group or name apply to it. Those for all nodes are made for lossy links and short intervals: they may only
-    /// lengthen its own timeout, and at the first level only by a plain timeout.
-    /// - Parameter stated: The timeout of the level's policy, in nanoseconds.
-    @inline(never) func jobTimeout(_ slot: Int, _ level: Int, stated: Int64?) -> JobTimeout {
+    /// A level's policy for a job's group or name applies to it. Policies for all nodes are made for lossy links and short intervals:
+    /// they may only lengthen its own timeout, and at the first level only by a plain timeout.
+    @inline(never) func jobTimeout(_ slot: Int, _ level: Int) -> JobTimeout {
         let policies = plans.effectivePolicies[Int(nodes[slot].plan)]
-        guard let job = nodes.coldStates[slot].job, nodes[slot].state.phase != .new,
-            policies.allSatisfy({ $0.origin.scope == .everyone })
-        else { return .ofPolicy }
+        guard let job = nodes.coldStates[slot].job, policies[level].origin.scope == .everyone else { return .ofPolicy }
         let isPlain = if case .timeout = policies[0].policy.rule { true } else { false }
-        guard let interval = job.interval, let first = job.timeout else { return isPlain ? .ofPolicy : .unknown }
-        let intervals = ((first + Double(level)) * 100).rounded() / 100
-        let time = Int64(saturating: intervals * Double(interval))
-        return (level > 0 || isPlain) && stated ?? 0 >= time ? .ofPolicy : .own(intervals: intervals, time: time)
+        var own = isPlain ? JobTimeout.ofPolicy : .unknown
+        var limit = timeoutWithoutInterval(slot, level)
+        if let interval = job.interval, let first = job.timeout {
+            let intervals = ((first + Double(level)) * 100).rounded() / 100
+            limit = Int64(saturating: intervals * Double(interval))
+            if level > 0 || isPlain, timeoutOfPolicy(slot, level) ?? 0 >= limit { return .ofPolicy }
+            own = .own(.intervals(intervals), time: limit)
+        }
+        // No level follows a later one.
+        for later in level + 1..<levelCount where policies[later].origin.scope != .everyone {
+            guard let time = timeoutOfPolicy(slot, later), time < limit else { continue }
+            if timeoutOfPolicy(slot, level) ?? .max <= time, isPlain { return .ofPolicy }
+            (own, limit) = (.own(.time(time), time: time), time)
+        }
+        return own
     }
 
     /// The policy that gives the node its timeout, as events and answers name it.
     func decisivePolicy(_ slot: Int, _ level: Int) -> PolicyTable.EffectivePolicy {
-        guard nodes[slot].isJob,
-            case .own(let intervals, _) = jobTimeout(slot, level, stated: timeoutOfPolicy(slot, level))
-        else { return effectivePolicy(slot, level) }
-        return PolicyTable.EffectivePolicy(policy: Policy(.timeout(.intervals(intervals))), origin: Origin(.job))
+        let bound: TimeoutBound
+        switch nodes[slot].isJob ? jobTimeout(slot, level) : .ofPolicy {
+        case .ofPolicy: return effectivePolicy(slot, level)
+        case .unknown: bound = .time(timeoutWithoutInterval(slot, level))
+        case .own(let own, _): bound = own
+        }
+        return PolicyTable.EffectivePolicy(policy: Policy(.timeout(bound)), origin: Origin(.job))
     }
 }

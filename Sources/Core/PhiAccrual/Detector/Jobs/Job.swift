@@ -8,6 +8,9 @@ package struct Job: Hashable, Sendable {
     /// In nanoseconds; nil while none is stated or learned.
     var interval: Int64? { announced ?? configured ?? learned }
 
+    /// Whether its last ping reported a failure.
+    var hasFailed = false
+
     private var announced, configured, learned: Int64?  // ns
     /// Pings in a row without an announcement.
     private var unannounced: UInt8 = 0
@@ -25,6 +28,8 @@ package struct Job: Hashable, Sendable {
     private static let withinRun = 0.25
     /// The longest margin of a stated interval, in intervals. A gap beyond it is a missed run.
     private static let maxMargin = 0.5
+    /// The same of a learned interval, which may be too short. The timeout still ends before the next run but one.
+    private static let maxLearnedMargin = 0.75
     /// About as long as curl's five retries take.
     private static let retryTime: Int64 = 120_000_000_000  // ns
     /// Stands in for an unknown interval where nothing may last for ever. A monthly job runs again before it has passed.
@@ -96,17 +101,26 @@ package struct Job: Hashable, Sendable {
         let least = max(0.05, min(Self.withinRun, Double(Self.retryTime) / Double(interval)), 1e9 / Double(interval))
         let margin = max(min(least, Self.maxMargin), likelyMargin)
         let isStated = announced != nil || configured != nil
-        return (100 + 100 * (isStated ? min(margin, Self.maxMargin) : margin)).rounded(.up) / 100
+        return (100 + 100 * min(margin, isStated ? Self.maxMargin : Self.maxLearnedMargin)).rounded(.up) / 100
     }
 
     /// In intervals: three times the worst lateness so far, and more while few runs show it.
     private var likelyMargin: Double { max(3 * peak, Self.maxMargin * 8 / (8 + Double(runs))) }
 
+    /// What is left of a timeout after a pause: the time until the next run, and the margin. Times are nanoseconds.
+    func time(of timeout: Int64, afterPauseIn silence: Int64) -> Int64 {
+        guard let interval, timeout > interval else { return timeout }
+        return timeout - silence % interval
+    }
+
     /// Whether a run may well have fallen into a time in which no detector listened. Times are nanoseconds.
     func mayHaveRun(from start: Int64, to end: Int64, due: Int64) -> Bool {
         guard let interval, end.subtractingSaturated(start) < interval else { return true }
-        // A restart of seconds in a window of hours must not excuse a run that is missed that day.
-        let spread = max(min(interval / 2, 5_000_000_000), Int64(saturating: likelyMargin / 3 * Double(interval)))
+        // Many jobs are punctual to the second, and so are restarts by cron.
+        let near = min(interval / 10, Self.retryTime / 2)
+        if start < due.addingSaturated(near), end > due.subtractingSaturated(near) { return true }
+        // Otherwise, a restart of seconds in a window of hours must not excuse a run that is missed that day.
+        let spread = Int64(saturating: likelyMargin / 3 * Double(interval))
         let (earliest, latest) = (due.subtractingSaturated(spread), due.addingSaturated(spread))
         return min(end, latest).subtractingSaturated(max(start, earliest)) > spread / 50
     }
@@ -120,6 +134,7 @@ extension Job: BinaryCodable {
         for gap in gaps { writer.write(gap) }
         writer.write(runs)
         writer.write(peak)
+        writer.write(hasFailed)
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         func time(_ reader: inout BinaryReader) throws(CorruptData) -> Int64 { try reader.integer(in: 1...Int64.max) }
@@ -130,5 +145,6 @@ extension Job: BinaryCodable {
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...UInt8(Self.maxGaps))) { gaps.append(try time(&reader)) }
         runs = try reader.integer()
         peak = try reader.double(in: 0...1)
+        hasFailed = try reader.bool()
     }
 }

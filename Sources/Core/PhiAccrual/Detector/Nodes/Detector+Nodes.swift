@@ -49,7 +49,9 @@ extension Detector {
         guard let slot = nodes.slot(of: key) else { return }
         let (before, wasExpected) = (nodes[slot].state, nodes[slot].flags.contains(.kept))
         nodes[slot].flags.remove(.kept)
-        guard before.phase != .new else { return forget(slot, at: now, ownLate: 0, into: &events) }
+        guard before.phase != .new || hasFailedJob(slot) else {
+            return forget(slot, at: now, ownLate: 0, into: &events)
+        }
         if before.phase == .left, wasExpected {
             nodes[slot].state.leave()
             for level in 0..<levelCount { schedule.set(slot, level, to: DeadlineSchedule.none) }

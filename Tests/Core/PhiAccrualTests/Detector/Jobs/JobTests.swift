@@ -136,6 +136,48 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         }
         #expect(job.suspicions.isEmpty)
         #expect(try #require(job.timeouts[0]) < 1.2 * day)
+        job.advance(to: 70.5 * day)  // Monday's run is missed
+        #expect(job.suspicions.count == 1)
+    }
+
+    @Test func `that failed in a pause is suspected at its end, unless it has succeeded since`() throws {
+        var job = try RunningJob(every: day)
+        job.ping(at: 0)
+        job.pause(from: hour, to: 3 * hour)
+        job.ping(.failed, at: 2 * hour)
+        var mended = job
+        mended.ping(at: 2.5 * hour)
+        mended.advance(to: day)
+        job.advance(to: day)
+        #expect(mended.suspicions.isEmpty && job.suspicions == [3 * hour])
+        #expect(job.transitions.last?.evidence.cause == .failureReported)
+    }
+
+    @Test func `learns no lateness from a failed run that is repeated by hand`() throws {
+        var job = try RunningJob()
+        for run in 0..<40 { job.ping(at: Double(run) * day) }
+        let before = job.timeouts[0]
+        job.ping(.failed, at: 40 * day)
+        job.ping(at: 40.4 * day)
+        #expect(job.timeouts[0] == before)
+    }
+
+    @Test(arguments: [("timeout=7d", 1.5 * day), ("timeout=30h", 30 * hour)])
+    func `keeps its first timeout beside its group's policy for a later level`(policy: String, timeout: Double) throws {
+        let policy = try Policy(parsing: policy)
+        var job = try RunningJob(every: day) {
+            $0.policies.set(policy, level: 1, from: Origin(.file, for: .group("jobs")))
+        }
+        job.ping(at: 0)
+        #expect(job.timeouts[0] == timeout)
+    }
+
+    @Test func `that is new is not blamed for a restart of seconds when its run is due`() throws {
+        var job = try RunningJob(every: day)
+        job.ping(at: 0)
+        job.restart(from: day - 1, to: day + 3)
+        job.ping(at: 2 * day)
+        #expect(job.suspicions.isEmpty)
     }
 
     @Test func `is not blamed for a run during the detector's downtime, and gains no time from another downtime`()
@@ -180,7 +222,8 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
     }
 
     /// The job starts at three by a clock with daylight saving time. Its duration is log-normal around half an hour, and two hours
-    /// longer on Sundays. One ping in five is repeated. The detector is killed once a week, at any time, for half a minute.
+    /// longer on Sundays. One ping in five is repeated. The detector is killed once a week, at any time, for half a minute,
+    /// which curl bridges with its retries.
     @Test(arguments: [0, day], 0..<40 as Range<UInt64>)
     func `that runs daily for a year has at most three false suspicions, and each missed run is found`(
         every: Double, seed: UInt64
