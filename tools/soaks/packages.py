@@ -60,7 +60,7 @@ class Machine:
 
     def local(self, text):
         """With the paths by which programs find the files of the root."""
-        return text if self.system else re.sub(r"/(usr/bin/phi|usr/share/phi|etc/phi|var/lib/phi|packages/)", lambda path: f"{self.root}{path[0]}", text)
+        return text if self.system else re.sub(r"(?<!/root)/(usr/bin/phi|usr/share/phi|etc/phi|var/lib/phi|packages/)", lambda path: f"{self.root}{path[0]}", text)
 
     def command(self, *arguments):
         return self.system.command(*arguments) if self.system else ["env", *map(self.local, arguments)]

@@ -110,7 +110,7 @@ def check_certificates(installation: Installation) -> None:
         print("  skipped: hiding the certificates of this machine needs root")
         return
     clients = Clients(installation)
-    paths = ["pki/tls/certs/ca-bundle.crt", "ssl/cert.pem", "ssl/certs/ca-certificates.crt"] if installation.system else []
+    paths = ["pki/tls/certs/ca-bundle.crt", "ssl/cert.pem"] if installation.system else []
     for path in [*paths, "ssl/ca-bundle.pem"]:
         clients.expect(f"/etc/{path}", {path: clients.own})
     clients.expect("no authorities", {}, refusal="install ca-certificates, or set SSL_CERT_FILE")
@@ -119,3 +119,5 @@ def check_certificates(installation: Installation) -> None:
         clients.expect("another authority", {"pki/tls/certs/ca-bundle.crt": clients.other}, refusal="certificate")
         for variable in ("SSL_CERT_FILE", "CURL_CA_BUNDLE"):
             clients.expect(variable, {"ssl/cert.pem": clients.other}, [f"{variable}={clients.own}"])
+        # At last, since Debian's pip does not start without this file.
+        clients.expect("Debian's path", {"ssl/certs/ca-certificates.crt": clients.own})

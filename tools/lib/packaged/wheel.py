@@ -118,11 +118,14 @@ def check_process(installation: Installation) -> None:
     until("the node in Python to be trusted", lambda: re.search("in-python.*trusted", status()), python)
     python.kill()
 
-    # Of the ignored signals, the first 28: glibc uses 32 and 33 itself.
-    report = ["sh", "-c", "grep SigIgn /proc/$$/status | tail -c 8; env | grep -E '^(LC_|LD_|PYTHON)' | sort"]
-    supervised = call(*installation.command(link, "beat", "--group=web", "--node=job", f"--to={ports['heartbeats']}", "--", *report))
-    plain = call(*installation.command(*report))
-    run.expect(supervised.endswith(plain), f"a supervised program inherits what it would without phi: {supervised!r}, {plain!r}")
+    def inherited(*starter: str | Path) -> set[str]:
+        """Ignored signals, except those that glibc uses itself, and variables."""
+        text = call(*installation.command(*starter, "sh", "-c", "grep SigIgn /proc/$$/status; env"))
+        mask = int(text.split("SigIgn:")[1].split()[0], 16)
+        return {f"signal {number}" for number in range(1, 32) if mask >> number - 1 & 1} | set(re.findall("^(?:LC_|LD_|PYTHON).*", text, re.MULTILINE))
+
+    added = inherited(link, "beat", "--group=web", "--node=job", f"--to={ports['heartbeats']}", "--") - inherited()
+    run.expect(not added, f"a supervised program inherits nothing more than without phi: {added}")
     detector.send_signal(signal.SIGTERM)
     run.expect(detector.wait() == 0, "SIGTERM stops the detector with status 0")
 
