@@ -2,38 +2,53 @@
 import signal
 import time
 
-from live import ROOT, Run
+from live import ROOT, Run, get
 from served import Detector, open_page
+
+RACKS = {"db/db-1": 1, "db/db-2": 3, "web/web-1": 1, "web/web-2": 1, "web/web-3": 2, "web/web-4": 2, "web/web-5": 2, "web/web-6": 3, "web/web-7": 3, "web/web-8": 3}
 
 
 def pictures(run):
     """the fleet, and one node"""
     detector = Detector(run, "--state=state")
-    # Groups this large outgrow the provisional budget within the scene, so the page reads as it does for an older fleet.
-    detector.swarm(129, "--group=web", "--jitter=60ms")
-    detector.swarm(90, "--group=edge", "--jitter=300ms", "--loss=0.01")
-    servers = [detector.beat(f"web/api-{number}", "--every=1s") for number in range(1, 7)]
-    time.sleep(12 if run.short else 110)
+    nodes = {name: detector.beat(name, "--every=1s", f"--label=rack={rack}") for name, rack in RACKS.items()}
+    start = time.monotonic()
+
+    def at(second):
+        time.sleep(max(0, start + second / (6 if run.short else 1) - time.monotonic()))
+
+    def freeze(name, first, last):
+        at(first)
+        nodes[name].send_signal(signal.SIGSTOP)
+        at(last)
+        nodes[name].send_signal(signal.SIGCONT)
+
+    get(detector.address, "/beat/jobs/backup?every=1d")
+    freeze("db/db-2", 110, 150)
+    at(200)
+    run.output("pause", "web/web-7", "--for=80s", "--reason=new disk", "--control", detector.at["control"])
+    freeze("db/db-2", 330, 340)
+    at(460)
+    for name in (name for name, rack in RACKS.items() if rack == 2):
+        nodes[name].send_signal(signal.SIGSTOP)
+    at(585)
     page = open_page(run, detector.address, reduced_motion="reduce", timezone_id="Europe/Berlin", color_scheme="light")
-    page.set_viewport_size({"width": 1280, "height": 1400})
-    run.output("pause", "web/api-6", "--for=2h", "--reason=new disk", "--control", detector.at["control"])
-    servers[1].kill()
-    servers[3].send_signal(signal.SIGSTOP)
+    page.set_viewport_size({"width": 1280, "height": 1600})
 
     def take(view, last):
         """The page down to the element `last`."""
+        page.wait_for_selector("#banners:empty", state="attached")  # a busy machine pauses the detector
         page.evaluate("scrollTo(0, 0)")
         box = page.locator(last).bounding_box()
-        page.screenshot(path=ROOT / f"docs/images/{view}-light.png", clip={"x": 0, "y": 0, "width": 1280, "height": box["y"] + box["height"] + 12})
+        page.screenshot(path=ROOT / f"docs/images/{view}-light.png", clip={"x": 0, "y": 0, "width": 1280, "height": box["y"] + box["height"] + 6})
 
-    page.wait_for_selector("#problems .suspected >> nth=1")
-    take("fleet", "#legend")
-    page.goto(f"http://{detector.address}/#node?name=edge/node-7")
+    page.wait_for_selector("#open-incidents .down")
+    page.wait_for_selector("#rows .bar .suspected")
+    take("fleet", "#bar-legend")
+    page.goto(f"http://{detector.address}/#node?name=db/db-2")
     page.wait_for_selector("#charts svg")
-    page.locator("[name=slider]").fill("1")
-    page.locator("[name=slider]").blur()
-    page.wait_for_selector("#outcome:has-text('false suspicion')")
-    take("node", "#outcome")
+    page.wait_for_selector("#outages a")
+    take("node", "#charts figure >> nth=0")
     run.expect(not page.errors, page.errors)
 
 

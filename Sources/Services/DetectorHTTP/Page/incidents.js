@@ -19,7 +19,7 @@ import { eventRow, fold, literally } from './events.js';
  * @property {string[]} groups
  * @property {Record<string, string>} labels
  * @property {boolean} silenced
- * @typedef {{group: string, node: string, state: string, failure?: string}} Row Of the overview.
+ * @typedef {{group: string, node: string, state: string}} Row Of the overview.
  */
 
 const FEW = 5;
@@ -32,7 +32,7 @@ const TOGETHER_MS = 10_000;
 
 /** @type {WeakMap<Element, Incident>} */
 const incidentOf = new WeakMap();
-/** @type {?{incidents: {count: number, worst: Incident[]}, nodes: Row[]}} */
+/** @type {?{incidents: {count: number, worst: Incident[]}}} */
 let overview = null;
 let showsAll = false;
 /** @type {Incident[]} Those that ended, the last one first. */
@@ -149,10 +149,8 @@ function showList(list, incidents) {
     const isRevised = incidentOf.get(details)?.revision !== incident.revision;
     incidentOf.set(details, incident);
     item.className = `incident ${look(incident)}`;
-    const failure = incident.ended ? null : overview?.nodes.find((row) => `${row.group}/${row.node}` === incident.nodes[0])?.failure;
     update(details.firstElementChild, sign(look(incident)),
-      element('span', { class: 'cause' }, marked(incident.summary), incident.silenced && !incident.ended ? element('span', { class: 'pale' }, ' (paused: no alerts)') : '',
-        failure && incident.count === 1 ? element('q', {}, marked(failure)) : ''),
+      element('span', { class: 'cause' }, marked(incident.summary), incident.silenced && !incident.ended ? element('span', { class: 'pale' }, ' (paused: no alerts)') : ''),
       element('span', { class: 'when' }, ...when(incident)));
     if (isRevised && details.open) showBody(details);
   });

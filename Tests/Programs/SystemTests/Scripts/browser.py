@@ -217,7 +217,7 @@ def sizes(run):
     expect_headline(page, "waiting", "•", "The only node has no timeout yet")
     expect(page.locator("#rows .node")).to_contain_text("no timeout yet")
     urllib.request.urlopen(f"http://{detector.address}/beat/jobs/backup/fail", markup.encode()).close()
-    expect(page.locator("#open-incidents q")).to_contain_text(markup)
+    expect(page.locator("#open-incidents .cause")).to_contain_text(markup)
     page.click("#open-incidents summary")
     expect(page.locator("#open-incidents .events")).to_contain_text(markup)
 

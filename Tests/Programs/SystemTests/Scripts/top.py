@@ -51,23 +51,24 @@ class Terminal:
 
 def keys(run):
     """a death, the keys, and other sizes"""
-    detector = Detector(run, "--level=suspect=mistakes=1/1d,after=2s,within=3s")
+    detector = Detector(run, "--level=suspect=mistakes=1/1d,after=2s,within=3s", PHI_INCIDENTS="{after: 1s}")
     nodes, terminal = [detector.beat(f"edge/{name}") for name in "xyz"], Terminal(run, detector)
     terminal.start()
-    terminal.type(sees=r"^3 nodes trusted[\s\S]*SINCE[\s\S]*edge/x .* in .*[⠁-⣿]")
+    terminal.type(sees=r"^✓ All 3 nodes are up\n3 nodes trusted[\s\S]*SINCE  REASON[\s\S]*edge/x .* in ")
     nodes[2].kill()
-    terminal.type(sees=r"^>edge/z .* suspected")
+    terminal.type(sees=r"^>edge/z .* (suspected|down) .*  timeout exceeded, \d+ heartbeats missing")
+    terminal.type(sees=r"^✕ . of 3 nodes .* down[\s\S]*^  for \d.*: edge/z is down")
     assert "\x1b[31m" in terminal.screen("-e")
     terminal.type("Enter", sees="edge/z was last heard")
-    terminal.type("Escape", sees="SHARE")
+    terminal.type("Escape", sees="SILENCE")
     terminal.type("Down", sees="^>edge/[xy]")
     terminal.type("/", "y", "Enter", sees=r"1 node matching \*y\*")
     terminal.type("w", "phi=-1", "Enter", sees="invalid policy")
     terminal.type("w", "phi=3", "Enter", sees="proposed policy phi=3")
     terminal.type("p", "5m", "Enter", sees="^>edge/y .* paused")
     terminal.resize(200, 60, sees="planned absence for another .* from phi top")
-    terminal.type("r", sees="^>edge/y .* in ")
-    for key, text in [("s", "sorted by share"), ("?", "median deviation"), ("e", "edge/z suspected"), ("Space", "frozen"), ("Escape", "SHARE")]:
+    terminal.type("r", sees="^>edge/y .* in .*[⠁-⣿]")
+    for key, text in [("s", "sorted by share"), ("?", "median deviation"), ("e", "edge/z suspected"), ("Space", "frozen"), ("Escape", "SILENCE")]:
         terminal.type(key, sees=text)
     terminal.resize(20, 5, sees="needs 80")
     terminal.resize(80, 24, sees="SHARE")
