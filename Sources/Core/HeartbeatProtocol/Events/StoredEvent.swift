@@ -1,4 +1,5 @@
 import PhiAccrual
+import Platform
 
 /// An event with its number: what the event log keeps, the state store stores and restores, and subscribers receive.
 ///
@@ -43,30 +44,66 @@ extension StoredEvent {
     package var isFirstOfNode: Bool { isHeard(after: [.new]) }
 
     private func isHeard(after verdicts: [Verdict]) -> Bool {
-        guard verdict == .learning || verdict == .trusted, let from = text(after: #""from":""#) else { return false }
+        guard verdict == .learning || verdict == .trusted, let from = text(after: #""from":"#) else { return false }
         return verdicts.contains { $0.rawValue == from }
     }
 
-    /// The `cause` of a transition; nil without one. Found without parsing the JSON, because a status has many nodes. A quote
-    /// within a text is escaped, so this finds nothing but the key.
-    package var cause: String? { text(after: #""cause":""#) }
+    // These fields are found without parsing the JSON, because a status and a restart need them of many nodes. A quote within
+    // a text is escaped, so a search finds nothing but keys. Labels have keys too, and always have texts as their values.
 
-    private func text(after start: String) -> String? {
-        json(after: start).map { String(decoding: $0.prefix { $0 != UInt8(ascii: "\"") }, as: UTF8.self) }
+    /// The `cause` of a transition; nil without one.
+    package var cause: String? { text(after: #""cause":"#) }
+    /// The `threshold.seconds` of a transition; nil without them.
+    package var timeoutSeconds: Double? { json(after: #""threshold":{"#)?.number(after: #""seconds":"#) }
+    /// The `silence_seconds` of a transition.
+    package var silenceSeconds: Double? { json[...].number(after: #""silence_seconds":"#) }
+
+    /// - Parameter key: One that comes before the labels.
+    private func text(after key: String) -> String? {
+        guard let value = json(after: key), value.first == quote else { return nil }
+        return String(decoding: value.dropFirst().prefix { $0 != quote }, as: UTF8.self)
     }
 
-    /// What follows the first occurrence of a text. With `firstRange(of:)`, a page of history took half a second.
-    package func json(after text: String) -> ArraySlice<UInt8>? {
-        var text = text
-        return text.withUTF8 { wanted in
-            let bytes = json.span
-            for start in 0..<max(0, bytes.count - wanted.count + 1) {
-                var length = 0
-                while length < wanted.count, bytes[start + length] == wanted[length] { length += 1 }
-                if length == wanted.count { return json[(start + length)...] }
+    /// What follows the first occurrence of a text.
+    package func json(after text: String) -> ArraySlice<UInt8>? { json[...].suffix(after: text) }
+}
+
+private var quote: UInt8 { UInt8(ascii: "\"") }
+
+extension ArraySlice<UInt8> {
+    /// The first value after this key that is no text; nil if it is no number.
+    fileprivate func number(after key: String) -> Double? {
+        var rest = self
+        while let value = rest.suffix(after: key) {
+            if value.first != quote {
+                let digits = value.prefix { $0 != UInt8(ascii: ",") && $0 != UInt8(ascii: "}") }
+                return Double(String(decoding: digits, as: UTF8.self))
             }
-            return nil
+            rest = value
         }
+        return nil
+    }
+
+    /// With `firstRange(of:)`, a page of history took half a second. Swift does not see glibc's `memmem`.
+    fileprivate func suffix(after text: String) -> ArraySlice<UInt8>? {
+        var text = text
+        let end: Int? = text.withUTF8 { wanted in
+            withUnsafeBytes { bytes in
+                // JSON is full of quotes, so another byte is searched for.
+                let anchor = wanted.lastIndex { $0 != quote } ?? 0
+                guard let base = bytes.baseAddress, let pattern = wanted.baseAddress else { return nil }
+                var start = 0
+                while case let places = bytes.count - wanted.count + 1 - start, places > 0,
+                    let found = memchr(base + start + anchor, CInt(wanted[anchor]), places)
+                {
+                    start = UnsafeRawPointer(found) - base - anchor
+                    if memcmp(base + start, pattern, wanted.count) == 0 { return start + wanted.count }
+                    start += 1
+                }
+                return nil
+            }
+        }
+        return end.map { self[(startIndex + $0)...] }
     }
 }
 

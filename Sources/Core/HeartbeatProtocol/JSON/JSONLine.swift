@@ -25,11 +25,24 @@ struct JSONLine {
         add(key)
         bytes.append(UInt8(ascii: ":"))
     }
-    private mutating func begin(_ key: some Sequence<UInt8>) {
+    private mutating func begin(_ key: UnsafeBufferPointer<UInt8>) {
         separate()
-        bytes.append(UInt8(ascii: "\""))
-        bytes += key
-        bytes += "\":".utf8
+        addQuoted(key)
+        bytes.append(UInt8(ascii: ":"))
+    }
+
+    private mutating func addQuoted(_ text: UnsafeBufferPointer<UInt8>) {
+        bytes.append(addingCapacity: text.count + 2) { room in
+            room.append(UInt8(ascii: "\""))
+            for byte in text { room.append(byte) }
+            room.append(UInt8(ascii: "\""))
+        }
+    }
+
+    /// The `utf8` of a string is appended much more slowly than a buffer.
+    private mutating func addPlain(_ text: String) {
+        var text = text
+        text.withUTF8 { bytes += $0 }
     }
 
     private mutating func separate() {
@@ -66,18 +79,26 @@ struct JSONLine {
         bytes.append(UInt8(ascii: "]"))
     }
 
-    mutating func addNull() { bytes += "null".utf8 }
-    mutating func add(_ value: some FixedWidthInteger) { bytes += value.description.utf8 }
-    mutating func add(_ value: Bool) { bytes += (value ? "true" : "false").utf8 }
+    mutating func addNull() { addPlain("null") }
+    mutating func add(_ value: some FixedWidthInteger) { addPlain(value.description) }
+    mutating func add(_ value: Bool) { addPlain(value ? "true" : "false") }
     mutating func add(_ value: Double) {
         // Like the general encoder, this writes whole numbers without a fraction. All values are finite.
         guard value.isFinite else { return addNull() }
-        let text = value.description
-        bytes += text.hasSuffix(".0") ? text.utf8.dropLast(2)[...] : text.utf8[...]
+        addPlain(value.description)
+        if bytes.last == UInt8(ascii: "0"), bytes[bytes.count - 2] == UInt8(ascii: ".") { bytes.removeLast(2) }
     }
     mutating func add(_ value: String) {
+        var value = value
+        value.withUTF8 { text in
+            let isPlain = text.allSatisfy { $0 >= 32 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }
+            if isPlain { addQuoted(text) } else { addEscaped(text) }
+        }
+    }
+
+    private mutating func addEscaped(_ text: UnsafeBufferPointer<UInt8>) {
         bytes.append(UInt8(ascii: "\""))
-        for byte in value.utf8 {
+        for byte in text {
             switch byte {
             case UInt8(ascii: "\""), UInt8(ascii: "\\"): bytes += [UInt8(ascii: "\\"), byte]
             case 8: bytes += "\\b".utf8

@@ -17,8 +17,26 @@ extension Timestamp: LosslessStringConvertible, Codable {
         let (days, inDay) = unixNanoseconds.dividedRoundingDown(by: 86_400_000_000_000)
         let date = CivilDay(daysSince1970: days)
         let seconds = inDay / 1_000_000_000
-        return "\(padded(date.year, 4))-\(padded(date.month, 2))-\(padded(date.day, 2))T\(padded(seconds / 3600, 2))"
-            + ":\(padded(seconds / 60 % 60, 2)):\(padded(seconds % 60, 2)).\(padded(inDay % 1_000_000_000, 9))Z"
+        return String(unsafeUninitializedCapacity: 30) { text in
+            var end = 0
+            func write(_ number: Int64, digits: Int, _ sign: Unicode.Scalar) {
+                var rest = number
+                for place in (end..<end + digits).reversed() {
+                    text[place] = UInt8(ascii: "0") + UInt8(rest % 10)
+                    rest /= 10
+                }
+                text[end + digits] = UInt8(ascii: sign)
+                end += digits + 1
+            }
+            write(date.year, digits: 4, "-")  // 1677 ... 2262
+            write(date.month, digits: 2, "-")
+            write(date.day, digits: 2, "T")
+            write(seconds / 3600, digits: 2, ":")
+            write(seconds / 60 % 60, digits: 2, ":")
+            write(seconds % 60, digits: 2, ".")
+            write(inDay % 1_000_000_000, digits: 9, "Z")
+            return end
+        }
     }
 
     /// Parses what `description` writes, with up to nine decimals or none, and with `Z` or an offset such as `+01:00`; nil for
@@ -74,10 +92,5 @@ extension Timestamp: LosslessStringConvertible, Codable {
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(description)
-    }
-
-    private func padded(_ number: Int64, _ width: Int) -> String {
-        let digits = String(number)
-        return String(repeating: "0", count: max(0, width - digits.count)) + digits
     }
 }

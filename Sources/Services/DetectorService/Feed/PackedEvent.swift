@@ -1,5 +1,6 @@
 import HeartbeatProtocol
 import PhiAccrual
+import Platform
 
 /// An event of the log in a quarter of its memory. `unpacked` gives the same bytes again.
 ///
@@ -48,6 +49,8 @@ struct PackedEvent: Sendable {
     }
 }
 
+private typealias Bytes = UnsafeBufferPointer<UInt8>
+
 /// Packs events, and lets those of one shape share it.
 struct EventPacker: Sendable {
     /// Labels and names come from the network, and can give each event its own shape. An event keeps its shape alive, so this
@@ -59,35 +62,46 @@ struct EventPacker: Sendable {
     private var bytes: [UInt8] = []
 
     mutating func pack(_ event: StoredEvent) -> PackedEvent {
-        split(event)
-        // `map` allocates no more than the bytes need.
-        return PackedEvent(event, shape: sharedShape(), bytes: bytes.map { $0 })
+        var topic = event.topic.description
+        topic.withUTF8 { topic in event.json.withUnsafeBufferPointer { split($0, on: topic) } }
+        // A copy allocates no more than the bytes need.
+        return PackedEvent(event, shape: sharedShape(), bytes: bytes.withUnsafeBufferPointer(Array.init))
     }
 
-    private mutating func split(_ event: StoredEvent) {
+    private mutating func split(_ json: Bytes, on topic: Bytes) {
         shape.text.removeAll(keepingCapacity: true)
         shape.gaps.removeAll(keepingCapacity: true)
         bytes.removeAll(keepingCapacity: true)
-        bytes += event.topic.description.utf8
-        let (json, name) = (event.json, Array(PackedTopic.node(in: bytes[...])))
+        bytes += topic
         bytes.append(PackedTopic.end)
-        var numbers = NumberCode.Writer()
-        var (copied, index) = (0, 0)
-        while index < json.count {
-            let isName = Self.isQuoted(name, at: index, in: json)
-            guard isName || NumberCode.isDigit(json[index]) else {
-                index += 1
-                continue
+        let name = Bytes(rebasing: PackedTopic.node(in: topic))
+        // A number takes at most a byte for each of its characters.
+        bytes.append(addingCapacity: json.count) { codes in
+            var numbers = NumberCode.Writer()
+            var (copied, index) = (0, 0)
+            while let start = Self.possibleGap(from: index, in: json, of: name) {
+                index = start
+                let isName = Self.isQuoted(name, at: index, in: json)
+                guard isName || NumberCode.isDigit(json[index]) else {
+                    index += 1
+                    continue
+                }
+                shape.text += Bytes(rebasing: json[copied..<index])
+                shape.gaps.append(EventShape.Gap(offset: shape.text.count, isName: isName))
+                index += isName ? name.count : numbers.append(startOf: Bytes(rebasing: json[index...]), to: &codes)
+                copied = index
             }
-            shape.text += json[copied..<index]
-            shape.gaps.append(EventShape.Gap(offset: shape.text.count, isName: isName))
-            index += isName ? name.count : numbers.append(startOf: json[index...], to: &bytes)
-            copied = index
+            shape.text += Bytes(rebasing: json[copied...])
         }
-        shape.text += json[copied...]
     }
 
-    @inline(__always) private static func isQuoted(_ name: [UInt8], at index: Int, in json: [UInt8]) -> Bool {
+    /// Where the next number or name may begin. Not inlined, so that its loop has the registers to itself.
+    @inline(never) private static func possibleGap(from start: Int, in json: Bytes, of name: Bytes) -> Int? {
+        let initial = name.first ?? UInt8(ascii: "0")
+        return (start..<json.count).first { NumberCode.isDigit(json[$0]) || json[$0] == initial }
+    }
+
+    @inline(__always) private static func isQuoted(_ name: Bytes, at index: Int, in json: Bytes) -> Bool {
         let (quote, end) = (UInt8(ascii: "\""), index + name.count)
         guard json[index] == name.first, index > 0, end < json.count else { return false }
         return json[index - 1] == quote && json[end] == quote && json[index..<end].elementsEqual(name)
@@ -107,19 +121,27 @@ struct PackedTopic: Hashable, Sendable {
     /// Follows the topic. No UTF-8 contains it.
     fileprivate static let end: UInt8 = 0xFF
     private let storage: [UInt8]
+    /// Kept, because a large table would wait for memory at each key that it compares or moves.
+    private let digest: Int
 
-    init(_ topic: FeedTopic) { storage = Array(topic.description.utf8) }
-    fileprivate init(startOf bytes: [UInt8]) { storage = bytes }
+    init(_ topic: FeedTopic) { self.init(startOf: Array(topic.description.utf8)) }
+    fileprivate init(startOf bytes: [UInt8]) {
+        var hasher = Hasher()
+        bytes.withUnsafeBytes { bytes in
+            hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: bytes.prefix { $0 != Self.end }))
+        }
+        (storage, digest) = (bytes, hasher.finalize())
+    }
 
     var bytes: ArraySlice<UInt8> { storage[..<(storage.firstIndex(of: Self.end) ?? storage.count)] }
 
-    static func == (a: PackedTopic, b: PackedTopic) -> Bool { a.bytes == b.bytes }
-    func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
+    static func == (a: PackedTopic, b: PackedTopic) -> Bool { a.digest == b.digest && a.bytes == b.bytes }
+    func hash(into hasher: inout Hasher) { hasher.combine(digest) }
 
     /// The last part of a topic.
-    fileprivate static func node(in topic: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    fileprivate static func node<Topic: BidirectionalCollection<UInt8>>(in topic: Topic) -> Topic.SubSequence {
         let parts = topic.dropLast()
-        return parts.lastIndex(of: UInt8(ascii: "/")).map { parts[($0 + 1)...] } ?? []
+        return parts[(parts.lastIndex(of: UInt8(ascii: "/")).map(parts.index(after:)) ?? parts.endIndex)...]
     }
 }
 
@@ -137,6 +159,9 @@ private struct EventShape: Hashable, Sendable {
     var text: [UInt8] = []
     var gaps: [Gap] = []
 
+    static func == (a: EventShape, b: EventShape) -> Bool {
+        a.gaps == b.gaps && a.text.count == b.text.count && memcmp(a.text, b.text, a.text.count) == 0
+    }
     func hash(into hasher: inout Hasher) { text.withUnsafeBytes { hasher.combine(bytes: $0) } }
 }
 
@@ -166,7 +191,7 @@ private enum NumberCode {
         private var isHalfFull = false
 
         /// Appends the number at the start of a text, and returns its length.
-        mutating func append(startOf text: ArraySlice<UInt8>, to bytes: inout [UInt8]) -> Int {
+        mutating func append(startOf text: Bytes, to bytes: inout OutputSpan<UInt8>) -> Int {
             var length = 0
             for character in text {
                 guard let code = code(of: character) else { break }
@@ -177,7 +202,7 @@ private enum NumberCode {
             return length
         }
 
-        private mutating func append(_ code: UInt8, to bytes: inout [UInt8]) {
+        private mutating func append(_ code: UInt8, to bytes: inout OutputSpan<UInt8>) {
             if isHalfFull { bytes[bytes.count - 1] |= code << 4 } else { bytes.append(code) }
             isHalfFull.toggle()
         }

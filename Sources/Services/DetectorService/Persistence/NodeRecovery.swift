@@ -32,19 +32,21 @@ struct NodeRecovery {
 
     private func publishedStates() -> [NodeKey: PublishedState] {
         var published = [NodeKey: PublishedState](minimumCapacity: found.state.count / max(1, levels.count))
+        var previous: PublishedState?
         for (index, event) in found.state.enumerated() {
             let names = event.topic.names
             guard let level = names.level, event.verdict != nil, let group = names.group, let name = names.node,
                 let identity = try? NodeIdentity(group: group, name: name)
             else { continue }
-            var node = PublishedState(identity)
-            node = published[node.key] ?? node
+            // The events of a node's levels often follow each other, and its key takes long to compute.
+            var node = previous.flatMap { $0.identity == identity ? $0 : nil } ?? PublishedState(identity)
+            if node.lastEvent == nil { node = published[node.key] ?? node }
             node.lastEvent = index
             if let level = levels.firstIndex(where: { $0.name.utf8.elementsEqual(level.utf8) }) {
                 node.events[level] = Int32(clamping: index)
                 if event.sequence > node.last { (node.incarnation, node.last) = (event.incarnation, event.sequence) }
             }
-            published[node.key] = node
+            (published[node.key], previous) = (node, node)
         }
         return published
     }
@@ -54,10 +56,9 @@ struct NodeRecovery {
         levels.indices.map { node.events[$0] < 0 ? nil : value(found.state[Int(node.events[$0])]) }
     }
 
-    /// In nanoseconds. It takes long to parse it.
+    /// In nanoseconds.
     private static func timeout(in event: StoredEvent) -> Int64? {
-        guard case .transition(let transition)? = try? EventMessage(event) else { return nil }
-        return transition.threshold.seconds.map { Int64(saturating: $0 * 1e9) }
+        event.timeoutSeconds.map { Int64(saturating: $0 * 1e9) }
     }
 
     /// When nodes that are not heard are suspected.
@@ -186,8 +187,7 @@ extension StoreContents {
         switch last?.verdict {
         case .left: return last?.at
         case .suspected:
-            guard let last, case .transition(let suspicion)? = try? EventMessage(last) else { return nil }
-            return last.at.subtractingSaturated(Int64(saturating: suspicion.silenceSeconds * 1e9))
+            return last?.silenceSeconds.flatMap { last?.at.subtractingSaturated(Int64(saturating: $0 * 1e9)) }
         default: return nil
         }
     }
