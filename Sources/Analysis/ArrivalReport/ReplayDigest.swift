@@ -25,9 +25,9 @@ package struct ReplayDigest {
         /// The oldest first.
         var before: [JudgedGap]
     }
-    /// The gaps of one node.
+    /// The gaps of one node. They cannot count its outages: one that ends with a restart, or never, has no gap.
     struct Node {
-        var gaps = 0, lost: Int64 = 0, mistakes = 0, outages = 0
+        var gaps = 0, lost: Int64 = 0, mistakes = 0
         var seconds = 0.0, longest = 0.0  // s
         /// Of its last gap, in seconds.
         var timeout: Double?
@@ -39,7 +39,6 @@ package struct ReplayDigest {
             longest = max(longest, gap.seconds)
             timeout = gap.timeout
             if gap.ending == .mistake { mistakes += 1 }
-            if gap.ending == .outage { outages += 1 }
         }
     }
     private(set) var nodes: [String: Node] = [:]

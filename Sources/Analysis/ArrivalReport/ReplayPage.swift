@@ -115,21 +115,21 @@ package struct ReplayPage {
             legend: [.init("gaps", .accent), .init("mean timeout", .threshold)])
     }
 
-    /// The worst first.
+    /// Those with the most false suspicions first.
     private var nodes: Markup {
         guard !digest.nodes.isEmpty else { return "" }
         let sorted = digest.nodes.sorted {
-            ($1.value.mistakes, $1.value.outages, $0.key) < ($0.value.mistakes, $0.value.outages, $1.key)
+            ($1.value.mistakes, $0.key) < ($0.value.mistakes, $1.key)
         }
         let rows = sorted.prefix(Self.maxNodes).map { name, node -> Markup in
             let cells = [
-                "\(node.mistakes)", "\(node.outages)", "\(node.gaps)", "\(node.lost)",
+                "\(node.mistakes)", "\(node.gaps)", "\(node.lost)",
                 (node.seconds / Double(node.gaps)).spokenDuration, node.longest.spokenDuration,
                 node.timeout?.spokenDuration ?? "-",
             ].map { cell -> Markup in "<td>\(cell)</td>" }
             return "<tr><th scope=\"row\">\(name.escapingControls)</th>\(cells)</tr>\n"
         }
-        let heads = ["node", "false suspicions", "outages", "gaps", "lost", "mean gap", "longest gap", "last timeout"]
+        let heads = ["node", "false suspicions", "gaps", "lost", "mean gap", "longest gap", "last timeout"]
             .map { name -> Markup in "<th scope=\"col\">\(name)</th>" }
         let part = rows.count < sorted.count ? ": the \(rows.count) worst of \(sorted.count)" : ""
         return """

@@ -36,13 +36,13 @@ import Testing
     @Test func `has a row for each node, the one with the most false suspicions first`() {
         var (digest, _) = replay(heartbeats: 251)
         var gap = digest.mistakes[0].before[0]
-        (gap.seconds, gap.timeout, gap.lost, gap.ending) = (86_400, 129_600, 3, .outage)
+        (gap.seconds, gap.timeout, gap.lost) = (86_400, 129_600, 3)
         digest.add(gap, of: "!daily")
         let html = ReplayPage(facts: [], QualityRecorder().report(), digest).html
         let rows = html.matches(of: /<tr><th scope="row">(.*)<\/tr>/).map {
             String($0.1).replacing(/(<[^>]*>)+/, with: "|")
         }
-        #expect(rows.prefix(2) == ["&lt;script&gt;|2|0|250|0|1.02 s|4 s|2 s|", "!daily|0|1|1|3|1 d|1 d|1 d 12 h|"])
+        #expect(rows.prefix(2) == ["&lt;script&gt;|2|250|0|1.02 s|4 s|2 s|", "!daily|0|1|3|1 d|1 d|1 d 12 h|"])
     }
 
     @Test(arguments: [0, 1, 2] as [Int64]) func `claims no rate for a short trace`(heartbeats: Int64) {

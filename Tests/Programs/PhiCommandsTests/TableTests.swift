@@ -148,8 +148,9 @@ private func words(_ line: String) -> String {
     }
 
     @Test func `fits the terminal by cutting the beginning of a name`() throws {
-        let line = try line(of: String(repeating: "x", count: 100) + "-17", figures, width: 79, hasUnicode: true)
-        #expect(line.count == 79 && line.hasPrefix("…xxx") && line.contains("x-17 "))
+        let fields = figures + #","reason":"its connection closed without a goodbye""#
+        let line = try line(of: String(repeating: "x", count: 100) + "-17", fields, width: 79, hasUnicode: true)
+        #expect(line.count == 79 && line.hasPrefix("…xxx") && line.contains("x-17 ") && line.hasSuffix("closed…"))
     }
 
     @Test func `escapes what a name could do to a terminal, and counts wide characters twice`() {

@@ -123,7 +123,10 @@ import Testing
             #expect(counts(report) == Self.expected && report.mistakeDuration == 11.0 / 3)
             let html = ReplayPage(facts: [], report, digest).html
             #expect(html.contains("false suspicions</dt><dd>3<") && html.contains("outages</dt><dd>5<"))
-            #expect(html.ranges(of: "<th scope=\"row\">lab/").count == 3)
+            let listed = html.split(separator: "<h2>False suspicions").last ?? ""
+            let ofNodes = html.matches(of: /<\/th><td>(\d+)<\/td><td>/)
+            #expect(ofNodes.compactMap { Int($0.1) }.reduce(0, +) == 3)
+            #expect(listed.ranges(of: "<th scope=\"row\">lab/").count == 3)
         }
 
         var arrivals = TraceReplay<AdaptiveModel>(levels: policies.levels, model: .init())
