@@ -90,7 +90,11 @@ extension FuzzTarget {
     ) { text in _ = try ProbeFile(parsingManifest: Array(text.utf8), named: "shop.yaml", host: nil, group: nil) }
 
     private static let roles = FuzzTarget("role-file", maxSize: 1024) {
-        try Role.allCases.map { try Fixture.bytes("0.2.0/security/roles/\($0.rawValue)") }
+        let tokens = String(decoding: try Fixture.bytes("0.2.0/security/roles/tokens"), as: UTF8.self)
+        let hash = try accepted(tokens.split(separator: "\n").first { $0.first != "#" }).prefix { $0 != " " }
+        return try Role.allCases.map { role in
+            role == .pings ? Array("\(hash) jobs/*\n".utf8) : try Fixture.bytes("0.2.0/security/roles/\(role.rawValue)")
+        }
     } parse: { bytes in
         let text = String(fileBytes: bytes, keepingLineEnds: true)
         _ = try accepted(Role.allCases.compactMap { try? RoleFile(parsing: text, as: $0) }.first)

@@ -118,14 +118,16 @@ extension FuzzTarget {
     private static let ping = FuzzTarget(
         "ping-url",
         texts: [
-            "/beat/jobs/b%C3%BC/3?label=a=b&every=1d/fail?create=1\ndisk full", "/api/push/S?status=down&msg=a+b&ping=",
+            "/beat/jobs/b%C3%BC?label=a=b&every=1d/fail?create=1\ndisk full", "/api/push/S?status=down&msg=a+b&ping=",
             #"/ping/S/0?rid=728b3763-ea80-4113-9fc0-f49b3adf226a\#n{"status":"resolved"}"#,
         ]
     ) { text in
         let path = text.prefix { $0 != "\n" }
         let url = try accepted(PingURL(String(path)))
         let target = url.secret.flatMap { PingTarget($0 == "S" ? "jobs/a" : "jobs") }
-        guard let ping = try url.request(for: target, body: Array(text[path.endIndex...].utf8), agent: "Alertmanager/").ping
+        guard
+            let ping = try url.request(for: target, body: Array(text[path.endIndex...].utf8), agent: "Alertmanager/")
+                .ping
         else { return }
         let shared = SharedPing.pings(in: try WireJSON.encode([SharedPing(ping)]))
         try require(shared.map(\.heartbeat) == [ping.heartbeat], "a ping passes through etcd")
@@ -137,7 +139,13 @@ extension FuzzTarget {
     } parse: { bytes in
         _ = (FeedHeader(decoding: bytes), try? WireJSON.decode(Beacon.self, from: bytes))
         let message = try WireJSON.decode(EventMessage.self, from: bytes)
-        try require((try? EventMessage(StoredEvent(message))) != nil, "an event can be stored and read again")
+        let stored = StoredEvent(message)
+        try require((try? EventMessage(stored)) != nil, "an event can be stored and read again")
+        if case .transition(let change) = message {
+            try require(
+                (stored.timeoutSeconds, stored.silenceSeconds) == (change.threshold.seconds, change.silenceSeconds),
+                "a search finds the fields that parsing gives")
+        }
         var book = AvailabilityBook(levels: ["suspect"], maxAge: .seconds(86_400))
         AvailabilityEvent(json: bytes, topic: message.topic, at: message.place.at.unixNanoseconds).map {
             book.apply($0)
