@@ -137,8 +137,8 @@ private struct Past {
         past.set("g/quiet", .trusted, at: 20, startedAt: 20, isKept: false)
         for name in ["g/kept", "g/lost"] { past.set(name, .trusted, at: 50) }
         past.beginLog(at: 200)
-        past.set("g/quiet", .trusted, at: 200, startedAt: 20, cause: "restored")
-        past.set("g/kept", .trusted, at: 200, cause: "restored")
+        past.set("g/quiet", .trusted, at: 200, startedAt: 20)
+        past.set("g/kept", .trusted, at: 200)
         past.notice("detector-started", at: 200, ["away_seconds": 100])
         #expect(try past.seconds(of: "g/quiet", at: 300) == [180, 0, 0, 0, 100])
         #expect(try past.seconds(of: "g/kept", at: 300) == [150, 0, 0, 0, 100])

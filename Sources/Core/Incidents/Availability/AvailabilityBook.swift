@@ -5,7 +5,7 @@ import PhiAccrual
 ///
 /// Give it the stored events in their order, then `restore` the state, and then give it each new event. Times are Unix nanoseconds.
 package struct AvailabilityBook: Sendable {
-    /// A run that begins a new log publishes the verdicts of the nodes that it restored within this time.
+    /// A run that begins a new log hears most of its nodes again within this time.
     private static let restorationTime: Int64 = 60_000_000_000
 
     let levels: [String]
@@ -20,6 +20,7 @@ package struct AvailabilityBook: Sendable {
     private var missing = MissingEvents()
     /// When the log before the present one ended, until the start of the detector is known.
     private var endOfEarlierLog: Int64?
+    private var hasEarlierLog = false
     private var eventsSinceTrim = 0
     package private(set) var incidents = PastIncidents()
 
@@ -83,7 +84,7 @@ package struct AvailabilityBook: Sendable {
         }
         // A node that was only ever trusted has no event in the history of an earlier log.
         let isOfEarlierLog =
-            last == nil && to == .trusted && transition.isRestored
+            last == nil && from == .unwatched && to == .trusted && hasEarlierLog
             && event.at.subtractingSaturated(Self.restorationTime) / 1_000_000 < Int64(clamping: event.epoch)
         let start = Int64(transition.incarnation) * 1_000_000_000
         timeline.set(to, level: level, at: isOfEarlierLog && start > 0 ? min(start, event.at) : event.at)
@@ -95,6 +96,7 @@ package struct AvailabilityBook: Sendable {
     /// A new log repeats the verdicts of the nodes that are still watched. Others must not stay trusted.
     private mutating func beginLog(at time: Int64, after end: Int64) {
         endOfEarlierLog = end
+        hasEarlierLog = true
         for index in nodes.values.indices {
             for level in levels.indices { nodes.values[index].set(.unwatched, level: UInt8(clamping: level), at: time) }
         }
@@ -104,7 +106,7 @@ package struct AvailabilityBook: Sendable {
         // A start never reports a negative absence, so 0 means that the clock was set back meanwhile.
         if away == 0 { followClock(setBy: 0, to: time) }
         for (reason, since) in blindSince where since <= time { end(reason, at: time) }
-        if let since = away.map(time.subtractingSaturated) ?? endOfEarlierLog {
+        if let since = [away.map(time.subtractingSaturated), endOfEarlierLog].compactMap(\.self).max() {
             blindTimes[nil, default: Spans()].add(from: since, to: time)
         }
         endOfEarlierLog = nil

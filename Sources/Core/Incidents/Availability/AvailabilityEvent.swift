@@ -11,8 +11,6 @@ package struct AvailabilityEvent: Hashable, Sendable {
         var previous: UInt64
         /// When the node started, in Unix seconds of its own clock.
         var incarnation: UInt32
-        /// Whether an earlier run had watched the node.
-        var isRestored: Bool
     }
     /// Why the detector cannot judge, until a further event ends that.
     enum Blindness: Hashable, Sendable {
@@ -112,7 +110,7 @@ extension AvailabilityEvent.Content {
         self = .transition(
             AvailabilityEvent.Transition(
                 node: node, level: message.level, from: message.from, to: message.to, previous: message.place.previous,
-                incarnation: message.incarnation, isRestored: message.cause == Evidence.Cause.restored.rawValue))
+                incarnation: message.incarnation))
     }
 
     fileprivate init(_ notice: NoticeMessage, json: [UInt8]) {
@@ -151,8 +149,7 @@ extension AvailabilityEvent.Transition {
         else { return nil }
         self.init(
             node: node, level: level, from: from, to: to, previous: fields.number(last: "prev") ?? 0,
-            incarnation: UInt32(clamping: fields.number(first: "incarnation") ?? 0),
-            isRestored: fields.text(first: "cause") == Evidence.Cause.restored.rawValue)
+            incarnation: UInt32(clamping: fields.number(first: "incarnation") ?? 0))
     }
 }
 

@@ -50,8 +50,7 @@ extension Detector {
         }
         if to == .suspected { evidence.peers = peerEvidence(slot) }
         evidence.timeoutBasis = nodes.models[slot].timeoutBasis(in: nodes[slot, level])
-        evidence.provisionalBudget = nodes.models[slot].provisionalBudget(
-            of: threshold(slot, level), in: nodes[slot, level])
+        evidence.provisionalBudget = provisionalBudget(slot, level)
         events.append(
             .transition(
                 Transition(

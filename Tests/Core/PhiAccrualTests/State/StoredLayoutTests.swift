@@ -50,6 +50,11 @@ import Testing
         cold.recoveries = [Recovery(), recovery]
         cold.announcesInterval = true
         golden.add("cold state, every field", bytes(cold))
+        var job = Job()
+        job.announce(0x1000, configured: 0x2000)
+        for gap in [0x1100, 0x1000, 0x1200, 0x1100] as [Int64] { _ = job.observe(gap) }
+        job.hasFailed = true
+        golden.add("job", bytes(job))
         let codes: [Notice.Code] = [
             .unnamed, .restarted, .duplicateNode, .nameCollision, .budgetInfeasible, .budgetFeasible, .flapping,
             .paused,
@@ -67,7 +72,7 @@ import Testing
             .mistakes(MistakeBudget(.every(1e15)), within: .time(3_000_000_000)),
         ]
         for policy in policies { golden.add("policy \(policy)", bytes(policy)) }
-        for source in Origin.Source.allCases {
+        for source in Origin.Source.allCases where source != .job {
             golden.add("origin \(source.rawValue)", bytes(Origin(source)))
         }
         golden.add("origin of a group", bytes(Origin(.tune, for: .group("edge"))))

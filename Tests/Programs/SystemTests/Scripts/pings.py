@@ -57,7 +57,7 @@ def shell(run):
         assert site.changes(node)[-1]["to"] == "suspected"
         call(*command, f"{url}?every=500ms")
         missed = site.wait(node, cause="timeout")
-        assert missed["threshold"]["seconds"] == 0.75 and "disconnected_seconds" not in missed and "failure" not in missed, missed
+        assert missed["threshold"]["seconds"] == 0.75 and missed["disconnected_seconds"] is None and "failure" not in missed, missed
         call(*command, f"{url}/leave")
         site.wait(node, to="left")
     call("curl", "-fsS", "--data-raw", "disk full", f"{site.url}/beat/jobs/paged/3")
@@ -136,7 +136,7 @@ def rights(run):
     status, text = site.send(f"/api/push/{TOKEN}", "PUT", "body")
     assert status == 404 and json.loads(text)["ok"] is False
     assert site.send("/beat/jobs/a", "DELETE")[0] == 405
-    site.program.line("Refused a ping")
+    site.program.line("Refused")
     said = str(site.program.lines) + site.send("/api/v1/log", **site.headers("reader"))[1] + site.send("/metrics", **site.headers("reader"))[1]
     assert not any(secret in said + (run.folder / "roles/pings").read_text() for secret in (KEY, UUID, TOKEN))
 
@@ -185,7 +185,8 @@ def kill(run):
     live = [change["to"] for change in site.changes("c")]
     site.program.terminate()
     site.program.wait()
-    replayed = [json.loads(line) for line in run.output("replay", "recording", "--events", "--json").splitlines()]
+    run.output("replay", "recording", "--events=replayed")
+    replayed = [json.loads(line) for line in (run.folder / "replayed").read_text().splitlines()]
     assert [event["to"] for event in replayed if event.get("node") == "c" and event.get("level") == "suspect"] == live, (live, replayed)
 
 

@@ -110,7 +110,8 @@ extension Detector {
     }
 
     @inline(__always) func provisionalBudget(_ slot: Int, _ level: Int) -> ProvisionalBudget? {
-        nodes.models[slot].provisionalBudget(of: threshold(slot, level), in: nodes[slot, level])
+        if nodes[slot].isJob, decisivePolicy(slot, level).origin.source == .job { return nil }
+        return nodes.models[slot].provisionalBudget(of: threshold(slot, level), in: nodes[slot, level])
     }
 
     /// Per second; 0 without a budget.

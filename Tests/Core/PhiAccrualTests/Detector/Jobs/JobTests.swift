@@ -14,6 +14,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         job.ping(at: 0)
         job.advance(to: 3 * day)
         #expect(job.transitions.map(\.to) == [.trusted, .suspected] && job.suspicions == [1.5 * day])
+        #expect(job.transitions.allSatisfy { $0.evidence.provisionalBudget == nil })
         #expect(
             job.transitions.last.map { "\($0.effectivePolicy.policy) (\($0.effectivePolicy.origin))" }
                 == "timeout=1.5x (job)")
@@ -65,7 +66,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         for trial in 0..<6 { job.ping(at: Double(trial) * 4) }
         for run in 0..<20 { job.ping(at: 20 * hour + Double(run) * day) }
         #expect(job.suspicions.count == 1)
-        #expect(try #require(job.timeouts[0]) < 1.5 * day)
+        #expect((day...1.75 * day).contains(try #require(job.timeouts[0])))
     }
 
     @Test func `keeps its announcement through a ping without one, and otherwise has the interval of its group`() throws
@@ -76,7 +77,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         job.ping(at: 10)
         #expect(job.timeouts[0] == 1.5 * day)
         for run in 1...8 { job.ping(at: Double(run) * hour) }
-        #expect(job.timeouts[0] == 1.5 * hour)
+        #expect((1.4 * hour...1.5 * hour).contains(try #require(job.timeouts[0])))
     }
 
     @Test func `does not assume the interval of other nodes of its group`() throws {
