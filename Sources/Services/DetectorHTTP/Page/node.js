@@ -34,7 +34,7 @@ function levelRow(level) {
 }
 
 function condition({ node, levels: all }) {
-  if (node.state === 'suspected') return all.at(-1).state === 'suspected' ? 'down' : 'suspected';
+  if (node.state === 'suspected') return all.at(-1).state === 'suspected' || all[0].origin === 'job' ? 'down' : 'suspected';
   if (!['trusted', 'learning'].includes(node.state)) return node.state;
   return all[0].threshold_seconds == null ? 'no-timeout' : node.missing ? 'late' : 'up';
 }

@@ -34,7 +34,7 @@ let known = { period: null, figures: new Map(), sections: new Map(), nodes: new 
 const drawn = new WeakMap();
 
 /** @param {Section} section */
-const troubled = (section) => section.members.reduce((sum, node) => sum + Number('DS'.includes(view.codes[node.slot])), 0);
+const troubled = (section) => section.members.reduce((sum, node) => sum + Number('DSH'.includes(view.codes[node.slot])), 0);
 
 /** @param {Member} node */
 const isUp = (node) => ['up', 'late'].includes(conditionOf(view.codes[node.slot]));
@@ -58,8 +58,12 @@ const refresher = new Refresher(async (signal) => {
   const sections = new Map(isExact && !by ? period.groups.map((group) => [group.group, group]) : []);
   const labelled = isExact && by ? listed().filter(({ value }) => value != null).slice(0, MAX_REQUESTS) : [];
   for (const { title } of labelled) sections.set(title, (await availability({ node, label: [...label, title], limit: 0 }, signal)).total);
+  // Availability cannot select by state, so its list may lack nodes of a large fleet.
+  const figures = byName(period.nodes);
+  const lacking = hasRows && period.count > figures.size ? view.sections.flatMap(({ members }) => members).filter(({ name }) => !figures.has(name)) : [];
+  for (const { name } of lacking.slice(0, MAX_REQUESTS)) figures.set(name, (await availability({ node: literally(name) }, signal)).nodes[0]);
   signal.throwIfAborted();
-  known = { period, figures: byName(period.nodes), sections, nodes: byName(nodes) };
+  known = { period, figures, sections, nodes: byName(nodes) };
   show(view);
   return hasRows ? ROWS_MS : CELLS_MS;
 });
@@ -99,10 +103,16 @@ function showSection(row, section) {
   const term = view.by ? labelTerm(view.by, value ?? '') : `${literally(title).replace(/\s/g, '?')}/*`;
   const name = value == null ? marked(title) : element('a', { href: view.address(term) }, marked(title));
   update(row.cells[0], name, ' ', element('span', { class: 'pale' }, counted(members.length, 'node')));
-  const count = troubled(section);
-  const isDown = members.some((node) => view.codes[node.slot] === 'D');
-  update(row.cells[1], count ? badge(isDown ? 'down' : 'suspected', count) : view.hasRows ? '' : badge('up', members.filter(isUp).length));
-  showFigures(row, view.hasRows && members.length === 1 ? undefined : known.sections.get(title));
+  const counts = new Map();
+  for (const node of members) {
+    const condition = isUp(node) ? 'up' : conditionOf(view.codes[node.slot]);
+    counts.set(condition, (counts.get(condition) ?? 0) + 1);
+  }
+  const worst = ['down', 'suspected', 'held', ...(view.hasRows ? [] : ['up', 'new', 'no-timeout', 'paused', 'left'])].find((each) => counts.has(each));
+  update(row.cells[1], worst ? badge(worst, counts.get(worst)) : '');
+  const figures = known.sections.get(title);
+  // The row of a single node says the same, unless others were forgotten.
+  showFigures(row, view.hasRows && members.length === 1 && !(figures?.count > 1) ? undefined : figures);
 }
 
 /**
@@ -119,7 +129,7 @@ function showNode(row, member) {
   if (isOutdated(row.cells[1], [condition, node])) {
     const timeouts = Object.values(node?.levels ?? {}).map((level) => level.threshold_seconds).filter((seconds) => seconds != null);
     const isSuspected = Object.values(node?.levels ?? {}).some((level) => level.state === 'suspected');
-    const age = condition === 'down' && isSuspected && node.since ? (now() - Date.parse(node.since)) / 1000 : 0;
+    const age = ['down', 'suspected'].includes(condition) && isSuspected && node.since ? (now() - Date.parse(node.since)) / 1000 : 0;
     update(row.cells[1], badge(condition), age >= 60 ? element('span', { class: 'pale' }, ` ${duration(age)}`) : '');
     update(row.cells[5], condition === 'no-timeout' ? 'none yet' : timeouts.length ? duration(Math.min(...timeouts)) : '');
   }
@@ -143,7 +153,9 @@ export function show(newest) {
   update($('name-title'), view.hasRows ? 'Node' : view.by ? 'Label' : 'Group');
   update($('bar-title'), element('span', {}, `${rangeWords()} ago`), element('span', {}, 'now'));
   const rest = view.sections.length - sections.length;
-  update($('rows-note'), rest ? `The table prefers those with suspected nodes, and leaves out ${rest.toLocaleString('en')} more. ` : '', known.period ? coverage(known.period) : '');
+  const lacksBars = view.by && (sections.length > MAX_REQUESTS || sections.some(({ value }) => value == null));
+  update($('rows-note'), rest ? `The table prefers those with suspected nodes, and leaves out ${rest.toLocaleString('en')} more. ` : '',
+    lacksBars ? `Only the first ${MAX_REQUESTS} values of a label have bars. ` : '', known.period ? coverage(known.period) : '');
 }
 
 $('bar-legend').append(...legend());

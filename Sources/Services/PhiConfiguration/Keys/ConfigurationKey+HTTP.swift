@@ -25,10 +25,11 @@ extension ConfigurationKey {
         options: [
             .text(
                 "--http", "HOST:PORT|off",
-                help: "Address for metrics and health checks, or 'off' (default 127.0.0.1:7780).", example: "off")
+                help: "Address for the page, the API, pings, and metrics, or 'off' (default 127.0.0.1:7780).",
+                example: "off")
         ],
         meaning: """
-            Address at which the detector serves [metrics and health checks](http.md), or `off`. If the default port is \
+            Address at which the detector serves [its page, API, pings, and metrics](http.md), or `off`. If the default port is \
             taken, the detector runs without HTTP. If a port that you set is taken, it does not start.
             """)
 }

@@ -20,8 +20,8 @@ extension ConfigurationKey {
             .init(
                 "limits.history", .duration(\.limits.history),
                 meaning: """
-                    How long `phi history` can look back. First heartbeats of new nodes are kept as one number per group and \
-                    second. Only with `state`.
+                    How long availability, and with `state` `phi history`, can look back. First heartbeats of new nodes are \
+                    kept as one number per group and second.
                     """),
             .init(
                 "limits.history_size",

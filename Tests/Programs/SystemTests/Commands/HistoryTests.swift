@@ -44,7 +44,7 @@ extension SystemTests {
 
         @Test(.enabled(if: TestBed.hasPython, TestBed.withoutPython))
         func `gives availability and past incidents, with and without a state store`() async throws {
-            try await TestBed.run("availability", parts: ["kill", "memory", "silence"])
+            try await TestBed.run("web/availability", parts: ["kill", "memory", "silence"])
         }
 
         @Test func `comes from memory without a state store, and says so`() async throws {

@@ -8,7 +8,7 @@ extension SystemTests {
         private static func has(_ paths: String...) -> Bool { paths.allSatisfy(FileManager.default.fileExists) }
 
         @Test func `are admitted, limited, recorded, and persisted`() async throws {
-            try await TestBed.run("pings", parts: ["rights", "bodies", "kill", "once"])
+            try await TestBed.run("web/pings", parts: ["rights", "bodies", "kill", "once"])
         }
 
         @Test(
@@ -17,12 +17,12 @@ extension SystemTests {
                     && TestBed.hasPythonProgram("borgmatic"),
                 missing))
         func `come from clients that know nothing of Phi`() async throws {
-            try await TestBed.run("pings", parts: ["shell", "borgmatic", "watchdog"])
+            try await TestBed.run("web/pings", parts: ["shell", "borgmatic", "watchdog"])
         }
 
         @Test(.enabled(if: has("/usr/bin/etcd"), missing))
         func `reach their owners through any detector of a cluster`() async throws {
-            try await TestBed.run("pings", parts: ["cluster"])
+            try await TestBed.run("web/pings", parts: ["cluster"])
         }
     }
 }

@@ -56,7 +56,7 @@ def operator(run):
     """an operator without a mouse, and with a wrong clock, finds a node and changes it"""
     detector = Detector(run, "--level=suspect=mistakes=1/1d,after=90s,within=200s", tokens={"admin": "*"})
     page = open_page(run, detector.address, WRONG_CLOCK, timezone_id="Europe/Berlin", reduced_motion="reduce")
-    expect(page.locator("#empty")).to_contain_text(f"curl -fsS http://{detector.address}/beat/jobs/backup")
+    expect(page.locator("#empty")).to_contain_text(f"curl -fsS 'http://{detector.address}/beat/jobs/backup?every=1d'")
     nodes = [detector.beat(f"edge/{name}", "--every=100ms") for name in "abc"]
     expect(page.locator("h1")).to_have_text("All 3 nodes are up")
     nodes[0].send_signal(signal.SIGSTOP)
@@ -218,6 +218,7 @@ def sizes(run):
     expect(page.locator("#rows .node")).to_contain_text("no timeout yet")
     urllib.request.urlopen(f"http://{detector.address}/beat/jobs/backup/fail", markup.encode()).close()
     expect(page.locator("#open-incidents .cause")).to_contain_text(markup)
+    expect(page.locator("#rows .node")).to_contain_text("down")
     page.click("#open-incidents summary")
     expect(page.locator("#open-incidents .events")).to_contain_text(markup)
 

@@ -18,7 +18,7 @@ extension SystemTests {
             "detector stopped": "at 1s pause-detector for=1s\nat 500ms crash 1",
             "30 % loss": "network loss=30%\nat 1s crash 2 apart=1s",
             "crash loop":
-                "nodes 4 group=broken every=100ms relay=r\nat 500ms crash-loop all group=broken up=500ms down=2s apart=200ms\nat 2s crash 1 group=web",
+                "nodes 4 group=broken every=100ms relay=r\nat 500ms crash-loop all group=broken up=500ms down=2500ms apart=200ms\nat 2s crash 1 group=web",
         ]
 
         private struct Change: Hashable, CustomStringConvertible {

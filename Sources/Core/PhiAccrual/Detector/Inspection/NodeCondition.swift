@@ -6,7 +6,7 @@ package enum NodeCondition: Int, CaseIterable, Sendable {
     case withoutTimeout
     /// By a level before the last one.
     case suspected
-    /// The last level suspects it.
+    /// The last level suspects it, or it is a job that has failed or missed a run.
     case down
     case held, paused, new, left
 }
@@ -18,6 +18,7 @@ extension Detector {
     package func condition(of glance: NodeGlance) -> NodeCondition {
         switch glance.state {
         case .trusted, .learning: glance.timeout == nil ? .withoutTimeout : .up
+        case .suspected where decisivePolicy(glance.slot, 0).origin.source == .job: .down
         case .suspected: nodes[glance.slot].state.isSuspected(atLevel: levelCount - 1) ? .down : .suspected
         case .held: .held
         case .paused: .paused

@@ -8,7 +8,7 @@ import time
 from datetime import datetime
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "tools/lib"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
 from live import Run, get, until
 from served import UNUSUAL_NAMES, Detector
 
