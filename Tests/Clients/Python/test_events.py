@@ -76,6 +76,29 @@ def test_a_cursor_continues_after_what_is_done(bed, detector):
     assert json.loads(watch.stdout.readline())["node"] == "d"
 
 
+@pytest.mark.parametrize("is_async", [False, True])
+def test_an_event_that_is_finished_after_close_does_not_come_again(bed, detector, is_async):
+    appear(detector, "a", "b")
+    feed = detector.feed(cursor=bed.folder / "cursor")
+    read(feed, node="a")
+    feed.close()
+    assert (asyncio.run(asyncio.wait_for(anext(feed, None), BOUND)) if is_async else next(feed, None)) is None
+    assert nodes(read(detector.feed(cursor=bed.folder / "cursor"), kind="live")) == ["b"]
+
+
+def test_a_closed_feed_leaves_the_cursor_to_its_successor(bed, detector):
+    appear(detector, "a", "b", "c")
+    path = bed.folder / "cursor"
+    first = detector.feed(cursor=path)
+    read(first, node="a")
+    first.close()
+    with detector.feed(cursor=path) as second:
+        assert first.get() is None
+        assert nodes(read(second, node="b")) == ["a", "b"]
+    assert first.get() is None
+    assert nodes(read(detector.feed(cursor=path), kind="live")) == ["c"]
+
+
 def test_cancelled_waits_of_a_task_lose_no_event(detector):
     async def follow():
         adding, events = asyncio.create_task(asyncio.to_thread(appear, detector, *"abcdefgh")), []

@@ -82,6 +82,40 @@ def test_a_handler_of_the_program_keeps_sigterm(detector):
     assert signal.getsignal(signal.SIGTERM) == signal.SIG_DFL
 
 
+def test_sigterm_ends_a_child_that_was_just_forked_and_then_the_parent(detector):
+    program = detector.script("""
+        with phi.heartbeat("lab", "n"):
+            for _ in range(50):
+                if not (child := os.fork()):
+                    time.sleep(30)
+                    os._exit(0)
+                os.kill(child, signal.SIGTERM)
+                assert os.waitpid(child, 0)[1] == signal.SIGTERM
+            assert not signal.pthread_sigmask(signal.SIG_BLOCK, [])
+            os.kill(os.getpid(), signal.SIGTERM)
+            time.sleep(60)
+        """)
+    assert program.wait(BOUND) == -signal.SIGTERM
+
+
+@pytest.mark.parametrize("process", [False, True])
+def test_a_log_that_is_stuck_delays_no_heartbeat(bed, detector, process):
+    program = detector.script(f"""
+        import logging
+        class Stuck(logging.Handler):
+            def emit(self, record):
+                print("stuck")
+                time.sleep(3600)
+        logging.getLogger().addHandler(Stuck())
+        phi.heartbeat("lab", "n", every=0.1, to={[detector.heartbeats, bed.planned_detector().heartbeats]}, process={process})
+        input()
+        """)
+    read(detector.feed(), to="learning")
+    assert program.stdout.readline() == "stuck\n"
+    before = detector.client.explain("lab/n")["node"]["sequence"]
+    until(lambda: detector.client.explain("lab/n")["node"]["sequence"] > before + 10)
+
+
 @pytest.mark.parametrize("process", [False, True])
 def test_a_program_that_never_ends_its_node_exits_quietly_and_is_suspected(detector, process):
     program = detector.script(f"""

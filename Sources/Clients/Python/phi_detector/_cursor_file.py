@@ -24,6 +24,7 @@ class CursorFile:
         self._path = os.path.abspath(path)
         self._process = os.getpid()
         self._file: int | None = None
+        self._is_closed = False
         with self._explained():
             self._lock = os.open(self._path + ".lock", os.O_RDWR | os.O_CREAT, 0o644)
             try:
@@ -36,6 +37,9 @@ class CursorFile:
     def save(self, cursor: Cursor) -> None:
         if cursor == self.cursor:
             return
+        if self._is_closed:
+            self._save_after_close(cursor)
+            return
         fields = {"epoch": cursor.epoch, "finished": [], "started": [], "through": cursor.sequence}
         line = json.dumps(fields, separators=(",", ":")).encode().ljust(_LINE_SIZE - 1) + b"\n"
         with self._explained():
@@ -46,11 +50,23 @@ class CursorFile:
         self.cursor = cursor
 
     def close(self) -> None:
+        self._is_closed = True
         if self._process == os.getpid():
             fcntl.flock(self._lock, fcntl.LOCK_UN)  # forked children have the descriptor too
         os.close(self._lock)
         if self._file is not None:
             os.close(self._file)
+
+    def _save_after_close(self, cursor: Cursor) -> None:
+        """For the event that was being handled at `close`. If another subscriber has taken the file since, the position is its own."""
+        try:
+            file = CursorFile(self._path)
+        except CursorError:
+            return
+        with contextlib.closing(file):
+            if file.cursor == self.cursor:
+                file.save(cursor)
+        self.cursor = cursor
 
     def _read(self) -> Cursor | None:
         try:

@@ -38,6 +38,7 @@ class Events:
     def __init__(self, subscriber: Subscriber) -> None:
         self._subscriber = subscriber
         self._is_closed = False
+        self._has_exited = False
         self._use = threading.Lock()  # held by the one who uses the sockets
         self._release = weakref.finalize(self, subscriber.close)
         self._release.atexit = False  # a daemon thread may still be reading
@@ -45,6 +46,7 @@ class Events:
     def get(self, timeout: float | None = None) -> Event | None:
         """The next event; None after `timeout` seconds, or after `close`."""
         end = math.inf if timeout is None else time.monotonic() + timeout
+        self._note_done()
         with self._reading():
             while not self._is_closed:
                 if event := self._subscriber.poll():
@@ -79,6 +81,7 @@ class Events:
         """A cancellation loses no event: nothing is awaited between taking one and returning it."""
         import asyncio  # here, since it takes as long to load as the rest of this package
 
+        self._note_done()
         with self._reading():
             await asyncio.sleep(0)  # a flood must not starve other tasks
             while not self._is_closed:
@@ -92,10 +95,10 @@ class Events:
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
         try:
-            if error is None and not self._is_closed and not self._use.locked():
-                with self._reading():
-                    self._subscriber.save_cursor()
+            if error is None:
+                self._note_done()
         finally:
+            self._has_exited = True
             self.close()
 
     async def __aenter__(self) -> "Self":
@@ -103,6 +106,19 @@ class Events:
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
         self.__exit__(kind, error, traceback)
+
+    def _note_done(self) -> None:
+        """Also after `close`: a signal handler that calls it lets the loop finish its event."""
+        if not self._has_exited and self._use.acquire(blocking=False):
+            try:
+                self._subscriber.save_cursor()
+            finally:
+                self._end_use()
+
+    def _end_use(self) -> None:
+        self._use.release()
+        if self._is_closed:
+            self.close()
 
     @contextlib.contextmanager
     def _reading(self) -> Iterator[None]:
@@ -114,9 +130,7 @@ class Events:
         try:
             yield
         finally:
-            self._use.release()
-            if self._is_closed:
-                self.close()
+            self._end_use()
 
     async def _input(self) -> None:
         import asyncio

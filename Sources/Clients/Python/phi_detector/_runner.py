@@ -5,6 +5,7 @@ import json
 import logging
 import math
 import os
+import queue
 import signal
 import socket
 import subprocess
@@ -40,6 +41,7 @@ class Runner:
         self.is_subscribed = False
         self._name = f"{plan.group}/{plan.node}"
         self._child: subprocess.Popen[bytes] | None = None
+        self._messages: queue.SimpleQueue[tuple[int, str] | None] = queue.SimpleQueue()
         self._channel, other_end = socket.socketpair()
         # Not at the node's end: another thread may be about to write to the descriptor.
         weakref.finalize(self, self._channel.close).atexit = False
@@ -49,7 +51,8 @@ class Runner:
                 self._child = self._start_child(plan, other_end)
             self._thread = threading.Thread(target=self._follow, args=(self._child,), name="phi-beat", daemon=True)
         else:
-            self._thread = threading.Thread(target=self._send, args=(Sender(plan, other_end, self), other_end), name="phi-beat", daemon=True)
+            threading.Thread(target=self._send, args=(Sender(plan, other_end, self), other_end), name="phi-beat", daemon=True).start()
+            self._thread = threading.Thread(target=self._write_messages, name="phi-log", daemon=True)
         self._channel.setblocking(True)
         self._thread.start()
 
@@ -73,12 +76,26 @@ class Runner:
         self.is_subscribed = is_subscribed
 
     def log(self, level: int, text: str) -> None:
+        """Another thread writes it: a handler that waits, as for a full pipe, must not delay the heartbeats."""
+        self._messages.put((level, text))
+
+    def _write(self, level: int, text: str) -> None:
         logger.log(level, "%s: %s", self._name, text)
 
     def _send(self, sender: Sender, commands: socket.socket) -> None:
         _leave_signals_to_the_program()
-        with commands:
-            sender.run()
+        try:
+            with commands:
+                sender.run()
+        finally:
+            self._messages.put(None)
+
+    def _write_messages(self) -> None:
+        """Until the sender has ended, also if a handler raises: `join` waits for this thread."""
+        _leave_signals_to_the_program()
+        for level, text in iter(self._messages.get, None):
+            with contextlib.suppress(Exception):
+                self._write(level, text)
 
     def _start_child(self, plan: Plan, other_end: socket.socket) -> "subprocess.Popen[bytes]":
         if not sys.executable or getattr(sys, "frozen", False):
@@ -107,10 +124,10 @@ class Runner:
                 if "subscribed" in fields:
                     self.note_subscribed(fields["subscribed"])
                 elif fields:
-                    self.log(fields["level"], fields["text"])
+                    self._write(fields["level"], fields["text"])
         self.note_subscribed(False)
         if status := child.wait():
-            self.log(logging.ERROR, f"heartbeats have stopped: the process that sent them ended with status {status}")
+            self._write(logging.ERROR, f"heartbeats have stopped: the process that sent them ended with status {status}")
 
 
 def _leave_signals_to_the_program() -> None:

@@ -9,6 +9,7 @@ from types import FrameType
 Farewell = Callable[[], Callable[[], None]]
 
 _farewells: list[Farewell] = []
+_forking = threading.local()
 
 
 def add(farewell: Farewell) -> None:
@@ -47,9 +48,22 @@ def _handle(number: int, _frame: FrameType | None) -> None:
         os._exit(128 + number)  # process 1 of a container ignores a signal without a handler
 
 
+def _hold_signal() -> None:
+    """Python discards a signal that a new child catches before it runs, so `terminate` right after `start` would not end it."""
+    is_handled = signal.getsignal(signal.SIGTERM) is _handle
+    _forking.holds_signal = is_handled and signal.SIGTERM not in signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
+
+
+def _release_signal() -> None:
+    if getattr(_forking, "holds_signal", False):
+        _forking.holds_signal = False
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTERM})
+
+
 def _forget() -> None:
     _farewells.clear()
     _restore()
+    _release_signal()
 
 
-os.register_at_fork(after_in_child=_forget)
+os.register_at_fork(before=_hold_signal, after_in_parent=_release_signal, after_in_child=_forget)
