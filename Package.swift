@@ -243,7 +243,10 @@ let tests: [Target] = [
         .services, "DetectorClusterTests", ["DetectorCluster", "DetectorService", "HeartbeatProtocol", "PhiAccrual"]),
     .tests(
         .services, "DetectorHTTPTests",
-        ["DetectorHTTP", "DetectorService", "HeartbeatProtocol", "PhiAccrual", "PhiConfiguration", "Roles", "TestSupport"],
+        [
+            "DetectorHTTP", "DetectorService", "HeartbeatProtocol", "PhiAccrual", "PhiConfiguration", "Roles",
+            "TestSupport",
+        ],
         exclude: ["Golden"]),
     .tests(
         .services, "DetectorServiceTests",

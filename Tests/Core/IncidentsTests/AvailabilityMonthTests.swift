@@ -202,23 +202,26 @@ private struct PlainAvailability {
     }
 
     private func expect(_ row: AvailabilityAnswer.Row, _ nodes: [PlainAvailability]) {
+        guard let bar = row.bar else { return _ = Issue.record("\(row) has no bar") }
         let columns = [
-            ("trusted", row.seconds.trusted, row.bar!.trusted),
-            ("suspected", row.seconds.suspected, row.bar!.suspected),
-            ("paused", row.seconds.paused, row.bar!.paused), ("left", row.seconds.left, row.bar!.left),
-            ("unknown", row.seconds.unknown, row.bar!.unknown),
+            ("trusted", row.seconds.trusted, bar.trusted),
+            ("suspected", row.seconds.suspected, bar.suspected),
+            ("paused", row.seconds.paused, bar.paused), ("left", row.seconds.left, bar.left),
+            ("unknown", row.seconds.unknown, bar.unknown),
         ]
         var sums: [String: Double] = [:]
         for (name, sum, bar) in columns {
-            let plain = bar.indices.map { bucket in nodes.reduce(0) { $0 + $1.bar[name]![bucket] } }
+            let plain = bar.indices.map { bucket in nodes.reduce(0) { $0 + ($1.bar[name]?[bucket] ?? .nan) } }
             sums[name] = plain.reduce(0, +)
             #expect(
-                zip(bar + [sum], plain + [sums[name]!]).allSatisfy { abs($0 - $1) < 1e-4 },
+                zip(bar + [sum], plain + [plain.reduce(0, +)]).allSatisfy { abs($0 - $1) < 1e-4 },
                 "\(name) of \(row): \(plain)")
         }
         let outages = nodes.flatMap(\.outages)
         #expect(row.outages == outages.count && abs(row.longestOutageSeconds - (outages.max() ?? 0)) < 1e-4)
-        let judged = sums["trusted"]! + sums["suspected"]!
-        #expect(judged == 0 ? row.availability == nil : abs(row.availability! - sums["trusted"]! / judged) < 1e-6)
+        let trusted = sums["trusted"] ?? .nan
+        let judged = trusted + (sums["suspected"] ?? .nan)
+        let error = abs((row.availability ?? .nan) - trusted / judged)
+        #expect(judged == 0 ? row.availability == nil : error < 1e-6)
     }
 }

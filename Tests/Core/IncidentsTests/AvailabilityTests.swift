@@ -49,9 +49,12 @@ private struct Past {
     }
 
     private func stored(_ message: EventMessage) -> AvailabilityEvent {
-        AvailabilityEvent(json: message.json, topic: message.topic, at: message.place.at.unixNanoseconds) { _ in
+        let event = AvailabilityEvent(json: message.json, topic: message.topic, at: message.place.at.unixNanoseconds) {
+            _ in
             message.labels
-        }!
+        }
+        guard let event else { preconditionFailure("availability reads each event of these tests") }
+        return event
     }
 
     private mutating func place(at seconds: Double, previous: UInt64 = 0) -> EventPosition {
