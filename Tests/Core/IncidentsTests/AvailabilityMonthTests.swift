@@ -8,7 +8,7 @@ private let (minute, day): (Int64, Int64) = (60_000_000_000, 86_400_000_000_000)
 /// detector is stopped, killed, and suspended.
 private struct SimulatedMonth {
     static let start: Int64 = 1_800_000_000_000_000_000
-    static let levels = [Level.suspect(.phi(3)), try! Level(name: "evict", policy: .phi(200))]
+    static let levels = [Level.suspect(.phi(3)), try? Level(name: "evict", policy: .phi(200))].compactMap(\.self)
     private static let interval = 5 * minute
 
     private struct Node {
@@ -67,7 +67,7 @@ private struct SimulatedMonth {
 
     private mutating func disturb() {
         if happens(inMonth: 12) {
-            let (cut, end) = ([0..<8, 8..<16, 0..<16].randomElement(using: &random)!, now + minutes(upTo: 50))
+            let (cut, end) = ([0..<8, 8..<16, 0..<16][Int.random(in: 0..<3, using: &random)], now + minutes(upTo: 50))
             for index in cut { nodes[index].silentUntil = max(nodes[index].silentUntil, end) }
         }
         guard happens(inMonth: 30) else { return }
