@@ -11,8 +11,6 @@ struct Admission: Sendable {
         case nothing
         /// Scripts and styles, which contain no data. A browser loads them without a token, and without the page's header.
         case file
-        /// No token, and no page of another site.
-        case ownSite
         case page, someTopics, allTopics, read
         /// A token on every address. The service checks its right for the change.
         case token
@@ -49,7 +47,7 @@ struct Admission: Sendable {
         if Self.isFromOtherSite(request, needing: need) {
             throw refusal(.forbidden, "a page of another site sent the request: open the detector's own page")
         }
-        if need == .ownSite || need == .file { return nil }
+        if need == .file { return nil }
         guard access.settings.roles != nil, let header = request.headerFields[.authorization] else {
             if need == .token, !hasTokens {
                 throw refusal(
@@ -67,7 +65,7 @@ struct Admission: Sendable {
         if let lapse = holder.lapse { throw refusal(.unauthorized, by: holder.name, lapse) }
         let isAllowed =
             switch need {
-            case .nothing, .file, .ownSite, .token: true
+            case .nothing, .file, .token: true
             case .someTopics: !holder.rights.topics.isEmpty
             case .allTopics: holder.rights.seesAllTopics
             case .page, .read: holder.rights.requests.contains(.read)
