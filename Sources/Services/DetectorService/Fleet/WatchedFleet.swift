@@ -49,6 +49,11 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         return true
     }
 
+    /// Whether a ping brings a name or labels to `announce`. One without labels keeps those of its node.
+    func isNews(inPing node: NodeAnnouncement) -> Bool {
+        !detector.hasName(node.key) || !node.labels.isEmpty && node.labels != labels[node.identity]
+    }
+
     mutating func note(_ reason: FailureReason, at now: Instant) {
         failures.note(reason, at: now, nodeCount: recorded.detector.nodeCount) {
             recorded.detector.knows(NodeKey(of: $0))

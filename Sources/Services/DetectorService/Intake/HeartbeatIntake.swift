@@ -145,10 +145,9 @@ struct HeartbeatIntake: ~Copyable {
                     connections.note(heartbeat.key, at: id, address: message.property("Peer-Address"))
                 }
             }
+            guard let announcement, !heartbeat.isPing || fleet.isNews(inPing: announcement) else { return }
             // A goodbye from an unknown node needs no slot.
-            if let announcement, !heartbeat.isLeaving || fleet.detector.knows(heartbeat.key) {
-                announced.append(announcement)
-            }
+            if !heartbeat.isLeaving || fleet.detector.knows(heartbeat.key) { announced.append(announcement) }
         } catch {
             if error == .unknownFlags, readReason(hasKeys: hasKeys, for: &fleet) { return }
             malformed.dropped(for: error, at: MonotonicClock.now, logger: links.logger)
@@ -174,14 +173,14 @@ struct HeartbeatIntake: ~Copyable {
 
     /// Gives the detector a ping that came by HTTP. For the limit on new nodes, all of these are one connection.
     mutating func apply<Model>(_ ping: Ping, to fleet: inout WatchedFleet<Model>, at now: Instant) -> PingOutcome {
-        let (key, labels) = (ping.node.key, ping.node.labels)
+        let key = ping.node.key
         guard fleet.watches(key) else { return .otherShard }
         let isNew = !fleet.detector.knows(key)
         if isNew, ping.report == .leaving { return .accepted }
         if isNew, newNodes.isChecking, !newNodes.admits(from: nil, at: now, isRelay: { false }) {
             return refuse(by: .newNodes, at: now)
         }
-        if !fleet.detector.hasName(key) || !labels.isEmpty && labels != fleet.labels[ping.node.identity] {
+        if fleet.isNews(inPing: ping.node) {
             guard fleet.announce(ping.node, at: now) else { return refuse(by: .nodes, at: now) }
             announcements.forget(key)
         }

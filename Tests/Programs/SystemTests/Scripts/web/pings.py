@@ -198,10 +198,11 @@ def once(run):
         return run.start(run.phi, "beat", "--once", "--group=jobs", "--node=a", "--to", to, *arguments)
 
     lost = beat(to=f"ipc://{run.folder}/nobody")
-    assert beat("--every=1d").wait() == 0
+    assert beat("--every=1d", "--label=team=storage").wait() == 0
     site.wait("a", to="trusted")
     assert beat("--", "sh", "-c", "exit 3").wait() == 3
-    site.wait("a", cause="failure-reported", failure="exit status 3")
+    failed = site.wait("a", cause="failure-reported", failure="exit status 3")
+    assert failed.get("labels") == {"team": "storage"}, failed
     assert beat("--", "true").wait() == 0
     site.wait("a", to="trusted")
     assert lost.wait() == 2 and lost.line("no detector")
