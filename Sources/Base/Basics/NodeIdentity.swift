@@ -74,7 +74,11 @@ public struct InvalidName: Error, Hashable, Sendable, CustomStringConvertible {
         (self.part, self.text, self.reason) = (part, text, reason)
     }
     public var description: String {
-        "invalid \(part) name \"\(text.escapingControls)\": \(reason); use 1 to 64 bytes of UTF-8 without '/' or control characters"
+        // In scalars, since one character can have any length.
+        let start = String(text.unicodeScalars.prefix(80))
+        let shown = start.escapingControls + (start.utf8.count < text.utf8.count ? "…" : "")
+        return
+            "invalid \(part) name \"\(shown)\": \(reason); use 1 to 64 bytes of UTF-8 without '/' or control characters"
     }
 }
 

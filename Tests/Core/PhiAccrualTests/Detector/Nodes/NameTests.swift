@@ -108,4 +108,11 @@ import Testing
                 == #"invalid node name "\u{1b}[2J": it contains a control character; use 1 to 64 bytes of UTF-8 without '/' or control characters"#
         )
     }
+    @Test(arguments: ["a", "\u{301}"])
+    func `that is very long is shortened in the message`(scalar: String) throws {
+        let name = String(repeating: scalar, count: 9000)
+        let error = try #require(throws: InvalidName.self) { try NodeIdentity(group: "lab", name: name) }
+        #expect(error.text == name && error.description.utf8.count < 400)
+        #expect(error.description.contains(#"…": it has \#(name.utf8.count) bytes"#))
+    }
 }
