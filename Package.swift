@@ -37,6 +37,7 @@ let base: [Target] = [
     // What differs between operating systems.
     .module(.base, "Platform", ["CLinux", "PlainText"], folder: "Platform/System"),
     .target(name: "CRandomFill", path: "Sources/Base/Platform/CRandomFill"),
+    .target(name: "CWorkerPriority", path: "Sources/Base/Platform/CWorkerPriority"),
     .module(.base, "PlatformFoundation", folder: "Platform/Foundation"),
     .module(.base, "CivilTime", ["Platform"], settings: .computing),
     .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
@@ -184,8 +185,8 @@ let programs: [Target] = [
             "ReceivingService", "Recordings", "Roles", "Simulation", "Traces", "ZeroMQ", .argumentParser, .logging,
             .serviceLifecycle, .unixSignals,
         ]),
-    .program("phi", ["CommandSupport", "PhiCommands"]),
-    .program("phi-beat", ["Basics", "CommandSupport", "NodeCommands", .argumentParser]),
+    .program("phi", ["CommandSupport", "CWorkerPriority", "PhiCommands"]),
+    .program("phi-beat", ["Basics", "CommandSupport", "CWorkerPriority", "NodeCommands", .argumentParser]),
 ]
 
 // Only ZeroMQTests, EventLoopTests, HeartbeatRelayTests, DetectorServiceTests, and SystemTests use real sockets.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Basics
+import CWorkerPriority
 import CommandSupport
 import NodeCommands
 

@@ -1,3 +1,4 @@
+import CWorkerPriority
 import CommandSupport
 import PhiCommands
 

@@ -8,7 +8,7 @@ extension SystemTests {
         private static func has(_ paths: String...) -> Bool { paths.allSatisfy(FileManager.default.fileExists) }
 
         @Test func `are admitted, limited, recorded, and persisted`() async throws {
-            try await TestBed.run("web/pings", parts: ["rights", "bodies", "kill", "once"])
+            try await TestBed.run("web/pings", parts: ["rights", "bodies", "kill", "once", "niceness"])
         }
 
         @Test(

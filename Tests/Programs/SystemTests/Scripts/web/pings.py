@@ -2,6 +2,7 @@
 import contextlib
 import http.client
 import json
+import os
 import signal
 import subprocess
 import sys
@@ -214,6 +215,14 @@ def once(run):
     site.wait("a", failure="stopped before its end")
 
 
+def niceness(run):
+    """a job of phi beat --once has the priority that nice gave"""
+    site = Site(run)
+    beat = [run.phi, "beat", "--once", "--group=jobs", "--node=a", "--to", site.at["heartbeats"], "--"]
+    for change in ("3", "-3") if os.geteuid() == 0 else ("3",):
+        assert call("nice", "-n", change, *beat, "nice") == call("nice", "-n", change, "nice")
+
+
 def cluster(run):
     """each ping reaches both owners of its node, and is not acknowledged without etcd"""
     etcd = Etcd(run, 1)
@@ -248,4 +257,4 @@ def cluster(run):
     assert get(detectors[0].address, "/beat/jobs/0")[0] == 503
 
 
-Run(__doc__).main(shell, borgmatic, watchdog, rights, bodies, kill, once, cluster)
+Run(__doc__).main(shell, borgmatic, watchdog, rights, bodies, kill, once, niceness, cluster)
