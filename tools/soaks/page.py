@@ -138,7 +138,7 @@ def large(run):
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Replay)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     page.goto(f"http://127.0.0.1:{server.server_port}/")
-    page.evaluate("{ const parse = JSON.parse; JSON.parse = text => { const value = parse(text); if (value.kind) window.newest = value.sequence; return value; }; }")
+    page.evaluate("{ const parse = JSON.parse; JSON.parse = text => { const value = parse(text); if (value?.kind) window.newest = value.sequence; return value; }; }")
     tools, heaps = page.context.new_cdp_session(page), []
     for minute in range(1, 11):
         page.locator("#legend").scroll_into_view_if_needed()
