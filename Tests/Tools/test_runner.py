@@ -76,6 +76,9 @@ class Runner(unittest.TestCase):
         for name, finding in [("fails", "1 is not 2"), ("vanishes", "ran 0 times"), ("repeats", "ran 2 times"), ("crashes", "began, and did not end")]:
             self.assertIn(f"{unit(name)}\n    {finding}", self.output(1, [unit(name)]).partition("Failures:")[2])
 
+    def test_a_job_that_hangs_is_ended_and_named(self):
+        self.assertIn("FAILED at its time limit: UnitTests", self.output(1, [unit("hangs")], "--limit", "1"))
+
     def test_a_failing_tool_fails_the_run(self):
         self.program("tools/outside", "echo it broke; exit 1")
         self.assertIn("'tools/outside' ended with status 1.\n    it broke", self.output(1, WITH_KEYS, "--all", "--job", "tools/"))

@@ -61,8 +61,8 @@ def isolate() -> bool:
 class Started:
     """A job that runs."""
 
-    def __init__(self, job: Job, output: Path | None) -> None:
-        self.job, self.output, self.time = job, output, time.monotonic()
+    def __init__(self, job: Job, output: Path | None, limit: int) -> None:
+        self.job, self.output, self.limit, self.time = job, output, limit, time.monotonic()
         with output.open("wb") if output else contextlib.nullcontext() as file:
             self.process = subprocess.Popen(
                 job.command, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.STDOUT, env={**os.environ, **job.environment},
@@ -73,6 +73,7 @@ class Started:
             isolate()
         if self.job.kind is Kind.COMPUTING and self.output:
             os.nice(10)
+        signal.alarm(self.limit)  # it outlasts exec, and ends the program
 
     def text(self) -> str:
         return self.output.read_text(errors="replace") if self.output else ""
@@ -81,8 +82,9 @@ class Started:
 class Lanes:
     """Runs some jobs of each kind at a time. Use it within `no_process_left`."""
 
-    def __init__(self, counts: Mapping[Kind, int]) -> None:
-        self.counts, self.start = counts, time.monotonic()
+    def __init__(self, counts: Mapping[Kind, int], limit: int = 0) -> None:
+        """A job is ended after `limit` seconds; with 0, never."""
+        self.counts, self.limit, self.start = counts, limit, time.monotonic()
 
     def say(self, text: str) -> None:
         print(f"[{time.monotonic() - self.start:6.0f} s] {text}", flush=True)
@@ -98,7 +100,7 @@ class Lanes:
                         if sum(other.job.kind is job.kind for other in running.values()) < self.counts[job.kind]:
                             queue.remove((number, job))
                             self.say(f"started: {job.name}")
-                            started = Started(job, Path(folder, str(number)) if len(jobs) > 1 else None)
+                            started = Started(job, Path(folder, str(number)) if len(jobs) > 1 else None, self.limit)
                             running[started.process.pid] = started
                     # Also the orphans of jobs: tests wait until a process is gone.
                     process, status, usage = os.wait4(-1, 0)
@@ -112,7 +114,7 @@ class Lanes:
     def finish(self, started: Started, status: int, processor_seconds: float) -> Outcome:
         started.process.returncode = status
         outcome = Outcome(started.job, status, started.time - self.start, time.monotonic() - started.time, processor_seconds, started.text())
-        result = f"FAILED with status {status}" if status else "passed"
+        result = {0: "passed", -signal.SIGALRM: "FAILED at its time limit"}.get(status, f"FAILED with status {status}")
         self.say(f"{result}: {outcome.job.name}, {outcome.seconds:.0f} s, {processor_seconds:.0f} s of processor time\n{outcome.output}".rstrip())
         return outcome
 

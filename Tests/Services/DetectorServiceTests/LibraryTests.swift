@@ -125,10 +125,11 @@ import ZeroMQ
         // It receives the request for events, and never answers.
         let silent = try Socket(.router, in: Context())
         try silent.bind(to: "tcp://127.0.0.1:*")
+        // A snapshot is always asked for. From the beginning, a subscriber that receives the first event has nothing to ask.
         let events = try PhiEvents(
-            from: stage.service.endpoints.events[0], control: silent.lastEndpoint(), start: .beginning)
+            from: stage.service.endpoints.events[0], control: silent.lastEndpoint(), start: .snapshot)
         let reader = Task { for try await _ in events {} }
-        while try silent.receiveMultipart(maximumFrames: 2) == nil { await Task.yield() }
+        while try silent.receiveMultipart(maximumFrames: 2) == nil { try await Task.sleep(for: .milliseconds(1)) }
         reader.cancel()
         try await reader.value
         stage.service.stop()
@@ -197,7 +198,7 @@ import ZeroMQ
         try socket.bind(to: "tcp://127.0.0.1:*")
         let detector = try DetectorClient(at: socket.lastEndpoint())
         let request = Task { try await detector.status() }
-        while try socket.receiveMultipart(maximumFrames: 2) == nil { await Task.yield() }
+        while try socket.receiveMultipart(maximumFrames: 2) == nil { try await Task.sleep(for: .milliseconds(1)) }
         request.cancel()
         await #expect(throws: CancellationError.self) { try await request.value }
         await #expect(throws: NoAnswer.self) { try await detector.status() }
