@@ -78,6 +78,27 @@ import ZeroMQ
         stage.service.stop()
     }
 
+    @Test func `keeps the labels of a job whose next ping follows at once, without any`() throws {
+        let stage = try Stage()
+        var audience = try stage.audience()
+        let socket = try Socket(.xpublish, in: Context())
+        try socket.connect(to: stage.heartbeats)
+        try #require(try repeatedly { try socket.receiveMultipart() != nil })
+        let jobs = try (1...20).map { try NodeIdentity(group: "jobs", name: "job-\($0)") }
+        for job in jobs {
+            for (report, labels) in [(Heartbeat.Report.alive, ["team": "storage"]), (.failed, [:])] {
+                let ping = Ping(report, of: try NodeAnnouncement(identity: job, labels: labels))
+                try socket.send(HeartbeatFrame.encode(ping.heartbeat, announcing: ping.node))
+            }
+        }
+        for job in jobs {
+            var change = try audience.next(of: job.name)
+            while change.to != .suspected { change = try audience.next(of: job.name) }
+            #expect(change.labels == ["team": "storage"])
+        }
+        stage.service.stop()
+    }
+
     @Test func `reports that it refuses new nodes`() throws {
         let stage = try Stage { $0.limits.nodes = 1 }
         var audience = try stage.audience()

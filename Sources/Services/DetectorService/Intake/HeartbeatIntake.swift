@@ -24,7 +24,7 @@ struct HeartbeatIntake: ~Copyable {
     private var refused = RefusedHeartbeats()
     private var heartbeats: [Heartbeat] = []
     /// Announcements in the present batch.
-    private var announced: [NodeAnnouncement] = []
+    private var announced: [(node: NodeAnnouncement, isPing: Bool)] = []
     private var announcements = NodeAnnouncements()
     private(set) var malformed = RateLimitedLog<MalformedHeartbeat>()
     private var connections = Connections()
@@ -108,7 +108,9 @@ struct HeartbeatIntake: ~Copyable {
     mutating func applyBatch<Model>(to fleet: inout WatchedFleet<Model>, at now: Instant) {
         if newNodes.isChecking { refuseNewNodes(of: &fleet, at: now) }
         let nodesBefore = fleet.detector.nodeCount
-        for announcement in announced where fleet.announce(announcement, at: now) { announcements.keep(announcement) }
+        for (node, isPing) in announced where !isPing || fleet.isNews(inPing: node) {
+            if fleet.announce(node, at: now) { announcements.keep(node) }
+        }
         fleet.receive(heartbeats.span, at: now)
         heartbeatsOfTurn += heartbeats.count
         heartbeats.removeAll(keepingCapacity: true)
@@ -145,9 +147,9 @@ struct HeartbeatIntake: ~Copyable {
                     connections.note(heartbeat.key, at: id, address: message.property("Peer-Address"))
                 }
             }
-            guard let announcement, !heartbeat.isPing || fleet.isNews(inPing: announcement) else { return }
             // A goodbye from an unknown node needs no slot.
-            if !heartbeat.isLeaving || fleet.detector.knows(heartbeat.key) { announced.append(announcement) }
+            guard let announcement, !heartbeat.isLeaving || fleet.detector.knows(heartbeat.key) else { return }
+            announced.append((announcement, heartbeat.isPing))
         } catch {
             if error == .unknownFlags, readReason(hasKeys: hasKeys, for: &fleet) { return }
             malformed.dropped(for: error, at: MonotonicClock.now, logger: links.logger)
@@ -222,7 +224,7 @@ struct HeartbeatIntake: ~Copyable {
         guard let peer = Peer(of: message) else { return true }  // the prober or the agent of this process
         if name == nil, publishers?.hasAdmitted(peer, for: node) == true { return true }
         let (known, address) = (fleet.detector.identity(of: node), message.property("Peer-Address"))
-        let name = name ?? known ?? announced.last { $0.key == node }?.identity
+        let name = name ?? known ?? announced.last { $0.node.key == node }?.node.identity
         if publishers?.admits(peer, for: node, known: known, announced: name, address: address) == true { return true }
         if known != nil { refused.add(node, publishers?.hasLapsed(peer) == true ? .keyNotValid : .keyNotAllowed) }
         return false
@@ -246,7 +248,7 @@ struct HeartbeatIntake: ~Copyable {
         swap(&gate, &newNodes)
         links.limits.refused(heartbeats.count - kept.count, by: .newNodes, at: now)
         heartbeats = kept
-        announced.removeAll { !admitted.contains($0.key) && !fleet.detector.knows($0.key) }
+        announced.removeAll { !admitted.contains($0.node.key) && !fleet.detector.knows($0.node.key) }
         sources.removeAll(keepingCapacity: true)
     }
 
