@@ -26,8 +26,9 @@ package enum BenchmarkFigures {
     package static let relayed = Curve([(100, 277), (1_000, 102), (9_000, 15), (1_000_000, 1)])
 
     /// libzmq's buffers. They reach this size after 512 messages.
-    package static let bytesPerConnection = 55_000.0
-    package static let bytesPerNode = 3_000.0
+    package static let bytesPerConnection = 56_400.0
+    /// At the peak of `tools/bench --memory`, while the fleet starts.
+    package static let bytesPerNode = 4_000.0
     /// The program, and the heartbeats that it keeps for `phi tune --what-if`.
     package static let bytesPerDetector = 30_000_000.0
 

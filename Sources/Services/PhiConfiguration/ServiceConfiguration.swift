@@ -105,7 +105,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
         package init() {}
 
         /// What a watched node and its events take with two levels, in bytes: the result of `tools/bench --memory`, rounded up.
-        package static let bytesPerNode = 2000
+        package static let bytesPerNode = 2300
 
         var warnings: [String] {
             guard let memory, memory / Self.bytesPerNode < nodes else { return [] }
