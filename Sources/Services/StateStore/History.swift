@@ -157,7 +157,7 @@ extension HistoryEntry: StoredRow {
     }
     init(from row: inout RowReader) throws(StoreDamage) {
         (id, at) = (try row.integer(), try row.integer())
-        topic = FeedTopic(level: try row.name(), group: try row.name(), node: try row.name())
+        topic = try row.topic()
         (firstHeartbeats, bytes, json) = (try row.integer(), try row.integer(), try row.bytes())
     }
 }

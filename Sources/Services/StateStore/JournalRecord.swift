@@ -40,7 +40,8 @@ extension StoredEvent: BinaryCodable {
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         let sequence: UInt64 = try reader.integer()
-        let topic = FeedTopic(level: try reader.name(), group: try reader.name(), node: try reader.name())
+        guard let topic = FeedTopic(storedLevel: try reader.name(), group: try reader.name(), node: try reader.name())
+        else { throw CorruptData("a name of an event has a '/'") }
         let verdict: Verdict? = try reader.optional { reader throws(CorruptData) in
             let text = try reader.text()
             guard let verdict = Verdict(rawValue: text) else { throw CorruptData("unknown verdict \(text)") }

@@ -12,7 +12,7 @@ extension StoredEvent: StoredRow {
     }
     init(from row: inout RowReader) throws(StoreDamage) {
         let sequence: UInt64 = try row.integer()
-        let topic = FeedTopic(level: try row.name(), group: try row.name(), node: try row.name())
+        let topic = try row.topic()
         let incarnation: UInt32 = try row.integer()
         let verdict: Verdict?
         if let text = try row.name() {
@@ -24,5 +24,15 @@ extension StoredEvent: StoredRow {
         self.init(
             sequence: sequence, topic: topic, incarnation: incarnation, verdict: verdict, at: try row.integer(),
             json: try row.bytes())
+    }
+}
+
+extension RowReader {
+    /// The columns of level, group, and node.
+    mutating func topic() throws(StoreDamage) -> FeedTopic {
+        guard let topic = FeedTopic(storedLevel: try name(), group: try name(), node: try name()) else {
+            throw StoreDamage("a name of an event has a '/'")
+        }
+        return topic
     }
 }

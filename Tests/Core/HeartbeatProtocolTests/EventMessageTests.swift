@@ -237,6 +237,11 @@ import Testing
             #expect(name.map { Array($0.utf8) } == expected.map { Array($0.utf8) })
         }
     }
+    @Test func `have no topic if a stored name has a slash`() {
+        #expect(FeedTopic(storedLevel: "suspect", group: nil, node: "n")?.description == "e1/suspect/-/n/")
+        #expect(FeedTopic(storedLevel: "sus/ect", group: "g", node: "n") == nil)
+        #expect(FeedTopic(storedLevel: nil, group: "g", node: "n/\u{301}") == nil)
+    }
     @Test func `report the start and the duration of an overload`() throws {
         let place = EventPosition(epoch: 1, sequence: 2, previous: 0, at: Timestamp(unixNanoseconds: 3))
         let (begin, end) = (

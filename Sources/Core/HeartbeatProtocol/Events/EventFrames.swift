@@ -13,6 +13,14 @@ package struct FeedTopic: Hashable, Sendable, CustomStringConvertible {
         description = "\(Self.prefix)\(level ?? "-")/\(group ?? "-")/\(node ?? "-")/"
     }
 
+    /// From stored names. Nil if one has a `/`, which would move the next into the wrong part.
+    package init?(storedLevel level: String?, group: String?, node: String?) {
+        guard ![level, group, node].contains(where: { $0?.utf8.contains(UInt8(ascii: "/")) == true }) else {
+            return nil
+        }
+        self.init(level: level, group: group, node: node)
+    }
+
     /// - Parameter bytes: The description of a topic.
     package init(bytes: ArraySlice<UInt8>) { description = String(decoding: bytes, as: UTF8.self) }
 
