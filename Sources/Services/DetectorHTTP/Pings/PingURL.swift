@@ -94,7 +94,8 @@ struct PingURL: Sendable {
         return request
     }
 
-    private static var uuid: Regex<Substring> { /[0-9A-Fa-f]{8}(?:-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}/ }
+    // A literal is compiled each time it is evaluated. Threads can share one that has no closures.
+    private nonisolated(unsafe) static let uuid = /[0-9A-Fa-f]{8}(?:-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}/
 
     private func node(in rest: inout ArraySlice<Substring>, for target: PingTarget?) throws -> NodeIdentity {
         if let target, let name = target.node { return try NodeIdentity(group: target.group, name: name) }

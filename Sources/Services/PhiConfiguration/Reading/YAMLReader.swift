@@ -198,6 +198,8 @@ struct YAMLReader: ~Copyable {
         return UnreadableYAML(location(line + 1), "invalid YAML: \(problem)\(context)\(advice.map { "; \($0)" } ?? "")")
     }
 
+    private nonisolated(unsafe) static let bareAddress = /: +(\[[0-9A-Fa-f:.]+\]|\*):[0-9*]/
+
     /// The likely cause of a syntax error, in the terms of the person who typed or pasted the text.
     /// - Parameter line: From 0.
     private func advice(forLine line: Int) -> String? {
@@ -206,7 +208,7 @@ struct YAMLReader: ~Copyable {
         guard let text = lines.last else { return nil }
         if text.hasPrefix("```") { return "remove the ``` of Markdown" }
         if text.prefix(while: \.isWhitespace).contains("\t") { return "indent with spaces, not with tabs" }
-        if text.contains(/: +(\[[0-9A-Fa-f:.]+\]|\*):[0-9*]/) { return "put the address in quotes" }
+        if text.contains(Self.bareAddress) { return "put the address in quotes" }
         // The parser takes such a space for a part of a word, and fails only later.
         return lines.reversed().enumerated().first { $0.element.contains("\u{A0}") }
             .map { "replace the no-break space in line \(line + 1 - $0.offset)" }

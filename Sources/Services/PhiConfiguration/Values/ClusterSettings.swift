@@ -69,14 +69,15 @@ package struct EtcdURL: Hashable, Sendable, CustomStringConvertible {
     let isSecure: Bool
     let isLoopback: Bool
 
+    private nonisolated(unsafe) static let form =
+        /(http(s)?:\/\/(?:([A-Za-z0-9._-]+)|\[([0-9A-Fa-f:.]+)\])(?::([0-9]+))?)\/?/
+
     /// Parses one URL, or several with commas between them, as etcdctl does.
     package static func list(_ text: String) throws(InvalidEtcdURL) -> [EtcdURL] {
         try text.split(separator: ",", omittingEmptySubsequences: false).map { text throws(InvalidEtcdURL) in
-            guard
-                let match = text.wholeMatch(
-                    of: /(http(s)?:\/\/(?:([A-Za-z0-9._-]+)|\[([0-9A-Fa-f:.]+)\])(?::([0-9]+))?)\/?/),
-                UInt16(match.5 ?? "1") ?? 0 > 0
-            else { throw InvalidEtcdURL(text: String(text)) }
+            guard let match = text.wholeMatch(of: form), UInt16(match.5 ?? "1") ?? 0 > 0 else {
+                throw InvalidEtcdURL(text: String(text))
+            }
             let host = String(match.3 ?? match.4 ?? "")
             return EtcdURL(
                 description: String(match.1), isSecure: match.2 != nil,

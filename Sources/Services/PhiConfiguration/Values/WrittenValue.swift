@@ -22,15 +22,19 @@ enum WrittenValue {
     static func wholeNumber(_ text: String, in range: ClosedRange<Int>) throws(Unexpected) -> Int {
         var number = Int(text)
         if number == nil, text.utf8.count < 32 {
-            if text.wholeMatch(of: /[0-9]{1,3}([_, ][0-9]{3})+/) != nil {
+            if text.wholeMatch(of: grouped) != nil {
                 number = Int(text.filter(\.isNumber))
-            } else if text.wholeMatch(of: /[0-9]+(\.0|(\.[0-9]+)?[eE]\+?[0-9]+)/) != nil {
+            } else if text.wholeMatch(of: scientific) != nil {
                 number = Double(text).flatMap { Int(exactly: $0) }
             }
         }
         guard let number, range.contains(number) else { throw Unexpected() }
         return number
     }
+
+    // A literal is compiled each time it is evaluated. Threads can share one that has no closures.
+    private nonisolated(unsafe) static let grouped = /[0-9]{1,3}([_, ][0-9]{3})+/
+    private nonisolated(unsafe) static let scientific = /[0-9]+(\.0|(\.[0-9]+)?[eE]\+?[0-9]+)/
 
     /// Above 0 and at most 1: `0.25` or `25%`.
     static func share(_ text: String) throws(Unexpected) -> Double {
