@@ -86,7 +86,8 @@ extension String {
     /// The text made safe for a terminal or a log line: control characters, characters that change the direction of the
     /// text, and line separators are escaped.
     package var escapingControls: String {
-        unicodeScalars.reduce(into: "") { text, scalar in
+        if utf8.allSatisfy({ (0x20..<0x7F).contains($0) }) { return self }
+        return unicodeScalars.reduce(into: "") { text, scalar in
             switch scalar.properties.generalCategory {
             case .control, .format, .lineSeparator, .paragraphSeparator:
                 text += "\\u{\(String(scalar.value, radix: 16))}"

@@ -37,8 +37,12 @@ package struct CivilZone: Sendable {
 
     /// Abbreviations name no region: `CST` stands for three, and `EST` would have no summer time.
     private static func region(named name: String) -> TimeZone? {
-        let known = TimeZone.knownTimeZoneIdentifiers.first { $0.lowercased() == name.lowercased() }
-        return name.contains("/") ? TimeZone(identifier: known ?? name) : nil
+        name.contains("/") ? TimeZone(identifier: regions[name.lowercased()] ?? name) : nil
+    }
+
+    /// By their names in lower case.
+    private static let regions: [String: String] = TimeZone.knownTimeZoneIdentifiers.reduce(into: [:]) {
+        $0[$1.lowercased()] = $1
     }
 
     package static let utc = CivilZone(name: "UTC") { _ in 0 }

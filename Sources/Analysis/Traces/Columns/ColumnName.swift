@@ -17,27 +17,31 @@ struct ColumnName {
 
     init(_ text: String) {
         var words: [String] = []
-        var last: Character = " "
+        var last = Kind.other
         let name = text.prefix(256).prefix { $0 != "{" }
         metric = text.last == "}" && text.contains("=") ? name : nil
         for character in metric ?? text.prefix(256) {
-            defer { last = character }
-            guard character.isLetter || character.isNumber else { continue }
+            let kind = Kind(of: character)
+            defer { last = kind }
+            guard kind.isLetter || kind.isNumber else { continue }
             let continues =
-                (last.isLetter && character.isLetter && !(last.isLowercase && character.isUppercase))
-                || (last.isNumber && character.isNumber)
+                (last.isLetter && kind.isLetter && !(last.isLowercase && kind.isUppercase))
+                || (last.isNumber && kind.isNumber)
             if !continues { words.append("") }
-            words[words.count - 1] += character.lowercased()
+            words[words.count - 1].append(character)
         }
-        self.words = words.flatMap(Self.parts)
+        self.words = words.flatMap { Self.parts(of: $0.mayHaveUppercase ? $0.lowercased() : $0) }
     }
 
     /// Splits a word such as `deviceid` or `timems`.
     private static func parts(of word: String) -> [String] {
-        guard !known.contains(word) else { return [word] }
+        guard word.utf8.count <= maxCompoundLength, !word.isNumeral, !known.contains(word) else { return [word] }
         for length in stride(from: min(word.count - 2, 12), through: 2, by: -1) {
-            let (first, second) = (String(word.prefix(length)), String(word.dropFirst(length)))
-            if known.contains(first), known.contains(second) { return [first, second] }
+            let first = String(word.prefix(length))
+            guard known.contains(first), case let second = String(word.dropFirst(length)), known.contains(second) else {
+                continue
+            }
+            return [first, second]
         }
         return [word]
     }
@@ -187,8 +191,29 @@ struct ColumnName {
     private static let known = [
         times, arrivals, sendings, durations, nodes, labels, destinations, numbers, statuses, set("seq count item"),
     ].reduce(Set(units.keys)) { $0.union($1) }
+    private static let maxCompoundLength = 2 * (known.map(\.utf8.count).max() ?? 0)  // bytes
+}
+
+/// What a character is in a word. The search for a header asks it of many cells, and Unicode's tables are slow.
+private struct Kind {
+    var isLetter = false, isNumber = false, isLowercase = false, isUppercase = false
+
+    static let other = Kind()
+
+    private init() {}
+
+    init(of character: Character) {
+        if let byte = character.asciiValue {
+            (isLowercase, isUppercase) = ((0x61...0x7A).contains(byte), (0x41...0x5A).contains(byte))
+            (isLetter, isNumber) = (isLowercase || isUppercase, byte.isDecimalDigit)
+        } else {
+            (isLetter, isNumber) = (character.isLetter, character.isNumber)
+            if isLetter { (isLowercase, isUppercase) = (character.isLowercase, character.isUppercase) }
+        }
+    }
 }
 
 extension String {
-    fileprivate var isNumeral: Bool { allSatisfy(\.isNumber) }
+    fileprivate var isNumeral: Bool { allSatisfy { Kind(of: $0).isNumber } }
+    fileprivate var mayHaveUppercase: Bool { utf8.contains { (0x41...0x5A).contains($0) || $0 > 0x7F } }
 }
