@@ -67,9 +67,14 @@ extension FuzzTarget {
             return choice + (name.hasSuffix("groups") ? Array(try groups.bytes()) : bytes)
         }
     } parse: { bytes in
-        let (name, checkpoint) = checkpoints[Int(try accepted(bytes.first)) % checkpoints.count]
-        var restart = Restart(original: checkpoint, state: Array(bytes.dropFirst()))
-        try DetectorSpec(parsing: String(name.prefix { $0 != ":" })).open(&restart)
+        try restarts[Int(try accepted(bytes.first)) % restarts.count].get()(Array(bytes.dropFirst()))
+    }
+
+    private static let restarts = checkpoints.map { name, checkpoint in
+        Result {
+            var restart = Restart(original: checkpoint)
+            return try DetectorSpec(parsing: String(name.prefix { $0 != ":" })).open(&restart)
+        }
     }
 
     private static let incidents = FuzzTarget("incident-state", maxSize: 8192) {
@@ -139,34 +144,38 @@ private struct Replay: ModelVisitor {
     }
 }
 
-/// Restores a detector, a node, or its group, and lets the node beat and fall silent.
+/// Restores a detector, a node, or its group from a state, and lets the node beat and fall silent.
 private struct Restart: ModelVisitor {
-    typealias Outcome = Void
+    typealias Outcome = @Sendable (_ state: [UInt8]) throws -> Void
 
     /// The checkpoint of the detector that wrote the seeds.
     let original: [UInt8]
-    let state: [UInt8]
 
-    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
-        var readers = (BinaryReader(original), BinaryReader(state))
-        let writer = try Detector<Model>(model: parameters, from: &readers.0)
-        let whole = try? Detector<Model>(model: parameters, from: &readers.1)
-        var detector = whole ?? Detector(writer.configuration)
-        var (now, events) = (Instant(nanoseconds: 5_000_000_000), [Event]())
+    func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> Outcome {
+        var reader = BinaryReader(original)
+        let (writer, start) = (
+            try Detector<Model>(model: parameters, from: &reader), Instant(nanoseconds: 5_000_000_000)
+        )
         let node = try accepted(
-            writer.persistedNodes(from: 0, limit: 9, at: now).page.first { $0.identity.name == "a" })
-        let key = node.key
-        if whole == nil {
-            let isGroup = (try? detector.restore(group: node.identity.group, bytes: state)) != nil
-            let isNode = detector.restore(
-                node.identity, key: key, bytes: state, verdicts: [.trusted, .trusted], incarnation: 1, soonest: now,
-                latest: now, at: now, into: &events)
-            _ = try accepted(isGroup || isNode ? key : nil)
+            writer.persistedNodes(from: 0, limit: 9, at: start).page.first { $0.identity.name == "a" })
+        let (identity, key) = (node.identity, node.key)
+        return { state in
+            var reader = BinaryReader(state)
+            let whole = try? Detector<Model>(model: parameters, from: &reader)
+            var detector = whole ?? Detector(writer.configuration)
+            var (now, events) = (start, [Event]())
+            if whole == nil {
+                let isGroup = (try? detector.restore(group: identity.group, bytes: state)) != nil
+                let isNode = detector.restore(
+                    identity, key: key, bytes: state, verdicts: [.trusted, .trusted], incarnation: 1, soonest: now,
+                    latest: now, at: now, into: &events)
+                _ = try accepted(isGroup || isNode ? key : nil)
+            }
+            for sequence in 1000..<1004 as Range<UInt32> {
+                now = now + .seconds(1)
+                _ = detector.receive(Heartbeat(key: key, incarnation: 1, sequence: sequence), at: now, into: &events)
+            }
+            detector.advance(to: now + .seconds(100_000), into: &events)
         }
-        for sequence in 1000..<1004 as Range<UInt32> {
-            now = now + .seconds(1)
-            _ = detector.receive(Heartbeat(key: key, incarnation: 1, sequence: sequence), at: now, into: &events)
-        }
-        detector.advance(to: now + .seconds(100_000), into: &events)
     }
 }
