@@ -1,8 +1,10 @@
 import Foundation
+import GRDB
 import HeartbeatProtocol
 import PhiAccrual
-import StateStore
 import Testing
+
+@testable import StateStore
 
 @Suite struct `A damaged database file` {
     private static let events: [StoredEvent] = (1...300).map { .transition($0, of: "n\($0 % 40)") }
@@ -58,6 +60,20 @@ import Testing
         #expect(found.tunings.count == 1 && scratch.damaged.isEmpty)
         #expect(try store.learnedNodes.count == 300)
         #expect(found.warnings.count == 1 && found.warnings[0].contains("cannot be read"))
+    }
+
+    @Test(arguments: [("suspect", 300), ("sus/ect", 0)])
+    func `with a slash in the name of an event starts a new log`(level: String, kept: Int) throws {
+        struct Changed: StoredRow {
+            var columns: [StoredValue]
+            init(columns: [StoredValue]) { self.columns = columns }
+            init(from row: inout RowReader) { columns = [] }
+        }
+        let scratch = try prepared()
+        var row = Changed(columns: Self.events[199].columns)
+        row.columns[1] = .name(level)
+        try DatabaseQueue(path: scratch.database).write { try $0.put(row, into: "events") }
+        #expect(try scratch.open(at: 5000).found.events.count == kept)
     }
 
     @Test func `that lacks an event starts a new log`() throws {
