@@ -15,6 +15,12 @@ struct ReceiverReader {
     private static let pagerDutyURL = "https://events.pagerduty.com/v2/enqueue"
     private static let maxFileSize = 8192
 
+    // A literal is compiled each time it is evaluated, and each group may have receivers.
+    private nonisolated(unsafe) static let keyForm = /[A-Za-z_-]{1,16}/
+    private nonisolated(unsafe) static let labelForm = /[A-Za-z_][A-Za-z0-9_]*/
+    private nonisolated(unsafe) static let urlForm =
+        /https?:\/\/(?:[^\/?#]*@)?(?:[^\/?#:\[\]@]+|\[[0-9A-Fa-f:.]+\])(?::([0-9]+))?(\/[^?#]*)?(?:\?[^#]*)?/
+
     private struct Mistake: Error {
         let sentence: String
         var isUnreadableFile = false
@@ -81,7 +87,7 @@ struct ReceiverReader {
         var receiver = Receiver(kind, kind == .pagerduty ? Self.pagerDutyURL : "")
         for entry in entries {
             guard entry.key == head.key || kind.keys.contains(entry.key) else {
-                let key = entry.key.wholeMatch(of: /[A-Za-z_-]{1,16}/) == nil ? "" : " \"\(entry.key)\""
+                let key = entry.key.wholeMatch(of: Self.keyForm) == nil ? "" : " \"\(entry.key)\""
                 report(entry.location, "unknown key\(key) of \(kind): \(entry.key.suggestion(from: kind.keys))")
                 continue
             }
@@ -146,8 +152,7 @@ struct ReceiverReader {
     }
 
     private static func url(_ text: String, _ key: String, of kind: Receiver.Kind) throws -> String {
-        let form = /https?:\/\/(?:[^\/?#]*@)?(?:[^\/?#:\[\]@]+|\[[0-9A-Fa-f:.]+\])(?::([0-9]+))?(\/[^?#]*)?(?:\?[^#]*)?/
-        guard text.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }), let match = text.wholeMatch(of: form),
+        guard text.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }), let match = text.wholeMatch(of: urlForm),
             UInt16(match.1 ?? "1") ?? 0 > 0, kind != .ntfy || match.2?.contains(where: { $0 != "/" }) == true
         else { throw Mistake("\(key) must be \(kind.expectation(of: key))") }
         return kind == .ntfy && text.hasSuffix("/") ? String(text.dropLast()) : text
@@ -199,7 +204,7 @@ struct ReceiverReader {
             guard !Receiver.reservedAlertLabels.contains(name) else {
                 throw Mistake("alert_labels cannot set \(name), which tells alerts apart")
             }
-            guard name.wholeMatch(of: /[A-Za-z_][A-Za-z0-9_]*/) != nil else {
+            guard name.wholeMatch(of: labelForm) != nil else {
                 throw Mistake("Alertmanager refuses the label \"\(name.escapingControls)\": use letters, digits, and _")
             }
         }
