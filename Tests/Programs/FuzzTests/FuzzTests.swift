@@ -4,7 +4,7 @@ import Testing
 
 /// A trap ends the tests. `tools/fuzz TARGET` then finds an input that causes it.
 struct `Every parser` {
-    private static let count = ProcessInfo.processInfo.environment["FUZZ_INPUTS"].flatMap { Int($0) } ?? 200
+    private static let count = ProcessInfo.processInfo.environment["FUZZ_INPUTS"].flatMap { Int($0) }
 
     @Test(arguments: FuzzTarget.all) func `accepts its seeds`(target: FuzzTarget) throws {
         let seeds = try target.seeds()
@@ -18,8 +18,9 @@ struct `Every parser` {
 
     @Test(arguments: FuzzTarget.all) func `accepts or refuses a mutated input`(target: FuzzTarget) throws {
         let seed = ProcessInfo.processInfo.environment["PHI_SOAK_SEED"].flatMap { UInt64($0) } ?? 1
-        var mutator = Mutator(of: try target.seeds(), seed: seed)
-        for _ in 0..<Self.count {
+        let seeds = try target.seeds()
+        var mutator = Mutator(of: seeds, seed: seed)
+        for _ in 0..<(Self.count ?? min(100 * max(2, seeds.count), 2000)) {
             let input = Array(mutator.next().prefix(target.maxSize))
             do { _ = try target.refusal(of: input) } catch {
                 Issue.record("this does not hold: \(error.property); in Base64: \(Data(input).base64EncodedString())")

@@ -1,98 +1,83 @@
-import BinaryCoding
-import Traces
+@testable import Traces
 
 extension FuzzTarget {
-    /// Arrivals in each format. All go through the reader that recognises the format.
+    /// The reader that recognises a format and chooses columns, and the parser of each format alone, which is many times faster.
     static let traces: [FuzzTarget] = [
-        trace("csv") {
-            [
-                lines("node,seq,sent_ns,arrival_ns") { "g/n\($0 % 2),\($0 / 2),\($0)000,\($0)000000000" },
-                lines("node,seq,sent_ns,arrival_ns") { "\"'=g/a,b\",\(($0 + 240) % 256),,\(99 - $0)000000000" },
-            ]
-        },
-        trace("table") {
-            [
-                lines("Export\n\nhost;seq;time") { "n\($0 % 2);\($0 / 2);2025-03-17T13:05:\($0)+01:00" },
-                lines("No.,\"Time (ms)\",Source,status") { "\($0),\"\($0)00.5\",\"a \"\"\($0 % 2)\"\"\",UP" },
-                lines("Date\tTime\tsensor\tvalue") { "17.03.2025\t13:05:\($0),25\ts\($0 % 3)\t1,5" },
-                lines("sent | received") { "17422167\($0).1 | 17422167\($0).25" }, lines { "45733.5\($0)" },
-            ]
-        },
-        trace("ping") {
-            let reply = { "64 bytes from a.test (127.0.0.1): icmp_seq=\($0 as Int) ttl=64 time=0.5 ms" }
-            return [
-                lines("PING a.test (127.0.0.1) 56(84) bytes of data.") { "[17422167\($0).123456] \(reply($0))" },
-                lines { "Mar 17 13:05:\($0) " + ($0 == 15 ? "no answer yet for icmp_seq=15" : reply($0)) },
-            ]
-        },
-        trace("json") {
-            [
-                lines {
-                    #"{"time":"2025-03-17T13:05:\#($0)Z","a":{"host":"n\u00e9\#($0 % 2)"},"ok":true,"b":[1,null]}"#
-                },
-                lines { #"{"__REALTIME_TIMESTAMP":"17422167\#($0)000000","_HOSTNAME":"n\#($0 % 2)","MESSAGE":"up"}"# },
-                lines("[") { #"{"ts": 17422167\#($0), "node": "a"}"# + ($0 == 21 ? "]" : ",") },
-            ]
-        },
-        trace("log") {
-            [
-                lines { "2025-03-17T13:05:\($0)+0100 fleet/n\($0 % 2)/state online" },
-                lines { "Mar 17 13:05:\($0) n\($0 % 2) agent[7]: heartbeat seq=\($0 / 2)" },
-            ]
-        },
-        trace("candump") { [lines { "(17422167\($0).000100) can0 70\($0 % 2)#05" }] },
-        trace("access-log") {
-            [
-                lines {
-                    #"127.0.0.\#($0 % 2) - - [17/Mar/2025:13:05:\#($0) +0100] "GET /ping HTTP/1.1" 200 2 "-" "curl""#
-                }
-            ]
-        },
-        trace("pcap") {
-            let packets = (10..<16).flatMap { words(1_742_216_700 + $0, 500, 44, 44) + packet }
-            return [words(0xA1B2_C3D4, 0x4_0002, 0, 0, 65_535, 1) + packets]
-        },
-        trace("pcapng") {
-            let section = words(0x0A0D_0D0A, 28, 0x1A2B_3C4D, 1, .max, .max, 28)
-            let interface = words(1, 32, 1, 65_535, 0x1_0009, 6, 0, 32)
-            let packets = (10..<16).flatMap { words(6, 76, 0, 405_000, $0 * 1_000_000, 44, 44) + packet + words(76) }
-            return [section + interface + packets]
-        },
-        trace("gzip") { [try repositoryFile("Tests/Programs/FuzzTests/Seeds/two-members.csv.gz")] },
+        FuzzTarget("trace", maxSize: 2048, seeds: TraceSamples.all, parse: readArrivals),
+        lines("csv", OwnFormat.self, TraceSamples.csv),
+        // Its layout is tried with each separator, which takes long. Larger tables go through the reader.
+        lines("table", TableFormat.self, TraceSamples.table, maxSize: 128),
+        lines("ping", PingFormat.self, TraceSamples.ping), lines("json", JSONLines.self, TraceSamples.json),
+        lines("log", LogLines.self, TraceSamples.log), lines("docker-log", ContainerLog.self, TraceSamples.dockerLog),
+        lines("candump", CANDump.self, TraceSamples.candump),
+        lines("access-log", AccessLog.self, TraceSamples.accessLog),
+        FuzzTarget(
+            "trace-capture", maxSize: 1024, seeds: { [TraceSamples.pcap, TraceSamples.pcapng] }, parse: readPackets),
+        FuzzTarget("trace-gzip", maxSize: 512, seeds: { [try TraceSamples.gzip()] }, parse: unpack),
     ]
 
-    /// Ethernet, IPv4, and UDP, with two bytes of data.
-    private static let packet: [UInt8] = [
-        2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2, 8, 0,
-        0x45, 0, 0, 30, 0, 0, 0, 0, 64, 17, 0, 0, 127, 0, 0, 2, 127, 0, 0, 1,
-        0, 7, 0, 7, 0, 10, 0, 0, 1, 2,
-    ]
-
-    private static func words(_ values: UInt32...) -> [UInt8] {
-        var writer = BinaryWriter()
-        for value in values { writer.write(value) }
-        return writer.bytes
-    }
-
-    private static func lines(_ header: String? = nil, _ line: (Int) -> String) -> [UInt8] {
-        Array((([header].compactMap(\.self) + (10..<22).map(line)).joined(separator: "\n") + "\n").utf8)
-    }
-
-    private static func trace(_ format: String, seeds: @escaping @Sendable () throws -> [[UInt8]]) -> FuzzTarget {
-        FuzzTarget("trace-\(format)", maxSize: 2048, seeds: seeds) { bytes in
-            try withFile(of: bytes) { path in
-                // The length decides, so that an input always takes the same way. With four rows in memory, they are sorted on disk.
-                var reader = try TraceReader(
-                    path: path, options: TraceOptions(zone: bytes.count % 3 == 0 ? changingZone : nil),
-                    rowsInMemory: bytes.count % 8 == 0 ? 4 : 4096)
-                var last = Int64.min
-                while let row = try reader.next() {
-                    try require(row.arrival >= last, "arrivals are in order")
-                    try require(reader.nodes.indices.contains(row.node), "each row has a node")
-                    last = row.arrival
-                }
-                _ = reader.summary
+    private static func readArrivals(_ bytes: [UInt8]) throws {
+        try withFile(of: bytes) { path in
+            // With four rows in memory, they are sorted on disk.
+            var reader = try TraceReader(
+                path: path, options: options(for: bytes), rowsInMemory: bytes.count % 8 == 0 ? 4 : 4096)
+            var last = Int64.min
+            while let row = try reader.next() {
+                try require(row.arrival >= last, "arrivals are in order")
+                try require(reader.nodes.indices.contains(row.node), "each row has a node")
+                last = row.arrival
             }
+            _ = reader.summary
+        }
+    }
+
+    /// The length decides, so that an input always takes the same way.
+    private static func options(for bytes: [UInt8]) -> TraceOptions {
+        TraceOptions(zone: bytes.count % 3 == 0 ? changingZone : nil)
+    }
+
+    private static func lines<Format: LineFormat & SendableMetatype>(
+        _ name: String, _ kind: Format.Type, _ samples: [[UInt8]], maxSize: Int = 384
+    ) -> FuzzTarget {
+        FuzzTarget("trace-\(name)", maxSize: maxSize) {
+            samples.map { $0.split(separator: 0x0A).prefix(4).flatMap { $0 + [0x0A] } }
+        } parse: { bytes in
+            let lines = bytes.split(separator: 0x0A, omittingEmptySubsequences: false).map(Array.init)
+            let head = TraceHead(lines: Array(lines.prefix(TraceHead.maxLines)))
+            var format = try accepted(try Format(head: head, options: options(for: bytes)))
+            let fields = RecordFields()
+            for (index, line) in lines.enumerated() {
+                fields.clear()
+                try line.withUnsafeBytes {
+                    let line = Line(bytes: $0, ending: index == lines.count - 1 ? .endOfFile : .newline)
+                    try check(try format.read(line, into: fields), fields)
+                }
+            }
+            try format.finish()
+            _ = format.description
+        }
+    }
+
+    private static func readPackets(_ bytes: [UInt8]) throws {
+        let format = try accepted(bytes.withUnsafeBytes { PacketCapture(magic: $0, options: TraceOptions()) })
+        try withFile(of: bytes) { path in
+            var records = format.records(of: try ByteReader(path: path))
+            while let record = try records.next() { try check(record, records.fields) }
+            _ = records.description
+        }
+    }
+
+    private static func check(_ record: Record, _ fields: RecordFields) throws(Violation) {
+        guard case .fields = record else { return }
+        try require(fields.roles.values.allSatisfy(fields.names.indices.contains), "each role has a column")
+    }
+
+    private static func unpack(_ bytes: [UInt8]) throws {
+        try withFile(of: bytes) { path in
+            let reader = try ByteReader(path: path)
+            let whole = Array(try reader.take(ByteReader.maxPiece))
+            try reader.rewind()
+            try require(try Array(reader.take(whole.count)) == whole, "a file gives the same bytes again")
         }
     }
 }
