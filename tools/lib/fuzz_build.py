@@ -21,7 +21,9 @@ TABLE = "FuzzTests"
 # The fuzzer sees the coverage of the modules that the table imports, and of these. They are optimised.
 ALSO_COVERED = {"Basics", "HeartbeatFormat", "PhiClient", "Platform"}
 # Specialising the detector for each model would take minutes, and speed up no parser.
-COVERED = ["-O", "-Xllvm", "-sil-disable-pass=eager-specializer", "-sanitize=fuzzer", "-sanitize-coverage=edge,inline-8bit-counters,trace-cmp"]
+# Without the assertions of a debug build, an unsafe buffer is read beyond its end unnoticed.
+COVERED = ["-O", "-Xllvm", "-sil-disable-pass=eager-specializer", "-assert-config", "Debug",
+           "-sanitize=fuzzer", "-sanitize-coverage=edge,inline-8bit-counters,trace-cmp"]
 USED_PACKAGES = r"/(CRandomFill|DequeModule|HeapModule|InternalCollectionsUtilities|ContainersPreview|GRDB|Yams)\.build/"
 # Of these modules, only the files with parsers are compiled, and those that they need.
 PARTS = {
