@@ -13,7 +13,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case faults  // simulates random mixtures of all faults: the same 2,000 each time, or 20,000 new ones
     case fleet  // kills, cuts, and stops etcd and three detectors that share 300 nodes, or 10,000 in ten rounds
     case frames  // sends mutated frames to all ports: 100,000 or ten million
-    case fuzz  // gives each parser mutated inputs: 200, or ten million that coverage guides (see tools/fuzz)
+    case fuzz  // gives each parser mutated inputs: 200 to 2,000, or ten million that coverage guides (see tools/fuzz)
     case gossip  // stops and kills agents: 6, or 60 beside those of Serf; simulates 30, or 1,000 and 10,000
     case groups  // freezes 20 groups of nodes that beat at very different intervals
     case handshakes  // attacks each port with valid and invalid keys, 2,000 or 100,000 times; in full also their cost

@@ -11,6 +11,7 @@ enum TraceSamples {
         lines("No.,\"Time (ms)\",Source,status") { "\($0),\"\($0)00.5\",\"a \"\"\($0 % 2)\"\"\",UP" },
         lines("Date\tTime\tsensor\tvalue") { "17.03.2025\t13:05:\($0),25\ts\($0 % 3)\t1,5" },
         lines("sent | received") { "17422167\($0).1 | 17422167\($0).25" }, lines { "45733.5\($0)" },
+        lines("node  time") { "n\($0 % 2)    17422167\($0)" },
     ]
     static let ping = [
         lines("PING a.test (127.0.0.1) 56(84) bytes of data.") { "[17422167\($0).123456] \(reply($0))" },
@@ -19,7 +20,10 @@ enum TraceSamples {
     static let json = [
         lines { #"{"time":"2025-03-17T13:05:\#($0)Z","a":{"host":"n\u00e9\#($0 % 2)"},"ok":true,"b":[1,null]}"# },
         lines { #"{"__REALTIME_TIMESTAMP":"17422167\#($0)000000","_HOSTNAME":"n\#($0 % 2)","MESSAGE":"up"}"# },
-        lines("[") { #"{"ts": 17422167\#($0), "node": "a"}"# + ($0 == 21 ? "]" : ",") },
+    ]
+    static let jsonDocument = [
+        lines("[") { #"{"ts":17422167\#($0),"node":"a"}"# + ($0 == 21 ? "]" : ",") },
+        lines { "{\n \"time\": \($0), \"a\": [\"}\"]\n}" },
     ]
     static let log = [
         lines { "2025-03-17T13:05:\($0)+0100 fleet/n\($0 % 2)/state online" },
@@ -49,7 +53,9 @@ enum TraceSamples {
     static func gzip() throws -> [UInt8] { try repositoryFile("Tests/Programs/FuzzTests/Seeds/two-members.csv.gz") }
 
     static func all() throws -> [[UInt8]] {
-        try [csv, table, ping, json, log, dockerLog, candump, accessLog].joined() + [pcap, pcapng, gzip()]
+        try [csv, table, ping, json, jsonDocument, log, dockerLog, candump, accessLog].joined() + [
+            pcap, pcapng, gzip(),
+        ]
     }
 
     private static func reply(_ number: Int) -> String {

@@ -14,7 +14,7 @@ import TestSupport
 extension FuzzTarget {
     /// What arrives from a network.
     static let wire: [FuzzTarget] = [
-        heartbeat, announcement, gossip, request, query, ping, event, etcd, etcdValues, dns, grpc,
+        heartbeat, announcement, failureReason, gossip, request, query, ping, event, etcd, etcdValues, dns, grpc,
     ]
 
     private static let sampleKey = NodeKey(rawValue: 7)
@@ -48,6 +48,14 @@ extension FuzzTarget {
         let key = try sampleNode.get().key
         let node = try bytes.withUnsafeBytes { try NodeAnnouncement(decoding: $0, key: key) }
         try require(NodeKey(of: node.identity) == key, "the name belongs to the key")
+    }
+
+    private static let failureReason = FuzzTarget("failure-reason", maxSize: 1100) {
+        [FailureReason("status 503: \"wärm\"", of: try sampleAnnouncement().identity).frame]
+    } parse: { bytes in
+        let reason = try accepted(bytes.withUnsafeBytes { FailureReason(decoding: $0) })
+        try require(reason.text.utf8.count <= FailureReason.maxBytes, "a reason is short")
+        try require(!reason.text.utf8.contains { $0 < 0x20 }, "a reason has no control characters")
     }
 
     private static let gossip = FuzzTarget("gossip") {
