@@ -3,7 +3,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
-from . import commands, configuration, layouts, shapes, stored, swift_api, words
+from . import commands, configuration, layouts, python_api, shapes, stored, swift_api, words
 from .build import Build
 from .facts import Facts, Finding, broken
 from .release import Release
@@ -32,6 +32,11 @@ def check_words(build: Build, releases: list[Release]) -> list[Finding]:
 
 def check_swift(build: Build, releases: list[Release]) -> list[Finding]:
     return list(swift_api.check(swift_api.Modules.of(build), {release.version: release.promises("swift") for release in releases}))
+
+
+def check_python(folder: Path, releases: list[Release]) -> list[Finding]:
+    present = python_api.observe(str(folder))
+    return [finding for release in releases for finding in broken(release.version, release.promises("python"), present, KEEP)]
 
 
 def check_layouts(build: Build, releases: list[Release]) -> list[Finding]:
@@ -85,6 +90,7 @@ def jobs(build: Build, releases: list[Release]) -> Iterator[tuple[str, Job]]:
         yield "configuration", partial(check_configuration, build, release)
         for fixture in stored.present_in(release.fixtures):
             yield "stored", partial(check_fixture, build, release, fixture)
+    yield "python", partial(check_python, build.source / python_api.FOLDER, releases)
     yield "layouts", partial(check_layouts, build, releases)
     yield "commands", partial(check_commands, build, releases)
     yield "words", partial(check_words, build, releases)

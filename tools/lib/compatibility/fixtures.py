@@ -12,14 +12,15 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from . import layouts
+from . import layouts, stored_alerts
 from .build import ROOT, Build, Failure
 from .peers import INTERVAL, Detector, Node
 from .scenes_of_many import Etcd, busy_cluster
-from .stage import Process, Stage, until
+from .stage import Process, Stage, free_port, until
 
 FIXTURES = ROOT / "Tests/Fixtures"
 LEVELS = "--level suspect=mistakes=1/1m,within=1500ms --level evict=mistakes=1/1h,within=4s"
+AGENT = "gossip --cluster shop --group lab --every 100ms"
 # Of each pause, in seconds.
 YEAR = 365 * 86_400
 
@@ -177,6 +178,27 @@ def etcd(stage: Stage, target: Path) -> None:
     pack(stage.folder / "values", target)
 
 
+def alerts(stage: Stage, target: Path) -> None:
+    """The state folder of a detector, or of a watcher, that has open alerts at each kind of receiver, and the requests that opened them."""
+    requests = stored_alerts.open_alerts(stage, by_watcher=target.name == "watcher-alerts")
+    (stage.folder / "requests").write_text(json.dumps(requests, indent=0))
+    pack(stage.folder / "state", target)
+    pack(stage.folder / "requests", target.with_suffix(".requests"))
+
+
+def members(stage: Stage, target: Path) -> None:
+    """The addresses that a gossip agent has saved of another one."""
+    # A later run calls the saved address. No other test listens on that host.
+    first, second = (f"tcp://{host}:{free_port()}" for host in ("127.0.0.1", "127.0.0.77"))
+    one = Detector(stage, f"{AGENT} --node one --bind {first} --state state", "one")
+    Detector(stage, f"{AGENT} --node two --bind {second} --join {first}", "two")
+    one.logged(node="two", to="trusted")
+    until("the saved members", lambda: any(second.encode() in file.read_bytes() for file in (stage.folder / "state").glob("members.*")))
+    one.process.stop()
+    for file in (stage.folder / "state").glob("members.*"):
+        pack(file, target / file.name)
+
+
 def profile(stage: Stage, target: Path) -> None:
     write_trace(stage, "trace.csv", 1500)
     stage.run("fit trace.csv --name mine --output profile")
@@ -203,7 +225,7 @@ def write_trace(stage: Stage, name: str, heartbeats: int) -> None:
 MAKERS: dict[str, tuple[str, Callable[[Stage, Path], None]]] = {
     "stopped": ("0.1.0", state), "killed": ("0.1.0", state), "recording": ("0.1.0", recording), "baselines": ("0.1.0", baselines),
     "profile": ("0.1.0", profile), "security": ("0.2.0", keys), "cursor": ("0.2.0", cursor), "etcd": ("0.2.0", etcd),
-    "golden": ("0.2.0", golden),
+    "golden": ("0.2.0", golden), "alerts": ("0.3.0", alerts), "watcher-alerts": ("0.3.0", alerts), "members": ("0.3.0", members),
 }
 
 

@@ -73,14 +73,16 @@ class Detector:
 class Node:
     """Sends heartbeats in the long form when it is asked to, over one connection to each detector."""
 
-    def __init__(self, name: str, *detectors: Detector) -> None:
+    def __init__(self, name: str, *detectors: Detector, labels: bytes = b'{"zone":"a"}') -> None:
         self.name, self.incarnation, self.sequence = name, int(time.time()), -1
+        self.labels = labels
         self.sockets = [connect(detector.stage, zmq.XPUB, detector.heartbeats) for detector in detectors]
         for socket in self.sockets:
             socket.recv()  # the subscription
 
-    def send(self, flags: int = LONG, step: int = 1, labels: bytes = b'{"zone":"a"}') -> None:
+    def send(self, flags: int = LONG, step: int = 1, labels: bytes | None = None) -> None:
         self.sequence += step
+        labels = self.labels if labels is None else labels
         key = hashlib.sha256(self.name.encode()).digest()[:8]
         frame = struct.pack("<2s8sBBfIIq", b"PH", key, 1, flags, INTERVAL, self.incarnation, self.sequence, time.monotonic_ns())
         if flags & LONG:

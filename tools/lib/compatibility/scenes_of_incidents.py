@@ -1,6 +1,9 @@
-"""The script that makes a detector show its incidents, under the rules of `scenes.py`."""
+"""The scripts that make a detector show its incidents and send them, under the rules of `scenes.py`."""
+import json
+
 from .peers import FAILURE, LONG, Detector, Node, see_event, teach
-from .scenes import levels
+from .receivers import KINDS, Receivers
+from .scenes import levels, see_variables
 from .stage import Stage, until
 from .web import see_metrics, see_route
 
@@ -27,3 +30,55 @@ def incidents(stage: Stage) -> None:
     stage.see_command("status", detector.asking, name="status with incidents")
     see_route(detector, "/api/v1/incidents")
     see_metrics(detector)
+
+
+def messages(stage: Stage) -> None:
+    """What each kind of receiver gets about a node and about a rack: a beginning, a silence, and an end."""
+    receivers = Receivers(stage)
+    (stage.folder / "secret").write_text("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")
+    (stage.folder / "secret").chmod(0o600)
+    options = {"webhook": {"secret_file": "secret"}, "alertmanager": {"alert_labels": {"site": "berlin"}}}
+    notify = [{**receivers.item(kind), **options.get(kind, {})} for kind in KINDS]
+    notify.append({"exec": "cat >input.new; env >variables; mv input.new input"})
+    (stage.folder / "phi.yaml").write_text(json.dumps({"incidents": {"after": "3s"}, "notify": notify}))
+    detector = Detector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off")
+    lone, rack = Node("lab/lone", detector), [Node(f"lab/rack-{number}", detector, labels=b'{"rack":"2"}') for number in range(3)]
+    teach(detector, 10, lone, *rack, *(Node(f"lab/up-{number}", detector) for number in range(6)))
+
+    def wait_for(subjects: list[str], webhooks: int) -> None:
+        until(f"alerts about {subjects}", lambda: receivers.open_at_pagerduty() == subjects == receivers.open_at_alertmanager())
+        until(f"{webhooks} messages", lambda: all(len(receivers.bodies(kind)) >= webhooks for kind in ("webhook", "slack", "ntfy")))
+
+    lone.send(LONG | FAILURE)
+    wait_for(["lab/lone"], 1)
+    for node in rack:
+        node.send(LONG | FAILURE)
+    wait_for(["lab/lone", "rack=2"], 2)
+    detector.ask("pause", node="lab/lone", seconds=3600)
+    wait_for(["rack=2"], 3)
+    for node in rack * 3:
+        node.send()
+    wait_for([], 4)
+    until("a command", (stage.folder / "input").exists)
+    detector.process.stop()
+    stage.see("input of exec", json.loads((stage.folder / "input").read_text()))
+    see_variables(stage, "the receiver exec", (stage.folder / "variables").read_text())
+    see_requests(stage, receivers)
+
+
+def see_requests(stage: Stage, receivers: Receivers) -> None:
+    """Besides keys and types, it notes the values by which programs route a message."""
+    for request in receivers.requests:
+        section = f"message to {request['receiver']}"
+        stage.see(section, request["body"])
+        stage.facts[section, "path"] = request["path"]
+        for header in request["headers"]:
+            stage.facts[section, f"header {header}"] = "sent"
+    for body in receivers.bodies("alertmanager"):
+        for alert in body:
+            for name, value in alert["labels"].items():
+                stage.facts[f"alert about {alert['labels']['subject']}", f"label {name} is {value}"] = "sent"
+    for event in receivers.bodies("webhook"):
+        stage.facts["message to webhook", f"{event['type']} of {event['data']['kind']} {event['data']['subject']}"] = "sent"
+    for payload in (event["payload"] for event in receivers.bodies("pagerduty") if "payload" in event):
+        stage.facts["message to pagerduty", f"{payload['severity']} {payload['class']} from {payload['source']}"] = "sent"

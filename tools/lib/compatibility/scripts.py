@@ -19,7 +19,7 @@ SCENES: dict[Script, str] = {
     scenes_of_files.comparisons: "0.1.0", scenes.holds: "0.1.0", scenes.requests: "0.1.0", scenes_of_many.cluster: "0.2.0",
     scenes.web: "0.2.0", scenes.events: "0.1.0", scenes_of_files.analyses: "0.1.0", scenes_of_many.quorum: "0.2.0",
     scenes_of_many.gossip: "0.2.0", scenes_of_files.variables: "0.1.0", scenes_of_files.synthetic: "0.1.0",
-    scenes_of_incidents.incidents: "0.3.0",
+    scenes_of_incidents.incidents: "0.3.0", scenes_of_incidents.messages: "0.3.0",
 }
 # The parts that need an optimised program. They run only if they are named.
 SLOW = (scenes_of_files.synthetic.__name__,)

@@ -15,6 +15,7 @@ from . import (
     fixtures,
     layouts,
     planted_phi,
+    python_api,
     scenes,
     scenes_of_files,
     swift_api,
@@ -89,6 +90,14 @@ def library(build: Build, release: Release, folder: Path) -> Planted:
     return {name: f"import Sample: {thing}" for name, thing in names.items()}, list(swift_api.check(modules, {release.version: program}))
 
 
+def python(build: Build, release: Release, folder: Path) -> Planted:
+    shutil.copytree(build.source / python_api.FOLDER / python_api.PACKAGE, folder / python_api.PACKAGE)
+    client = folder / python_api.PACKAGE / "_client.py"
+    client.write_text(client.read_text().replace("def incidents(", "def _incidents(").replace("def explain(self, node", "def explain(self, name"))
+    names = {"a removed method in Python": "Client.incidents", "a renamed parameter in Python": "Client.explain(node) by name"}
+    return names, checking.check_python(folder, [release])
+
+
 def flipped(data: bytes) -> bytes:
     middle = len(data) // 2
     return data[:middle] + bytes([data[middle] ^ 1]) + data[middle + 1:]
@@ -139,7 +148,7 @@ def run(build: Build, release: Release) -> int:
         with tempfile.TemporaryDirectory(prefix="phi-compat-") as folder:
             return planter(build, release, Path(folder))
     missed = 0
-    planters = (web, library, key, option, variable, state, recording, golden, unread)
+    planters = (web, library, python, key, option, variable, state, recording, golden, unread)
     for names, findings in side_by_side(partial(plant, planter) for planter in planters):
         for planted, name in names.items():
             finding = next((finding for finding in findings if finding.name.endswith(name)), None)

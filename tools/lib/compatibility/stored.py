@@ -7,11 +7,12 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+from . import stored_alerts
 from .facts import Facts
-from .fixtures import LEVELS, YEAR, unpack, unpacked
+from .fixtures import AGENT, LEVELS, YEAR, unpack, unpacked
 from .peers import Detector, Node, teach
 from .scenes_of_many import Etcd, member
-from .stage import Stage, until
+from .stage import Stage, free_port, until
 
 NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")
 EVENT_FIELDS = ("kind", "group", "node", "level", "from", "to", "at")
@@ -170,9 +171,24 @@ def etcd(stage: Stage, file: Path) -> dict[str, object]:
     return {"verdict": [event[field] for field in EVENT_FIELDS], "life of a new node": node["life"], "id": record["id"], "epoch": record["epoch"]}
 
 
+def alerts(stage: Stage, folder: Path) -> dict[str, object]:
+    unpack(folder, stage.folder / "state")
+    requests = json.loads(unpacked(folder.with_suffix(".requests")))
+    return stored_alerts.end_alerts(stage, requests, by_watcher=folder.name == "watcher-alerts")
+
+
+def members(stage: Stage, folder: Path) -> dict[str, object]:
+    """The agent reads the file, and misses the other agent of which it has saved the address."""
+    unpack(folder, stage.folder / "state")
+    (stage.folder / "phi.yaml").write_text("retention: 100000d\njoin_within: 1s\n")
+    agent = Detector(stage, f"{AGENT} --node one --bind tcp://127.0.0.1:{free_port()} --state state --config phi.yaml")
+    agent.logged(node="two", to="suspected")
+    return {"is ignored": "ignoring the saved addresses" in agent.process.errors.read_text()}
+
+
 OPENERS: dict[str, Callable[[Stage, Path], dict[str, object]]] = {
     "stopped": state, "killed": state, "recording": recording, "baselines": baselines, "profile": profile, "security": keys,
-    "cursor": cursor, "etcd": etcd,
+    "cursor": cursor, "etcd": etcd, "alerts": alerts, "watcher-alerts": alerts, "members": members,
 }
 
 

@@ -1,0 +1,69 @@
+"""Stands in for each kind of receiver, and keeps alerts as the real one does."""
+import http.server
+import json
+import threading
+import time
+from datetime import datetime
+from typing import Any
+
+from .stage import Stage
+
+KINDS = ("alertmanager", "webhook", "slack", "ntfy", "pagerduty")
+ROUTING_KEY = "0123456789abcdef0123456789abcdef"
+# A request: the kind of its `receiver`, its `path`, its `headers` in lower case, its `body`, and the Unix time `at` which it came.
+Request = dict[str, Any]
+
+
+class Receivers:
+    """One web server for all kinds. The first part of a path names the kind."""
+
+    def __init__(self, stage: Stage, earlier: list[Request] | None = None) -> None:
+        """`earlier` has the requests that the receivers got from another run."""
+        requests = list(earlier or [])
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                text = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+                headers = {name.lower(): value for name, value in self.headers.items() if name.lower() != "host"}
+                body = json.loads(text) if headers.get("content-type") == "application/json" else text
+                receiver = self.path.split("/")[1]
+                requests.append({"receiver": receiver, "path": self.path, "headers": headers, "body": body, "at": time.time()})
+                self.send_response(200)
+                self.send_header("Content-Length", "0")
+                self.end_headers()
+
+            def log_message(self, *_: object) -> None:
+                pass
+
+        server = stage.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        stage.callback(server.shutdown)
+        self.requests = requests
+        self.url = f"http://127.0.0.1:{server.server_port}"
+
+    def item(self, kind: str) -> dict[str, str]:
+        """An item of `notify`."""
+        url = f"{self.url}/{kind}"
+        return {"pagerduty": ROUTING_KEY, "url": url} if kind == "pagerduty" else {kind: url}
+
+    def bodies(self, kind: str) -> list[Any]:
+        return [request["body"] for request in list(self.requests) if request["receiver"] == kind]
+
+    def open_at_pagerduty(self) -> list[str]:
+        """The subjects of the open alerts. PagerDuty has one alert for each key."""
+        last_events = {event["dedup_key"]: event for event in self.bodies("pagerduty")}
+        return sorted(event["payload"]["source"] for event in last_events.values() if event["event_action"] == "trigger")
+
+    def open_at_alertmanager(self) -> list[str]:
+        """The subjects of the alerts that no request has ended. Alertmanager has one alert for each set of labels."""
+        subjects = {}
+        for request in list(self.requests):
+            for alert in request["body"] if request["receiver"] == "alertmanager" else []:
+                end = datetime.fromisoformat(alert["endsAt"][:19] + "+00:00").timestamp()
+                subjects[json.dumps(alert["labels"], sort_keys=True)] = alert["labels"]["subject"] if end > request["at"] else None
+        return sorted(subject for subject in subjects.values() if subject)
+
+    def open_at_webhook(self) -> list[str]:
+        """The ids of the incidents whose end has not arrived."""
+        last_events = {event["data"]["id"]: event for event in self.bodies("webhook")}
+        return sorted(name for name, event in last_events.items() if event["type"] != "incident.closed")
