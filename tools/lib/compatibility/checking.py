@@ -3,7 +3,16 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
-from . import commands, configuration, layouts, python_api, shapes, stored, swift_api, words
+from . import (
+    commands,
+    configuration,
+    layouts,
+    python_api,
+    shapes,
+    stored,
+    swift_api,
+    words,
+)
 from .build import Build
 from .facts import Facts, Finding, broken
 from .release import Release

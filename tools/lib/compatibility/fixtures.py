@@ -15,7 +15,7 @@ from pathlib import Path
 from . import layouts, stored_alerts
 from .build import ROOT, Build, Failure
 from .peers import INTERVAL, Detector, Node
-from .scenes_of_many import Etcd, busy_cluster
+from .scenes.of_many import Etcd, busy_cluster
 from .stage import Process, Stage, free_port, until
 
 FIXTURES = ROOT / "Tests/Fixtures"

@@ -7,22 +7,22 @@ from typing import TypeVar
 
 import zmq
 
-from . import scenes, scenes_of_files, scenes_of_incidents, scenes_of_many
 from .build import Build, Failure
 from .facts import Facts
+from .scenes import of_detector, of_files, of_incidents, of_many
 from .stage import Stage
 
 Result = TypeVar("Result")
 Script = Callable[[Stage], None]
 # With the first release that can run them. The slowest come first.
 SCENES: dict[Script, str] = {
-    scenes_of_files.comparisons: "0.1.0", scenes.holds: "0.1.0", scenes.requests: "0.1.0", scenes_of_many.cluster: "0.2.0",
-    scenes.web: "0.2.0", scenes.events: "0.1.0", scenes_of_files.analyses: "0.1.0", scenes_of_many.quorum: "0.2.0",
-    scenes_of_many.gossip: "0.2.0", scenes_of_files.variables: "0.1.0", scenes_of_files.synthetic: "0.1.0",
-    scenes_of_incidents.incidents: "0.3.0", scenes_of_incidents.messages: "0.3.0",
+    of_files.comparisons: "0.1.0", of_detector.holds: "0.1.0", of_detector.requests: "0.1.0", of_many.cluster: "0.2.0",
+    of_detector.web: "0.2.0", of_detector.events: "0.1.0", of_files.analyses: "0.1.0", of_many.quorum: "0.2.0",
+    of_many.gossip: "0.2.0", of_files.variables: "0.1.0", of_files.synthetic: "0.1.0",
+    of_incidents.incidents: "0.3.0", of_incidents.messages: "0.3.0",
 }
 # The parts that need an optimised program. They run only if they are named.
-SLOW = (scenes_of_files.synthetic.__name__,)
+SLOW = (of_files.synthetic.__name__,)
 # What ends a script if a program answers in another way than it expects.
 SURPRISES = (Failure, LookupError, TypeError, ValueError, OSError, zmq.ZMQError, http.client.HTTPException)
 

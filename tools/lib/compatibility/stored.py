@@ -11,7 +11,7 @@ from . import stored_alerts
 from .facts import Facts
 from .fixtures import AGENT, LEVELS, YEAR, unpack, unpacked
 from .peers import Detector, Node, teach
-from .scenes_of_many import Etcd, member
+from .scenes.of_many import Etcd, member
 from .stage import Stage, free_port, until
 
 NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")

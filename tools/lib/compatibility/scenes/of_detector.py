@@ -7,10 +7,10 @@ import signal
 import time
 from typing import Any
 
-from .build import Build, Failure
-from .peers import FAILURE, GOODBYE, LONG, Detector, Feed, Node, see_event, teach
-from .stage import Stage, until
-from .web import see_metrics, see_route, see_stream
+from ..build import Build, Failure
+from ..peers import FAILURE, GOODBYE, LONG, Detector, Feed, Node, see_event, teach
+from ..stage import Stage, until
+from ..web import see_metrics, see_route, see_stream
 
 HASTY = "mistakes=1/1h,within=300ms"
 

@@ -3,9 +3,9 @@ import json
 import shlex
 from pathlib import Path
 
-from .fixtures import FIXTURES, unpack, write_trace
-from .peers import see_event
-from .stage import Stage
+from ..fixtures import FIXTURES, unpack, write_trace
+from ..peers import see_event
+from ..stage import Stage
 
 SCENARIO = "nodes 6 group=web every=1s\nlearn 30s\nrun 40s\nat 5s crash 1 group=web\nat 20s cut all for=10s\n"
 

@@ -6,11 +6,11 @@ import shutil
 import urllib.request
 from typing import Any
 
-from .build import Failure
-from .peers import Detector, Node, see_event, teach
-from .scenes import HASTY, levels, see_variables
-from .stage import PATIENCE, Stage, free_port, until
-from .web import see_metrics
+from ..build import Failure
+from ..peers import Detector, Node, see_event, teach
+from ..stage import PATIENCE, Stage, free_port, until
+from ..web import see_metrics
+from .of_detector import HASTY, levels, see_variables
 
 
 class Etcd:

@@ -1,11 +1,11 @@
-"""The scripts that make a detector show its incidents and send them, under the rules of `scenes.py`."""
+"""The scripts that make a detector show its incidents and send them, under the rules of `of_detector.py`."""
 import json
 
-from .peers import FAILURE, LONG, Detector, Node, see_event, teach
-from .receivers import KINDS, Receivers
-from .scenes import levels, see_variables
-from .stage import Stage, until
-from .web import see_metrics, see_route
+from ..peers import FAILURE, LONG, Detector, Node, see_event, teach
+from ..receivers import KINDS, Receivers
+from ..stage import Stage, until
+from ..web import see_metrics, see_route
+from .of_detector import levels, see_variables
 
 
 def incidents(stage: Stage) -> None:
@@ -37,7 +37,7 @@ def messages(stage: Stage) -> None:
     receivers = Receivers(stage)
     (stage.folder / "secret").write_text("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")
     (stage.folder / "secret").chmod(0o600)
-    options = {"webhook": {"secret_file": "secret"}, "alertmanager": {"alert_labels": {"site": "berlin"}}}
+    options: dict[str, dict[str, object]] = {"webhook": {"secret_file": "secret"}, "alertmanager": {"alert_labels": {"site": "berlin"}}}
     notify = [{**receivers.item(kind), **options.get(kind, {})} for kind in KINDS]
     notify.append({"exec": "cat >input.new; env >variables; mv input.new input"})
     (stage.folder / "phi.yaml").write_text(json.dumps({"incidents": {"after": "3s"}, "notify": notify}))

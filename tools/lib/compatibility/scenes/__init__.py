@@ -1,0 +1,1 @@
+"""What users do with a build. Each scene notes the facts that programs may rely on."""
