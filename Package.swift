@@ -43,6 +43,7 @@ let base: [Target] = [
     .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
     .module(.base, "EventLoop", ["Basics", "CSodium", "Platform", "ZeroMQ"]),
     .module(.base, "Curl", ["Basics", "CCurl", "EventLoop", "Platform"]),
+    .module(.base, "DurableFiles", ["Basics", "BinaryCoding", "CSodium", "Platform"]),
     .module(.base, "ChildProcesses", ["Basics", "Platform", "PlatformFoundation"]),
 ]
 
@@ -67,14 +68,15 @@ let clients: [Target] = [
     .module(.clients, "PhiClient", ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "ZeroMQ"], settings: .computing),
     .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .serviceLifecycle]),
     .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle]),
-    .module(.clients, "EventHooks", ["ChildProcesses", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "Platform"]),
+    .module(
+        .clients, "EventHooks",
+        ["ChildProcesses", "DurableFiles", "HeartbeatProtocol", "PhiAccrual", "PhiClient"]),
     .module(
         .clients, "Notifications",
         [
-            "Basics", "BinaryCoding", "ChildProcesses", "CSodium", "Curl", "EventLoop", "HeartbeatProtocol",
-            "Incidents", "PhiAccrual",
-            "Platform", "PlatformFoundation",
-        ]),
+            "BinaryCoding", "ChildProcesses", "CSodium", "Curl", "DurableFiles", "EventLoop", "HeartbeatProtocol",
+            "Incidents", "PhiAccrual", "Platform", "PlatformFoundation", "ZeroMQ",
+        ], settings: .computing),
     .module(
         .clients, "LoadGenerator", ["EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual", "ZeroMQ"]),
 ]
@@ -119,11 +121,15 @@ let services: [Target] = [
         ]),
     .module(
         .services, "StateStore",
-        ["BinaryCoding", "CZlib", "HeartbeatProtocol", "PhiAccrual", "Platform", .deque, .grdb, .sqlite]),
+        [
+            "BinaryCoding", "CZlib", "DurableFiles", "HeartbeatProtocol", "PhiAccrual", "Platform", .deque, .grdb,
+            .sqlite,
+        ]),
     .module(
         .services, "DetectorService",
         [
-            "BinaryCoding", "Evaluation", "EventLoop", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual",
+            "BinaryCoding", "DurableFiles", "Evaluation", "EventLoop", "HeartbeatProtocol", "Incidents",
+            "Notifications", "PhiAccrual",
             "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", "Recordings", "Roles",
             "StateStore", "ZeroMQ", .deque, .heap, .logging, .serviceLifecycle,
         ]),
@@ -137,7 +143,8 @@ let services: [Target] = [
     .module(
         .services, "DetectorCluster",
         [
-            "Curl", "DetectorService", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "PhiConfiguration",
+            "Curl", "DetectorService", "DurableFiles", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient",
+            "PhiConfiguration",
             "Platform", "PlatformFoundation", "ReceivingService", .deque, .logging, .serviceLifecycle,
         ]),
     .module(
@@ -156,7 +163,7 @@ let services: [Target] = [
     .module(
         .services, "GossipService",
         [
-            "EventLoop", "Gossip", "HeartbeatProtocol", "HeartbeatPublisher", "Notifications", "PhiAccrual",
+            "DurableFiles", "EventLoop", "Gossip", "HeartbeatProtocol", "HeartbeatPublisher", "PhiAccrual",
             "ReceivingService", "Roles", "ZeroMQ", .logging, .serviceLifecycle,
         ]),
     .plugin(name: "EmbedPage", capability: .buildTool(), path: "Sources/Services/EmbedPage"),
@@ -177,8 +184,9 @@ let programs: [Target] = [
         [
             "ArrivalReport", "ChildProcesses", "CivilTime", "CommandSupport", "Comparison", "ComparisonReport",
             "DetectorCluster",
-            "DetectorHTTP", "DetectorService", "Evaluation", "EventHooks", "EventLoop", "Gossip", "GossipService",
-            "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "LoadGenerator", "NetworkProfiles",
+            "DetectorHTTP", "DetectorService", "DurableFiles", "Evaluation", "EventHooks", "EventLoop", "Gossip",
+            "GossipService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "Incidents", "LoadGenerator",
+            "NetworkProfiles",
             "NodeCommands", "Notifications", "PhiAccrual", "PhiClient", "PhiConfiguration", "Planning", "PlainText",
             "Platform",
             "Prober", "Probes",
@@ -198,6 +206,7 @@ let tests: [Target] = [
     .tests(.base, "BinaryCodingTests", ["BinaryCoding"]),
     .tests(.base, "CivilTimeTests", ["CivilTime"]),
     .tests(.base, "CurlTests", ["Curl"]),
+    .tests(.base, "DurableFilesTests", ["DurableFiles"]),
     .tests(.base, "EventLoopTests", ["EventLoop", "PhiAccrual", "SocketTestSupport", "ZeroMQ"]),
     .tests(.base, "PlainTextTests", ["PlainText"]),
     .tests(.base, "ZeroMQTests", ["EventLoop", "Platform", "SocketTestSupport", "ZeroMQ"]),
@@ -241,7 +250,11 @@ let tests: [Target] = [
         .services, "ConfigurationTests",
         ["HeartbeatProtocol", "NetworkProfiles", "Notifications", "PhiAccrual", "PhiConfiguration", "Probes"]),
     .tests(
-        .services, "DetectorClusterTests", ["DetectorCluster", "DetectorService", "HeartbeatProtocol", "PhiAccrual"]),
+        .services, "DetectorClusterTests",
+        [
+            "DetectorCluster", "DetectorService", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual",
+            "PhiClient", "TestSupport",
+        ]),
     .tests(
         .services, "DetectorHTTPTests",
         [

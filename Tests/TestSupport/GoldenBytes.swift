@@ -9,7 +9,7 @@ import Testing
 package struct GoldenBytes {
     package static let isWriting = ProcessInfo.processInfo.environment["PHI_GOLDEN"] == "write"
 
-    private let path: String
+    package let path: String
     private var layouts: [(name: String, bytes: [UInt8], isText: Bool)] = []
 
     /// - Parameters:

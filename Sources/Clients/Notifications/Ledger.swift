@@ -1,259 +1,300 @@
-import HeartbeatProtocol
+import Incidents
+import PhiAccrual
 
-/// The incidents of one receiver beside what it has acknowledged of them. The difference is what it must be sent.
+/// The alerts of one receiver. The difference between what they should be and what the receiver has acknowledged is what it must
+/// be sent.
 ///
-/// An incident stays until the receiver has acknowledged its end. It has one entry, however often it changes meanwhile.
+/// Three rules decide when a message is due:
+///
+/// 1. The beginning of an alert, its silence, and its end are due at once.
+/// 2. A node that the receiver has not been told of is news, and so is a worse state. News is due after `changeDelay`.
+/// 3. An alert whose nodes have gone to another alert ends only after the receiver has been told of them there.
+///
+/// An alert stays until the receiver has acknowledged its end. It has one entry, however often it changes meanwhile.
 struct Ledger: Sendable {
-    enum Phase: String, Codable, Sendable {
-        case firing, silenced, ended
-        init(of incident: Incident) {
-            self = incident.ended != nil ? .ended : incident.isSilenced ? .silenced : .firing
-        }
-    }
-
-    /// The part of an entry that outlasts a restart.
-    struct Record: Codable, Hashable, Sendable {
-        struct Acknowledgement: Codable, Hashable, Sendable {
-            /// Nil after an attempt to send another one, which may have arrived.
-            var phase: Phase?
-            var revision: Int
-            var count: Int
-        }
-        /// The last open version.
-        var incident: Incident
-        var end: Incident?
-        /// Whether anything was sent. It may have arrived without an acknowledgement.
-        var wasSent = false
-        var acknowledged: Acknowledgement?
-
-        var phase: Phase { end == nil ? Phase(of: incident) : .ended }
-        /// A silenced incident is news only to a receiver that may know it.
-        var isPending: Bool { acknowledged?.phase != phase && (wasSent || phase != .silenced) }
-
-        mutating func noteAttempt() {
-            wasSent = true
-            if isPending { acknowledged?.phase = nil }
-        }
-    }
-
-    private struct Entry {
-        var record: Record
-        /// Its place in the queue.
-        let number: Int
-        var phaseSince: Instant
-        /// When it first differed from the acknowledged version.
-        var changedAt: Instant?
-        /// Nil also after a restart.
-        var acknowledgedAt: Instant?
-        var rejections = 0
-        var notBefore: Instant?
-    }
-
-    private let kind: Receiver.Kind
-    private var every: Duration
-    private var entries: [String: Entry] = [:]
-    private var lastNumber = 0
-    private var pruneAt = Self.maxUnannounced
-    private(set) var dropped = 0
-
-    /// A change waits this long, since more of them or the end often follow.
-    private static let settling = Duration.seconds(10)
-    /// Minimum time from one message about an incident to the next that only brings it up to date.
-    private static let changeInterval = Duration.seconds(30)
-    /// Alertmanager keeps nothing over a restart, so it gets an end again for this long.
-    private static let endRepeats = Duration.seconds(300)
-    /// How many ended incidents wait for a receiver that has not acknowledged their beginning.
+    /// How many ended alerts wait for a receiver that has not acknowledged their beginning.
     static let maxUnannounced = 1000
     /// The same for those that it has. They are no more than can be open at once, unless it rejects only ends.
     private static let maxAnnounced = 10_000
 
-    init(_ receiver: Receiver) { (kind, every) = (receiver.kind, receiver.every) }
+    private let traits: Receiver.Traits
+    private var selection: Selection
+    private var every: Duration
+    private var alerts: [Alert.ID: Alert] = [:]
+    private var lastNumber = 0
+    private var pruneAt = Self.maxUnannounced
+    private(set) var dropped = 0
 
-    private var knowsBySubject: Bool { kind == .alertmanager || kind == .pagerduty }
-    var pending: Int { entries.values.count(where: \.record.isPending) }
-    var hasRejections: Bool { entries.values.contains { $0.rejections > 0 } }
-    var saved: [Record] { entries.values.sorted { $0.number < $1.number }.map(\.record) }
+    init(_ receiver: Receiver) {
+        traits = receiver.kind.traits
+        selection = Selection(filters: [])
+        every = receiver.every
+    }
+
+    var pending: Int { alerts.values.count(where: \.record.isPending) }
+    var hasRejections: Bool { alerts.values.contains { $0.rejections > 0 } }
+    var saved: [AlertRecord] { alerts.values.sorted { $0.number < $1.number }.map(\.record) }
 
     // MARK: Inputs
 
     /// Continues the records of an earlier run, or of a receiver that this one replaces.
-    mutating func restore(_ records: [Record], at now: Instant) {
-        for var record in records where entries[record.incident.id]?.record.wasSent != true {
+    mutating func restore(_ records: [AlertRecord], at now: Instant) {
+        for var record in records {
             if record.isPending { record.noteAttempt() }  // perhaps after the last save
-            add(record, at: now)
+            let isOfVersion1 = record.digest == nil && record.key == nil
+            if traits.keepsAlerts, isOfVersion1, record.wasSent {
+                record.key = AlertKey(scope: nil)
+                record.group = traits.routesByGroup ? record.incident.group : nil
+            }
+            if alerts[record.id]?.record.wasSent != true { add(record, at: now) }
         }
     }
 
-    /// What the receiver may know stays, even if its new filter excludes it: it must get the end.
-    mutating func change(to receiver: Receiver, at now: Instant) {
+    /// Give it all open incidents next, so that the new selection takes effect.
+    mutating func change(to receiver: Receiver, selecting selection: Selection) {
+        self.selection = selection
         every = receiver.every
-        entries = entries.filter { $0.value.record.wasSent || receiver.wants($0.value.record.incident) }
-        for index in entries.indices { entries.values[index].notBefore = nil }
+        for index in alerts.indices { alerts.values[index].notBefore = nil }
     }
 
-    /// - Returns: Whether anything changed.
-    mutating func update(_ incident: Incident, isWanted: Bool, at now: Instant) -> Bool {
-        guard var entry = entries[incident.id] else {
-            guard isWanted, incident.ended == nil else { return false }
-            add(Record(incident: incident), at: now)
-            return true
+    /// - Parameter changed: Incidents that opened, changed, or ended. One of them may be the successor of another.
+    /// - Returns: Whether a record has changed.
+    mutating func update(
+        _ changed: [OpenIncident], departures: [NodeKey: Incident.EndReason], at now: Instant, time: Timestamp
+    ) -> Bool {
+        var hasChanged = false
+        var seen: Set<Alert.ID> = []
+        for view in changed.lazy.filter({ $0.state.incident.ended == nil }).flatMap(selection.views) {
+            let id = Alert.ID(incident: view.incident.id, group: view.group)
+            let before = alerts[id]?.record
+            if before == nil { add(AlertRecord(incident: view.incident, group: view.group), at: now) }
+            alerts[id]?.follow(view, departures: departures, at: now)
+            hasChanged = hasChanged || alerts[id]?.record != before
+            seen.insert(id)
         }
-        let before = entry.record
-        if incident.ended == nil {
-            (entry.record.incident, entry.record.end) = (incident, nil)
+        let states = Dictionary(changed.map { ($0.state.incident.id, $0.state) }) { $1 }
+        let ending = alerts.filter {
+            $1.record.end == nil && !$1.isTakenOver && !seen.contains($0) && states[$0.incident] != nil
+        }
+        for id in ending.keys {
+            guard let state = states[id.incident] else { continue }
+            end(id, of: state, departures: departures, at: now, time: time)
+        }
+        let hasEnded = endTakenOverAlerts(departures: departures, at: now, time: time)
+        return hasChanged || !ending.isEmpty || hasEnded
+    }
+
+    private mutating func end(
+        _ id: Alert.ID, of state: IncidentState, departures: [NodeKey: Incident.EndReason], at now: Instant,
+        time: Timestamp
+    ) {
+        guard var alert = alerts[id] else { return }
+        if id.lacksScope, state.incident.ended == nil {
+            alert.end(.merged, "continues in a new alert: \(state.incident.summary)", at: now, time: time)
+        } else if traits.announcesEachEnd, alert.isBeingTakenOver(in: state, departures: departures) {
+            alert.noteTakeover()
         } else {
-            entry.record.end = incident
+            let isUnfiltered = selection.filters.contains(Selection.Filter()) && !selection.splitsByGroup
+            alert.end(with: state.incident, departures: departures, isUnfiltered: isUnfiltered, at: now, time: time)
         }
-        guard entry.record != before else { return false }
-        if entry.record.phase != before.phase { entry.phaseSince = now }
-        entry.changedAt = entry.changedAt ?? now
-        let isMoot = incident.ended != nil && (before.incident.isSilenced || incident.endReason == .merged)
-        entries[incident.id] = isMoot && !before.wasSent ? nil : entry
-        return true
+        keep(alert, at: now)
+    }
+
+    /// An alert that was taken over fires as long as all its nodes need a person.
+    ///
+    /// - Returns: Whether one has ended.
+    private mutating func endTakenOverAlerts(
+        departures: [NodeKey: Incident.EndReason], at now: Instant, time: Timestamp
+    ) -> Bool {
+        let takenOver = alerts.values.filter(\.isTakenOver)
+        guard !takenOver.isEmpty else { return false }
+        var down: Set<NodeKey> = []
+        for alert in alerts.values where alert.record.phase == .firing && !alert.isTakenOver {
+            guard let nodes = alert.unpausedNodes else { return false }
+            down.formUnion(nodes)
+        }
+        let ending = takenOver.filter { $0.unpausedNodes?.isSubset(of: down) != true }
+        for var alert in ending {
+            alert.end(with: nil, departures: departures, isUnfiltered: false, at: now, time: time)
+            keep(alert, at: now)
+        }
+        return !ending.isEmpty
+    }
+
+    /// Ends the alerts of incidents that their source has lost. It may find them again soon, so their ends wait.
+    ///
+    /// - Returns: Whether there were any.
+    mutating func endAll(but open: Set<String>, at now: Instant, time: Timestamp) -> Bool {
+        let lost = alerts.values.filter { $0.record.end == nil && !$0.isTakenOver && !open.contains($0.id.incident) }
+        for var alert in lost {
+            alert.end(
+                .forgotten, "no longer reported after a restart: \(alert.record.incident.summary)", at: now, time: time)
+            alert.notBefore = now + IncidentTiming.changeDelay
+            keep(alert, at: now)
+        }
+        let hasEnded = endTakenOverAlerts(departures: [:], at: now, time: time)
+        return !lost.isEmpty || hasEnded
     }
 
     /// Leaves only the ends of what the receiver knows. An alert that may have arrived gets one too, since it would stay open.
     mutating func retire(at now: Instant, time: Timestamp) {
-        entries = entries.filter { $0.value.record.acknowledged != nil || $0.value.record.wasSent && knowsBySubject }
-        for index in entries.indices where entries.values[index].record.acknowledged == nil {
-            entries.values[index].record.acknowledged = .init(phase: nil, revision: 0, count: 0)
+        let known = alerts.values.filter { $0.record.acknowledged != nil || $0.record.wasSent && traits.keepsAlerts }
+        alerts = [:]
+        for var alert in known {
+            alert.assumeKnown()
+            if alert.record.end == nil {
+                alert.end(
+                    .forgotten, "no longer reported to this receiver: \(alert.record.incident.summary)", at: now,
+                    time: time)
+            }
+            keep(alert, at: now)
         }
-        _ = endAll(but: [], as: "no longer reported to this receiver", at: now, time: time)
     }
 
-    /// Ends incidents of which nothing more will be heard, as after their source lost its state.
-    /// - Returns: Whether there were any.
-    mutating func endAll(but open: Set<String>, as words: String, at now: Instant, time: Timestamp) -> Bool {
-        let lost = entries.values.filter { $0.record.end == nil && !open.contains($0.record.incident.id) }
-        for var incident in lost.map(\.record.incident) {
-            (incident.ended, incident.endReason) = (max(time, incident.began), .forgotten)
-            incident.summary = "\(words): \(incident.summary)"
-            _ = update(incident, isWanted: true, at: now)
-        }
-        return !lost.isEmpty
+    private mutating func keep(_ alert: Alert, at now: Instant) {
+        alerts[alert.id] = alert.isDone(traits, at: now) ? nil : alert
     }
 
-    private mutating func add(_ record: Record, at now: Instant) {
+    private mutating func add(_ record: AlertRecord, at now: Instant) {
         lastNumber += 1
-        entries[record.incident.id] = Entry(record: record, number: lastNumber, phaseSince: now, changedAt: now)
-        if entries.count > pruneAt { prune() }
+        alerts[record.id] = Alert(record, number: lastNumber, at: now)
+        if alerts.count > pruneAt { prune() }
     }
 
-    /// Drops the oldest ended incidents: first those whose end has arrived, and last those of which something may have.
+    /// What is lost if an ended alert is dropped from a full ledger, from the least to the most.
+    private enum Loss: Comparable {
+        case nothing, unsentIncident, unconfirmedOpening, endOfOpenAlert
+
+        init(dropping record: AlertRecord) {
+            if !record.isPending {
+                self = .nothing
+            } else if !record.wasSent {
+                self = .unsentIncident
+            } else {
+                self = record.acknowledged == nil ? .unconfirmedOpening : .endOfOpenAlert
+            }
+        }
+    }
+
+    /// Drops the ended alerts that are worth the least, and of those the oldest.
     private mutating func prune() {
-        let ended = entries.filter { $0.value.record.end != nil }.map { id, entry in
-            let record = entry.record
-            let worth = !record.isPending ? 0 : !record.wasSent ? 1 : record.acknowledged == nil ? 2 : 3
-            return (worth: worth, number: entry.number, id: id)
-        }.sorted { ($0.worth, $0.number) < ($1.worth, $1.number) }
-        let surplus =
-            ended.filter { $0.worth < 3 }.dropLast(Self.maxUnannounced)
-            + ended.filter { $0.worth == 3 }.dropLast(Self.maxAnnounced)
-        for entry in surplus { entries[entry.id] = nil }
-        dropped += surplus.count { $0.worth > 0 }
-        pruneAt = entries.count + max(entries.count, Self.maxUnannounced) / 4
+        let ended = alerts.values.filter { $0.record.end != nil }
+            .map { (loss: Loss(dropping: $0.record), number: $0.number, id: $0.id) }
+            .sorted { ($0.loss, $0.number) < ($1.loss, $1.number) }
+        let unannounced = ended.filter { $0.loss < .endOfOpenAlert }.dropLast(Self.maxUnannounced)
+        let announced = ended.filter { $0.loss == .endOfOpenAlert }.dropLast(Self.maxAnnounced)
+        for surplus in unannounced + announced {
+            alerts[surplus.id] = nil
+            if surplus.loss > .nothing { dropped += 1 }
+        }
+        pruneAt = alerts.count + max(alerts.count, Self.maxUnannounced) / 4
     }
 
     // MARK: The difference
 
-    /// The ids of the incidents that need a message now, the most urgent first; and when the next one will.
-    mutating func due(at now: Instant) -> (ids: [String], next: Instant?) {
-        if knowsBySubject { dropSuperseded() }
-        var due: [(rank: (Int, Int, Int, Int), id: String)] = []
+    /// The alerts that need a message now, the most urgent first; and when the next one will.
+    func due(at now: Instant) -> (ids: [Alert.ID], next: Instant?) {
+        let waiting = alertsAwaitingSuccessors()
+        var due: [(rank: Rank, id: Alert.ID)] = []
         var next: Instant?
-        for (id, entry) in entries {
-            guard let time = dueTime(of: entry).map({ max($0, entry.notBefore ?? $0) }) else { continue }
-            if time <= now { due.append((Self.rank(of: entry), id)) } else { next = min(time, next ?? time) }
+        for (id, alert) in alerts where !waiting.contains(id) {
+            guard let earliest = alert.dueTime(traits, every: every) else { continue }
+            let time = max(earliest, alert.notBefore ?? earliest)
+            if time <= now { due.append((Rank(alert), id)) } else { next = min(time, next ?? time) }
         }
         return (due.sorted { $0.rank < $1.rank }.map(\.id), next)
     }
 
-    /// In a storm, a rack or a blind detector does not wait behind single nodes.
-    private static func rank(of entry: Entry) -> (Int, Int, Int, Int) {
-        let isSingle = entry.record.incident.kind == .node || entry.record.incident.kind == .unstable
-        return (entry.rejections, entry.record.isPending ? 0 : 1, isSingle ? 1 : 0, entry.number)
+    /// The alerts that would end, or fall silent, while the receiver has not been told of their nodes elsewhere.
+    private func alertsAwaitingSuccessors() -> Set<Alert.ID> {
+        let leaving = alerts.values.filter {
+            $0.record.loss == .merged && $0.record.phase != .firing && $0.record.isPending
+        }
+        guard !leaving.isEmpty else { return [] }
+        var untold: Set<NodeKey> = []
+        var hasUnknownNodes = false
+        for alert in alerts.values {
+            if let nodes = alert.untoldNodes { untold.formUnion(nodes) } else { hasUnknownNodes = true }
+        }
+        let waiting = leaving.filter { hasUnknownNodes || !untold.isEmpty && $0.mayCover(anyOf: untold) }
+        return Set(waiting.map(\.id))
     }
 
-    private func dueTime(of entry: Entry) -> Instant? {
-        let record = entry.record
-        if record.isPending { return entry.phaseSince }
-        guard let acknowledged = record.acknowledged else { return nil }
-        if kind == .alertmanager {
-            guard let last = entry.acknowledgedAt else { return entry.phaseSince }
-            guard record.phase == .firing || last - entry.phaseSince < Self.endRepeats else { return nil }
-            // At whole multiples, so that all repeats share their requests.
-            let step = max(1, every.nanoseconds)
-            return Instant(nanoseconds: last.nanoseconds - last.nanoseconds % step) + every
-        }
-        // A program gets every change. People are disturbed again only if the trouble has doubled.
-        let isNews =
-            kind == .webhook || record.phase == .firing && record.incident.count / 2 >= max(1, acknowledged.count)
-        guard isNews, record.incident.revision != acknowledged.revision, let changedAt = entry.changedAt else {
-            return nil
-        }
-        return max(
-            changedAt + Self.settling, (entry.acknowledgedAt ?? changedAt - Self.changeInterval) + Self.changeInterval)
-    }
+    /// The lower rank goes first. Each field decides only if those before it are equal.
+    private struct Rank: Comparable {
+        let rejections: Int
+        /// 0 for a beginning, a silence, or an end, and 1 for an update.
+        let step: Int
+        /// In a storm, a rack or a blind detector does not wait behind single nodes.
+        let breadth: Int
+        let number: Int
 
-    /// Successive incidents about one subject are one alert, so the end of an earlier one would end the present one. That one
-    /// inherits the duty to end the alert.
-    private mutating func dropSuperseded() {
-        let quiet = entries.values.filter { $0.record.phase != .firing }
-        guard !quiet.isEmpty else { return }
-        let firing = Dictionary(
-            entries.values.lazy.map(\.record).filter { $0.phase == .firing }.map {
-                ($0.incident.alertKey, $0.incident.id)
-            },
-            uniquingKeysWith: min)
-        for entry in quiet {
-            guard let heir = firing[entry.record.incident.alertKey] else { continue }
-            var fresh = Entry(
-                record: Record(incident: entry.record.incident), number: entry.number, phaseSince: entry.phaseSince)
-            fresh.changedAt = entry.changedAt
-            entries[entry.record.incident.id] = entry.record.end == nil ? fresh : nil
-            if entry.record.wasSent { entries[heir]?.record.wasSent = true }
+        init(_ alert: Alert) {
+            rejections = alert.rejections
+            step = alert.record.isPending ? 0 : 1
+            breadth = [.node, .unstable].contains(alert.record.incident.kind) ? 1 : 0
+            number = alert.number
+        }
+
+        static func < (a: Rank, b: Rank) -> Bool {
+            (a.rejections, a.step, a.breadth, a.number) < (b.rejections, b.step, b.breadth, b.number)
         }
     }
 
-    /// The messages for these incidents, which count as sent from now on.
-    mutating func begin(_ ids: some Sequence<String>) -> [IncidentChange] {
+    /// The messages for these alerts, which count as sent from now on.
+    ///
+    /// - Parameter scope: For the keys of new alerts.
+    mutating func begin(_ ids: some Sequence<Alert.ID>, scope: String, at now: Instant) -> [Message] {
         ids.compactMap { id in
-            entries[id]?.record.noteAttempt()
-            guard let record = entries[id]?.record else { return nil }
-            // These formats can say in one message that something began and ended.
-            let isWhole = kind == .alertmanager || kind == .slack || kind == .ntfy
-            if let end = record.end, isWhole || record.acknowledged != nil { return IncidentChange(.closed, end) }
-            return IncidentChange(record.acknowledged == nil ? .opened : .changed, record.incident)
+            guard var alert = alerts[id] else { return nil }
+            let record = alert.record
+            let message = alert.nextMessage(
+                traits, key: { traits.keepsAlerts ? newKey(for: record, scope: scope) : nil }, at: now)
+            alerts[id] = alert
+            return message
         }
     }
 
-    /// - Returns: Whether it was more than a repeat.
-    mutating func acknowledge(_ change: IncidentChange, at now: Instant) -> Bool {
-        let incident = change.incident
-        guard var entry = entries[incident.id] else { return false }
-        let before = entry.record.acknowledged
-        entry.record.acknowledged = .init(
-            phase: Phase(of: incident), revision: incident.revision, count: incident.count)
-        (entry.acknowledgedAt, entry.rejections, entry.notBefore) = (now, 0, nil)
-        if incident == entry.record.incident { entry.changedAt = nil }
-        let isDone =
-            entry.record.phase == .ended && !entry.record.isPending
-            && (kind != .alertmanager || now - entry.phaseSince >= Self.endRepeats)
-        entries[incident.id] = isDone ? nil : entry
-        return isDone || entry.record.acknowledged != before
+    /// A key that no other alert at the receiver has, so that no alert can end another.
+    private mutating func newKey(for record: AlertRecord, scope: String) -> AlertKey {
+        var lastNumberInUse = 0
+        let namesakes = alerts.values.filter { other in
+            other.record.incident.subject == record.incident.subject
+                && other.record.incident.kind == record.incident.kind
+                && other.record.group == record.group && other.record.key?.scope == scope
+        }
+        for other in namesakes {
+            // Alertmanager has got that end, and its repeats would end the new alert.
+            if other.record.phase == .ended, !other.record.isPending {
+                alerts[other.id] = nil
+            } else {
+                lastNumberInUse = max(lastNumberInUse, other.record.key?.lastNumber ?? 0)
+            }
+        }
+        return AlertKey(scope: scope, number: lastNumberInUse + 1)
     }
 
-    /// Lets other incidents pass one that the receiver rejects.
+    /// - Returns: Whether a record has changed.
+    mutating func acknowledge(_ message: Message, at now: Instant) -> Bool {
+        guard var alert = alerts[message.alertID] else { return false }
+        let before = alert.record
+        alert.acknowledge(message, at: now)
+        keep(alert, at: now)
+        return alerts[alert.id]?.record != before
+    }
+
+    /// Lets other alerts pass one that the receiver rejects.
     /// - Parameter until: Is given the number of rejections in a row.
-    mutating func postpone(_ id: String, until: (Int) -> Instant) {
-        guard var entry = entries[id] else { return }
-        entry.rejections += 1
-        entry.notBefore = until(entry.rejections)
-        entries[id] = entry
+    mutating func postpone(_ message: Message, until: (Int) -> Instant) {
+        guard var alert = alerts[message.alertID] else { return }
+        alert.rejections += 1
+        alert.notBefore = until(alert.rejections)
+        alerts[alert.id] = alert
     }
 }
 
-extension Incident {
-    /// What Alertmanager and PagerDuty know it by. Unlike its id, this is the same at redundant senders, and after a lost state.
-    var alertKey: String { "\(kind.rawValue)/\(subject)" }
+extension Message {
+    fileprivate var alertID: Alert.ID {
+        Alert.ID(incident: incident.id, group: group, lacksScope: key != nil && key?.scope == nil)
+    }
 }

@@ -1,6 +1,7 @@
 import Dispatch
+import DurableFiles
 import EventLoop
-import HeartbeatProtocol
+import Incidents
 import Synchronization
 
 /// Keeps receivers up to date with incidents.
@@ -21,49 +22,56 @@ package final class Notifier: Sendable {
     /// Whether the last save failed. Locked while saving, so that an older state cannot overwrite a newer one.
     private let isUnsaved = Mutex(false)
     private let canJudge: @Sendable () -> Bool
-    private let save: @Sendable ([UInt8]) throws -> Void
+    private let file: DurableFile?
     private let log: @Sendable (_ sentence: String, _ isProblem: Bool) -> Void
 
-    /// Sends nothing before `synchronize`. End it with `stop`.
+    /// Sends nothing before an `IncidentLoop` runs with it. End it with `stop`.
     /// - Parameters:
-    ///   - saved: What `save` got last.
+    ///   - files: Nil without a state folder. The ledgers are saved at most five times a second.
     ///   - canJudge: Whether the source of the incidents works. `alive` is called only then, and only while no incident is `blind`.
-    ///   - save: Stores the state, at most five times a second. It may block. If it fails, it is called again.
     /// - Throws: At the system's limits on threads and open files.
     package init(
-        _ receivers: [Receiver], restoring saved: [UInt8]?, canJudge: @escaping @Sendable () -> Bool,
-        save: @escaping @Sendable ([UInt8]) throws -> Void,
+        _ receivers: [Receiver], files: AlertFiles?, canJudge: @escaping @Sendable () -> Bool,
         log: @escaping @Sendable (_ sentence: String, _ isProblem: Bool) -> Void
     ) throws {
         var ledgers = SavedLedgers()
-        do { if let saved { ledgers = try SavedLedgers(saved) } } catch {
+        do { if let saved = try files?.readLedgers() { ledgers = try SavedLedgers(saved) } } catch {
             log("the state of the receivers is ignored, because \(error): open incidents are sent again", true)
         }
         let reconciler = Reconciler(
             receivers, restoring: ledgers, seed: .random(in: 0 ... .max), at: MonotonicClock.now)
-        (self.canJudge, self.save, self.log, sender) = (canJudge, save, log, try Sender())
+        self.canJudge = canJudge
+        self.log = log
+        file = files?.ledgers
+        sender = try Sender()
         state = Mutex(State(reconciler: reconciler))
         _ = try SocketThread(name: "phi-notify-save") { self.keepSaving() }
         change { _ in }
     }
 
+    /// Nil until it is set.
+    package var scope: String? { state.withLock { $0.reconciler.scope } }
     package var receivers: [ReceiverState] { state.withLock { $0.reconciler }.states }
 
-    /// - Parameter open: All open incidents. Others have ended.
-    package func synchronize(open: [Incident]) {
-        change { $0.synchronize(open: open, at: MonotonicClock.now, time: .present) }
+    /// As `Reconciler.synchronize`.
+    func synchronize(open: [Incident], closed: [Incident]) {
+        change { $0.synchronize(open: open, closed: closed, at: MonotonicClock.now, time: .present) }
     }
 
-    /// - Parameter changed: The new versions of incidents that opened, changed, or closed.
-    package func update(_ changed: [Incident]) {
-        if !changed.isEmpty { change { $0.update(changed, at: MonotonicClock.now) } }
+    func update(_ update: IncidentUpdate) {
+        if !update.states.isEmpty { change { $0.update(update, at: MonotonicClock.now, time: .present) } }
+    }
+
+    /// Sets the scope in the keys of new alerts. PagerDuty and Alertmanager get nothing before the first call.
+    package func setScope(_ scope: String) {
+        if self.scope != scope { change { $0.scope = scope } }
     }
 
     package func reload(_ receivers: [Receiver]) {
         change { $0.reload(receivers, at: MonotonicClock.now, time: .present) }
     }
 
-    /// Gives what is due a second and a half to be delivered, and saves the state. `save` is not called afterwards.
+    /// Gives what is due a second and a half to be delivered, and saves the state.
     package func stop() {
         state.withLock { $0.isStopped = true }
         change { _ in }
@@ -141,13 +149,13 @@ package final class Notifier: Sendable {
     private func saveNews(isLast: Bool) -> Bool {
         isUnsaved.withLock { isUnsaved in
             let reconciler: Reconciler? = state.withLock { state in
-                guard state.reconciler.hasNews || isUnsaved, isLast || !state.isStopped else { return nil }
-                state.reconciler.hasNews = false
+                guard state.reconciler.isUnsaved || isUnsaved, isLast || !state.isStopped else { return nil }
+                state.reconciler.isUnsaved = false
                 return state.reconciler
             }
             guard let reconciler else { return false }
             do {
-                try save(reconciler.saved.bytes)
+                try file?.write(reconciler.saved.bytes)
                 isUnsaved = false
             } catch {
                 if !isUnsaved { log("\(error); notifications go on, and a restart may repeat some", true) }

@@ -1,10 +1,10 @@
-import HeartbeatProtocol
+import Incidents
 
 /// One request or command.
 struct Delivery: Hashable, Sendable {
     let receiver: Receiver
     /// Empty for `alive`.
-    let changes: [IncidentChange]
+    let messages: [Message]
 }
 
 /// How a delivery ended. Its texts have nothing of the receiver's target or answer.
@@ -80,10 +80,10 @@ struct Outbox: Sendable {
         }
     }
 
-    mutating func change(to new: Receiver, at now: Instant) {
+    mutating func change(to new: Receiver, selecting selection: Selection, at now: Instant) {
         if failures > 0 || notBefore == nil || new != receiver { notBefore = now }
         receiver = new
-        ledger.change(to: new, at: now)
+        ledger.change(to: new, selecting: selection)
     }
 
     /// The receiver is no longer configured, and gets only ends.
@@ -92,12 +92,8 @@ struct Outbox: Sendable {
         ledger.retire(at: now, time: time)
     }
 
-    /// - Returns: Whether the ledger changed.
-    mutating func update(_ incidents: [Incident], at now: Instant) -> Bool {
-        incidents.count { ledger.update($0, isWanted: receiver.wants($0), at: now) } > 0
-    }
-
-    mutating func next(at now: Instant) -> Reconciler.Turn {
+    /// - Parameter scope: For the keys of new alerts.
+    mutating func next(scope: String, at now: Instant) -> Reconciler.Turn {
         guard let notBefore else { return .wait(until: nil) }
         let (interval, burst) = rate
         let allowed = max(notBefore, restedAt - interval * (burst - 1))
@@ -112,7 +108,7 @@ struct Outbox: Sendable {
             case .webhook, .pagerduty, .exec, .alive: 1
             }
         restedAt = max(restedAt, now) + interval
-        return .send(Delivery(receiver: receiver, changes: ledger.begin(due.prefix(count))))
+        return .send(Delivery(receiver: receiver, messages: ledger.begin(due.prefix(count), scope: scope, at: now)))
     }
 
     /// - Parameter jitter: A factor for the backoff, so that several senders do not retry in step.
@@ -126,15 +122,15 @@ struct Outbox: Sendable {
         }
         switch outcome {
         case .accepted:
-            let isNews = delivery.changes.count { ledger.acknowledge($0, at: now) } > 0
+            let isNews = delivery.messages.count { ledger.acknowledge($0, at: now) } > 0
             tally.delivered += 1
             (tally.lastDelivery, failures) = (time, 0)
             if !ledger.hasRejections { (tally.failure, tally.failingSince) = (nil, nil) }
             if receiver.kind == .alive { notBefore = now + receiver.every }
             return isNews
         case .rejected:
-            for change in delivery.changes {
-                ledger.postpone(change.incident.id) { now + backoff(afterFailures: $0) * jitter }
+            for message in delivery.messages {
+                ledger.postpone(message) { now + backoff(afterFailures: $0) * jitter }
             }
         case .unavailable(_, let retryAfter):
             failures += 1

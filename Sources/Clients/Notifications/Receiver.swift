@@ -1,4 +1,4 @@
-import CSodium
+import DurableFiles
 import HeartbeatProtocol
 
 /// Where notifications go: one item of the configuration's `notify`.
@@ -7,6 +7,25 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
         case alertmanager, webhook, slack, ntfy, pagerduty, exec
         /// A dead man's switch. It gets no incidents, but a call at regular times.
         case alive
+    }
+
+    /// How a kind of receiver treats what it gets.
+    struct Traits {
+        /// It keeps an alert open under its key until the end arrives.
+        var keepsAlerts = false
+        /// It routes an alert by the label `group`, so the nodes of each group need their own alert.
+        var routesByGroup = false
+        /// It tells no one that an open alert has changed, so news needs a further alert.
+        var ignoresUpdates = false
+        /// It tells people “resolved” for each end, without the reason. So an alert whose nodes have gone to a wider incident
+        /// must go on firing.
+        var announcesEachEnd = false
+        /// It ends an alert that is not repeated.
+        var needsRepeats = false
+        /// It is a program that gets each change, and not only news for people.
+        var getsEachChange = false
+        /// It cannot learn from one message that something began and ended.
+        var needsOpeningBeforeEnd = false
     }
 
     package let kind: Kind
@@ -18,9 +37,9 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
     package var secret: [UInt8]?
     /// The path of the authorities to trust instead of the system's.
     package var caFile: String?
-    /// It gets only incidents that have a node with these labels.
+    /// It hears only of nodes that have these labels.
     package var labels: [String: String] = [:]
-    /// It gets only incidents that have a node of this group.
+    /// It hears only of nodes of this group.
     package var group: String?
     /// Labels for each alert in Alertmanager.
     package var alertLabels: [String: String] = [:]
@@ -43,10 +62,6 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
 
     package var description: String { name }
 
-    func wants(_ incident: Incident) -> Bool {
-        kind != .alive && incident.concerns(labels: labels) && group.map(incident.concerns(group:)) ?? true
-    }
-
     /// Names the place that remembers what it was sent. It stays the same if a filter, a name, or a signing key changes.
     var destination: String {
         let place = kind == .pagerduty ? ["", routingKey] : [target, ""]
@@ -55,15 +70,44 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
 
     /// Stays the same if only its URL or command changes, as for a new token. PagerDuty knows an alert only under its routing key.
     var role: String {
-        let filter = fingerprint([group ?? ""] + Self.words(of: labels))
-        return fingerprint([kind.rawValue, name, routingKey, filter] + Self.words(of: alertLabels))
+        fingerprint([kind.rawValue, name, routingKey, filterFingerprint] + Self.words(of: alertLabels))
     }
+
+    var filterFingerprint: String { fingerprint([group ?? ""] + Self.words(of: labels)) }
 
     private var routingKey: String { kind == .pagerduty ? String(decoding: secret ?? [], as: UTF8.self) : "" }
     private static func words(of labels: [String: String]) -> [String] { labels.map { "\($0)=\($1)" }.sorted() }
 }
 
+extension Receiver.Kind {
+    var traits: Receiver.Traits {
+        switch self {
+        case .alertmanager:
+            .init(
+                keepsAlerts: true, routesByGroup: true, ignoresUpdates: true, announcesEachEnd: true, needsRepeats: true
+            )
+        case .pagerduty: .init(keepsAlerts: true)
+        case .webhook: .init(getsEachChange: true, needsOpeningBeforeEnd: true)
+        case .exec: .init(needsOpeningBeforeEnd: true)
+        case .slack, .ntfy, .alive: .init()
+        }
+    }
+}
+
 extension [Receiver] {
+    /// The nodes that one of these receivers follows.
+    ///
+    /// Items that name the same PagerDuty service or the same Alertmanager share their alerts there. Each of them follows the nodes
+    /// of all, so that none ends an alert that another still needs.
+    func selection(of receiver: Receiver) -> Selection {
+        let traits = receiver.kind.traits
+        let sharing =
+            traits.keepsAlerts
+            ? filter { $0.target == receiver.target && $0.destination == receiver.destination } : [receiver]
+        let filters = sharing.map { Selection.Filter(group: $0.group, labels: $0.labels) }
+        return Selection(filters: receiver.kind == .alive ? [] : filters, splitsByGroup: traits.routesByGroup)
+    }
+
     /// What identifies each receiver through reloads and restarts. It reveals no secret.
     var keys: [String] {
         var seen: [String: Int] = [:]
@@ -75,7 +119,7 @@ extension [Receiver] {
 
     /// The key of the receiver that continues the ledger of a former one: one at its destination, or else a new one in its role.
     /// - Parameter roles: Of all former receivers, by their keys.
-    func heir(of key: String, formerRoles roles: [String: String]) -> String? {
+    func successor(of key: String, formerRoles roles: [String: String]) -> String? {
         let keys = keys
         if keys.contains(key) { return key }
         let all = zip(keys, self)
@@ -88,15 +132,6 @@ extension [Receiver] {
         guard contains(where: { $0.kind != .alive }) else { return [] }
         return ["notify has no state folder, so a restart forgets dead nodes and leaves their alerts open: add --state"]
     }
-}
-
-/// 24 hexadecimal digits of a hash.
-func fingerprint(_ parts: [String]) -> String { fingerprint(bytes: Array(parts.joined(separator: "\0").utf8)) }
-
-func fingerprint(bytes: [UInt8]) -> String {
-    var hash = [UInt8](repeating: 0, count: Int(crypto_hash_sha256_BYTES))
-    crypto_hash_sha256(&hash, bytes, UInt64(bytes.count))
-    return hash.prefix(12).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
 }
 
 /// How a receiver fares, for `status` and metrics. It has no secrets.

@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import Incidents
 import PhiAccrual
 
 /// Compares the incidents with what each receiver has acknowledged, and says what to send next.
@@ -16,11 +16,13 @@ struct Reconciler: Sendable {
     /// Until when each removed receiver may be sent its ends.
     private var leaving: [String: Instant] = [:]
     private var outboxes: [String: Outbox] = [:]
-    /// Nil until the first complete list, since restored incidents may have ended.
-    private var open: [String: Incident]?
+    /// By id. Nil until the first complete list, since restored incidents may have ended.
+    private var open: [String: OpenIncident]?
+    /// The scope in the keys of new alerts. Receivers that keep alerts wait until it is known.
+    var scope: String?
     private var random: SplitMix64
     /// Whether `saved` has changed since this was reset.
-    var hasNews = false
+    var isUnsaved = false
 
     private static let timeToLeave = Duration.seconds(600)
 
@@ -28,8 +30,8 @@ struct Reconciler: Sendable {
         random = SplitMix64(seed: seed)
         configure(receivers, at: now)
         for (key, records) in saved.receivers.sorted(by: { $0.key < $1.key }) {
-            guard let heir = receivers.heir(of: key, formerRoles: saved.roles) else { continue }
-            outboxes[heir]?.ledger.restore(records, at: now)
+            guard let successor = receivers.successor(of: key, formerRoles: saved.roles) else { continue }
+            outboxes[successor]?.ledger.restore(records, at: now)
         }
     }
 
@@ -40,46 +42,62 @@ struct Reconciler: Sendable {
         return SavedLedgers(receivers: kept.mapValues(\.ledger.saved), roles: kept.mapValues(\.receiver.role))
     }
 
-    /// - Parameter incidents: All that are open. Others have ended.
-    mutating func synchronize(open incidents: [Incident], at now: Instant, time: Timestamp) {
+    /// Continues after a restart. The alerts of open incidents stay as they are until `update` describes their nodes.
+    ///
+    /// - Parameters:
+    ///   - incidents: All that are open. Others have ended.
+    ///   - closed: Those of which it is known how they ended.
+    mutating func synchronize(open incidents: [Incident], closed: [Incident] = [], at now: Instant, time: Timestamp) {
         open = [:]
-        update(incidents, at: now)
+        let withoutNodes = closed + incidents.filter { $0.kind == .blind }
+        update(IncidentUpdate(states: withoutNodes.map(IncidentState.init)), at: now, time: time)
         let ids = Set(incidents.map(\.id))
-        for key in configured {
-            let hasEnds = outboxes[key]?.ledger.endAll(
-                but: ids, as: "no longer reported after a restart", at: now, time: time)
-            if hasEnds == true { hasNews = true }
+        for key in configured where outboxes[key]?.ledger.endAll(but: ids, at: now, time: time) == true {
+            isUnsaved = true
         }
     }
 
-    /// - Parameter incidents: The new versions of those that opened, changed, or closed.
-    mutating func update(_ incidents: [Incident], at now: Instant) {
-        for incident in incidents { open?[incident.id] = incident.ended == nil ? incident : nil }
-        for key in configured where outboxes[key]?.update(incidents, at: now) == true { hasNews = true }
+    mutating func update(_ update: IncidentUpdate, at now: Instant, time: Timestamp) {
+        let changed = update.states.map(OpenIncident.init)
+        for each in changed { open?[each.state.incident.id] = each.state.incident.ended == nil ? each : nil }
+        updateLedgers(with: changed, departures: update.departures, at: now, time: time)
+    }
+
+    private mutating func updateLedgers(
+        with changed: [OpenIncident], departures: [NodeKey: Incident.EndReason], at now: Instant, time: Timestamp
+    ) {
+        for key in configured
+        where outboxes[key]?.ledger.update(changed, departures: departures, at: now, time: time) == true {
+            isUnsaved = true
+        }
     }
 
     /// A receiver that stays keeps what it has acknowledged, and is tried again at once. A new one gets the open incidents, and a
     /// removed one their ends.
     mutating func reload(_ receivers: [Receiver], at now: Instant, time: Timestamp) {
         let (former, roles) = (configured, saved.roles)
-        hasNews = hasNews || !former.isEmpty || !receivers.isEmpty
+        isUnsaved = isUnsaved || !former.isEmpty || !receivers.isEmpty
         configure(receivers, at: now)
         for key in former where !configured.contains(key) {
             guard var outbox = outboxes.removeValue(forKey: key) else { continue }
-            if let heir = receivers.heir(of: key, formerRoles: roles) {
-                outboxes[heir]?.ledger.restore(outbox.ledger.saved, at: now)
+            if let successor = receivers.successor(of: key, formerRoles: roles) {
+                outboxes[successor]?.ledger.restore(outbox.ledger.saved, at: now)
             } else if leaving.count < Receiver.maxCount {
                 outbox.retire(at: now, time: time)
                 (outboxes[key], leaving[key]) = (outbox, now + Self.timeToLeave)
             }
         }
-        update((open ?? [:]).values.sorted { ($0.began, $0.id) < ($1.began, $1.id) }, at: now)
+        let oldestFirst = (open ?? [:]).sorted {
+            ($0.value.state.incident.began, $0.key) < ($1.value.state.incident.began, $1.key)
+        }
+        updateLedgers(with: oldestFirst.map(\.value), departures: [:], at: now, time: time)
     }
 
     private mutating func configure(_ receivers: [Receiver], at now: Instant) {
         configured = receivers.keys
         for (key, receiver) in zip(configured, receivers) {
-            outboxes[key, default: Outbox(receiver, at: now)].change(to: receiver, at: now)
+            outboxes[key, default: Outbox(receiver, at: now)].change(
+                to: receiver, selecting: receivers.selection(of: receiver), at: now)
             leaving[key] = nil
         }
     }
@@ -88,8 +106,10 @@ struct Reconciler: Sendable {
     /// - Parameter canJudge: Whether the source of the incidents works.
     mutating func next(for key: String, canJudge: Bool = true, at now: Instant) -> Turn? {
         guard let kind = outboxes[key]?.receiver.kind else { return nil }
+        guard let scope = scope ?? (kind.traits.keepsAlerts ? nil : "") else { return .wait(until: nil) }
         if let end = leaving[key] {
-            guard now < end, outboxes[key]?.ledger.pending != 0, let turn = outboxes[key]?.next(at: now) else {
+            guard now < end, outboxes[key]?.ledger.pending != 0, let turn = outboxes[key]?.next(scope: scope, at: now)
+            else {
                 (outboxes[key], leaving[key]) = (nil, nil)
                 return nil
             }
@@ -97,10 +117,10 @@ struct Reconciler: Sendable {
             return turn
         }
         guard let open else { return .wait(until: nil) }
-        if kind == .alive, !canJudge || open.values.contains(where: { $0.kind == .blind }) {
+        if kind == .alive, !canJudge || open.values.contains(where: { $0.state.incident.kind == .blind }) {
             return .wait(until: now + .seconds(1))
         }
-        return outboxes[key]?.next(at: now)
+        return outboxes[key]?.next(scope: scope, at: now)
     }
 
     /// - Returns: What there is to log.
@@ -110,7 +130,7 @@ struct Reconciler: Sendable {
         guard let before = outboxes[key]?.state else { return [] }
         let jitter = Double.random(in: 0.75...1, using: &random)
         if outboxes[key]?.finish(delivery, with: outcome, jitter: jitter, at: now, time: time) == true {
-            hasNews = true
+            isUnsaved = true
         }
         var entries: [LogEntry] = []
         if let dropped = outboxes[key]?.dequeueDropped(), dropped > 0 {
@@ -131,32 +151,4 @@ struct LogEntry: Hashable, Sendable {
     let sentence: String
     let isProblem: Bool
     init(_ sentence: String, isProblem: Bool) { (self.sentence, self.isProblem) = (sentence, isProblem) }
-}
-
-/// What all receivers have acknowledged, as it outlasts a restart.
-struct SavedLedgers: Codable, Sendable {
-    private static let currentVersion = 1
-    private var version = Self.currentVersion
-    /// By their keys.
-    var receivers: [String: [Ledger.Record]] = [:]
-    var roles: [String: String] = [:]
-
-    struct Unreadable: Error, CustomStringConvertible { let description: String }
-    private struct Head: Decodable { let version: Int }
-
-    init(receivers: [String: [Ledger.Record]] = [:], roles: [String: String] = [:]) {
-        (self.receivers, self.roles) = (receivers, roles)
-    }
-
-    init(_ bytes: [UInt8]) throws(Unreadable) {
-        if let head = try? WireJSON.decode(Head.self, from: bytes), head.version > Self.currentVersion {
-            throw Unreadable(description: "a newer version of Phi wrote it")
-        }
-        guard let saved = try? WireJSON.decode(Self.self, from: bytes) else {
-            throw Unreadable(description: "it is damaged")
-        }
-        self = saved
-    }
-
-    var bytes: [UInt8] { (try? WireJSON.encode(self)) ?? [] }
 }

@@ -1,4 +1,5 @@
 import CSodium
+import DurableFiles
 import HeartbeatProtocol
 import PlatformFoundation
 
@@ -20,24 +21,25 @@ struct Request: Hashable, Sendable {
         if let token = receiver.secret, [.alertmanager, .ntfy, .alive].contains(receiver.kind) {
             fields["Authorization"] = "Bearer \(String(decoding: token, as: UTF8.self))"
         }
-        guard let change = delivery.changes.first else { return }
+        guard let change = delivery.messages.first else { return }
         switch receiver.kind {
         case .alertmanager:
-            target = Alert.url(of: target)
-            setJSON(delivery.changes.map { Alert($0.incident, for: receiver, at: time, lifetime: alertLifetime) })
+            target = PostedAlert.url(of: target)
+            setJSON(
+                delivery.messages.flatMap { PostedAlert.all(for: $0, to: receiver, at: time, lifetime: alertLifetime) })
         case .webhook:
             setJSON(WebhookEvent(change, at: time))
-            sign(id: change.messageID, with: receiver.secret, at: time)
-        case .slack: setJSON(SlackMessage(Text(delivery.changes)))
+            sign(id: change.id(for: receiver), with: receiver.secret, at: time)
+        case .slack: setJSON(SlackMessage(Text(delivery.messages)))
         case .ntfy:
             // Names are only in the body, which ntfy does not interpret.
-            let text = Text(delivery.changes)
+            let text = Text(delivery.messages)
             fields["Content-Type"] = "text/plain; charset=utf-8"
             fields["Title"] = text.title
             fields["Priority"] = text.isAlarm ? "4" : "3"
             fields["Tags"] = text.isAlarm ? "rotating_light" : text.isRecovery ? "white_check_mark" : nil
             body = Array(text.body.utf8)
-        case .pagerduty: setJSON(PagerDutyEvent(change.incident, routingKey: receiver.secret ?? []))
+        case .pagerduty: setJSON(PagerDutyEvent(change, routingKey: receiver.secret ?? []))
         case .exec:
             let (incident, text) = (change.incident, Text([change]))
             body = ((try? WireJSON.encode(WebhookEvent(change, at: time))) ?? []) + [UInt8(ascii: "\n")]
@@ -74,11 +76,13 @@ struct Request: Hashable, Sendable {
     }
 }
 
-extension IncidentChange {
+extension Message {
     fileprivate var type: String { "incident.\(step.rawValue)" }
-    /// The same in each retry, and after a restart.
-    fileprivate var messageID: String {
-        "\(incident.id)-\(step.rawValue)" + (step == .changed ? "-\(incident.revision)" : "")
+    /// The same in each retry, and after a restart. Receivers with different filters get different nodes, and so different ids.
+    fileprivate func id(for receiver: Receiver) -> String {
+        let revision = step == .changed ? "-\(incident.revision)" : ""
+        let filter = receiver.group == nil && receiver.labels.isEmpty ? "" : "-\(receiver.filterFingerprint.prefix(8))"
+        return "\(incident.id)-\(step.rawValue)\(revision)\(filter)"
     }
 }
 
@@ -87,24 +91,49 @@ private struct WebhookEvent: Encodable {
     let timestamp: Timestamp
     let data: Incident
 
-    init(_ change: IncidentChange, at time: Timestamp) {
+    init(_ change: Message, at time: Timestamp) {
         (type, data) = (change.type, change.incident)
         timestamp = change.step == .opened ? data.began : data.ended ?? time
     }
 }
 
 /// An alert of Alertmanager's API, version 2. Its labels are its identity, so those of nodes are annotations.
-private struct Alert: Encodable {
+private struct PostedAlert: Encodable {
     private var labels = ["alertname": "PhiIncident"]
     private var annotations: [String: String]
-    private let startsAt: Timestamp
-    private let endsAt: Timestamp
+    private var startsAt: Timestamp
+    private var endsAt: Timestamp
 
-    init(_ incident: Incident, for receiver: Receiver, at time: Timestamp, lifetime: Duration) {
+    /// So many alerts fire at most for one message. Later news replaces the last of them.
+    private static let maxFiring = 10
+
+    /// One alert for the beginning, and one for each piece of news. They all end together.
+    static func all(for message: Message, to receiver: Receiver, at time: Timestamp, lifetime: Duration)
+        -> [PostedAlert]
+    {
+        let template = PostedAlert(message, for: receiver, at: time, lifetime: lifetime)
+        let first = message.key?.firstNumber ?? 1
+        let last = message.key?.lastNumber ?? 1
+        let lasting = first..<min(last, first + maxFiring - 1)
+        let replaced = max(lasting.upperBound, last - maxFiring)..<last
+        return (Array(lasting) + replaced + [last]).map { number in
+            var alert = template
+            if number > 1 { alert.labels["phi_update"] = "\(number)" }
+            if replaced.contains(number) { alert.endsAt = min(alert.endsAt, time) }
+            alert.startsAt = min(alert.startsAt, alert.endsAt)
+            return alert
+        }
+    }
+
+    private init(_ message: Message, for receiver: Receiver, at time: Timestamp, lifetime: Duration) {
+        let incident = message.incident
         labels["severity"] = incident.severity
         labels.merge(receiver.alertLabels) { $1 }
         (labels["kind"], labels["subject"]) = (incident.kind.rawValue, incident.subject)
-        (labels["group"], labels["node"]) = (incident.group, incident.node)
+        labels["group"] = message.group ?? incident.group
+        // The nodes that depend on a parent of another group are not that parent.
+        labels["node"] = labels["group"] == incident.group ? incident.node : nil
+        if let scope = message.key?.scope { labels["phi_scope"] = scope }
         annotations = ["summary": incident.summary, "incident": incident.id, "count": "\(incident.count)"]
         annotations["description"] = incident.nodeList
         for (name, value) in incident.labels.sorted(by: <) {
@@ -167,11 +196,15 @@ private struct PagerDutyEvent: Encodable {
         case key = "dedup_key"
     }
 
-    init(_ incident: Incident, routingKey: [UInt8]) {
-        let isFiring = Ledger.Phase(of: incident) == .firing
+    init(_ message: Message, routingKey: [UInt8]) {
+        let incident = message.incident
+        let isFiring = message.phase == .firing
         self.routingKey = String(decoding: routingKey, as: UTF8.self)
         action = isFiring ? "trigger" : "resolve"
-        let whole = "phi/\(incident.alertKey)"
+        let number = message.key.flatMap { $0.firstNumber > 1 ? "\($0.firstNumber)" : nil }
+        // The number comes first, because a subject may end in anything.
+        let whole = ["phi", message.key?.scope, number, incident.kind.rawValue, incident.subject].compactMap(\.self)
+            .joined(separator: "/")
         key = whole.utf8.count <= 255 ? whole : "phi/\(fingerprint([whole]))"
         guard isFiring else { return }
         payload = Payload(

@@ -1,5 +1,6 @@
 import ChildProcesses
 import Curl
+import DurableFiles
 import EventLoop
 import HeartbeatProtocol
 import Platform
@@ -73,9 +74,9 @@ extension Receiver {
         (end.ended, end.endReason, end.revision, end.summary) = (
             time, .recovered, 2, "The test message from Phi has ended"
         )
-        let steps = [[IncidentChange(.opened, incident)], [IncidentChange(.closed, end)]]
+        let steps = [[Message(.opened, incident)], [Message(.closed, end)]]
         for changes in kind == .alive ? [[]] : kind == .alertmanager ? [steps[0]] : steps {
-            let request = Request(Delivery(receiver: self, changes: changes), at: time, alertLifetime: .seconds(120))
+            let request = Request(Delivery(receiver: self, messages: changes), at: time, alertLifetime: .seconds(120))
             if let failure = sender.send(request, to: self).failure { return failure }
         }
         return nil

@@ -13,8 +13,8 @@ struct Text: Hashable, Sendable {
     /// ntfy takes a body of more than 4,096 bytes for an attachment.
     private static let maxBytes = 3800
 
-    init(_ changes: [IncidentChange]) {
-        let firing = changes.filter { Ledger.Phase(of: $0.incident) == .firing }
+    init(_ changes: [Message]) {
+        let firing = changes.filter { $0.phase == .firing }
         isAlarm = !firing.isEmpty
         isRecovery = changes.allSatisfy { $0.incident.endReason == .recovered }
         if let change = changes.first, changes.count == 1 {
@@ -25,7 +25,7 @@ struct Text: Hashable, Sendable {
         }
         let counts = Dictionary(grouping: changes, by: \.word).sorted { $0.key < $1.key }
         title = "Phi: \(changes.count) incidents (\(counts.map { "\($1.count) \($0)" }.joined(separator: ", ")))"
-        let ordered = firing + changes.filter { Ledger.Phase(of: $0.incident) != .firing }
+        let ordered = firing + changes.filter { $0.phase != .firing }
         let lines = ordered.prefix(Self.maxLines).map {
             "\($0.word): \($0.incident.summary.escapingControls)".cut(toBytes: Self.maxBytes / (Self.maxLines + 1))
         }
@@ -34,10 +34,10 @@ struct Text: Hashable, Sendable {
     }
 }
 
-extension IncidentChange {
+extension Message {
     /// Only an incident whose trouble is over is called resolved.
     fileprivate var word: String {
-        switch Ledger.Phase(of: incident) {
+        switch phase {
         case .firing: step == .opened ? "opened" : "changed"
         case .silenced: "silenced"
         case .ended: incident.endReason == .recovered ? "resolved" : "closed"

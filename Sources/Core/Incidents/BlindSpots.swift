@@ -1,109 +1,149 @@
 import PhiAccrual
 
+/// Why an observer cannot judge.
+package enum Blindness: Hashable, Sendable {
+    /// Suspicions are held in a group, or in all.
+    case hold(group: String?)
+    case overload
+    case stateStore
+    /// The detector's loop does not turn.
+    case stalled
+    /// A subscriber lacks what it needs from a source: the beacons of a detector, a quorum, or etcd.
+    case source(String)
+}
+
 /// Incidents of an observer that cannot judge.
 struct BlindSpots: Sendable {
-    /// How long a restored incident waits for its cause to be reported again.
-    private static let timeToConfirm = Duration.seconds(10)
+    private static let overloadSummary = "The detector is overloaded, and suspects no node"
 
     private struct Spot {
         var summary: String
-        var group: String?
-        var since: Instant
-        var ticket: IncidentBook.Ticket?
-        /// Nil while the cause lasts.
-        var ending: (reason: Incident.EndReason, summary: String)?
+        let since: Instant
+        /// When it has lasted long enough for an incident.
+        let due: Instant
+        /// How it ends, and when; nil while the cause lasts.
+        var end: (finding: Finding.End, at: Instant)?
     }
-    /// By subject.
-    private var spots: [String: Spot] = [:]
-    private var timers = Timers<String>()
+    private var spots: [Subject: Spot] = [:]
+    private var timers = Timers<Subject>()
+    var after: Duration
+
+    init(after: Duration) { self.after = after }
 
     var nextDeadline: Instant? { timers.next }
 
-    mutating func begin(_ cause: Blindness, _ summary: String, after: Duration, at now: Instant) {
+    // MARK: Inputs
+
+    /// - Parameter sentence: Why the observer cannot judge; nil if it can again.
+    mutating func set(_ cause: Blindness, _ sentence: String?, at now: Instant) {
         let subject = cause.subject
-        guard let spot = spots[subject] else {
-            guard spots.count < IncidentBook.maxOpen else { return }
-            spots[subject] = Spot(summary: summary, group: cause.group, since: now)
-            timers[subject] = now + cause.patience(after: after)
-            return
+        guard let summary = sentence?.cut(to: 1000) else {
+            return end(subject, Finding.End(reason: .recovered, summary: cause.endSummary), at: now)
         }
-        guard spot.summary != summary || spot.ending != nil else { return }
-        spots[subject]?.summary = summary
-        spots[subject]?.ending = nil
-        if spot.ticket != nil { timers[subject] = now }
+        if let spot = spots[subject] {
+            guard spot.summary != summary || spot.end != nil else { return }
+            spots[subject]?.summary = summary
+            spots[subject]?.end = nil
+            timers[subject] = max(now, spot.due)
+        } else if spots.count < IncidentBook.maxOpen {
+            spots[subject] = Spot(summary: summary, since: now, due: now + cause.delay(after: after))
+            timers[subject] = spots[subject]?.due
+        }
     }
 
-    mutating func end(_ cause: Blindness, at now: Instant) { end(cause.subject, .recovered, cause.relief, at: now) }
+    /// Applies a notice that is about no single node.
+    mutating func apply(_ notice: NoticeMessage, at now: Instant) {
+        switch (notice.kind, notice.code) {
+        case (.hold, HoldChange.Phase.begins.rawValue): beginHold(of: notice.group, at: now)
+        case (.hold, HoldChange.Phase.expired.rawValue):
+            // It ends when the incident of its nodes is open.
+            let summary = "The hold expired, and the nodes that are still silent are suspected"
+            let subject = Blindness.hold(group: notice.group).subject
+            end(subject, Finding.End(reason: .merged, summary: summary), at: now, delay: after + IncidentTiming.grace)
+        case (.hold, _): set(.hold(group: notice.group), nil, at: now)
+        case (_, "overloaded"): set(.overload, Self.overloadSummary, at: now)
+        case (_, "caught-up"): set(.overload, nil, at: now)
+        case (_, "state-store-lost"):
+            let reason = notice.explanation.hasSuffix(".") ? String(notice.explanation.dropLast()) : notice.explanation
+            set(.stateStore, reason, at: now)
+        case (_, "detector-started"):
+            endHolds(except: [], at: now)
+            for cause in [Blindness.overload, .stateStore, .stalled] { set(cause, nil, at: now) }
+        default: break
+        }
+    }
 
-    /// Ends a hold whose nodes are suspected now, once their own incident is open.
-    mutating func expireHold(of group: String?, at instant: Instant) {
-        let summary = "The hold expired, and the nodes that are still silent are suspected"
-        end(Blindness.hold(group: group).subject, .merged, summary, at: instant)
+    /// Corrects what the notices of a single detector said about its holds and its listening.
+    mutating func apply(_ beacon: Beacon, at now: Instant) {
+        if let holds = beacon.holds?.prefix(IncidentBook.maxOpen).map({ $0 == "all" ? nil : $0 }) {
+            endHolds(except: holds, at: now)
+            for group in holds { beginHold(of: group, at: now) }
+        }
+        guard let listening = beacon.listening else { return }
+        set(.stalled, listening == .stalled ? "The detector is stalled, and suspects no node" : nil, at: now)
+        if listening == .overloaded { set(.overload, Self.overloadSummary, at: now) }
+        if listening == .yes { set(.overload, nil, at: now) }
+    }
+
+    /// The incident of an earlier run ends unless its cause is reported again soon.
+    mutating func restore(_ incident: Incident, at now: Instant) {
+        let subject = Subject(of: incident)
+        spots[subject] = Spot(summary: incident.summary, since: now, due: now)
+        let summary = "The observer was restarted, and can judge again"
+        end(subject, Finding.End(reason: .recovered, summary: summary), at: now, delay: IncidentTiming.grace)
+    }
+
+    private mutating func beginHold(of group: String?, at now: Instant) {
+        let nodes = group.map { "Many nodes of group \($0)" } ?? "Many nodes"
+        set(.hold(group: group), "\(nodes) fell silent at once, and their suspicions are held", at: now)
     }
 
     /// - Parameter groups: The holds that last; nil stands for all groups.
-    mutating func endHolds(except groups: [String?], at now: Instant) {
-        let holds = spots.filter { $0.key == Blindness.hold(group: $0.value.group).subject }
-        for (_, spot) in holds.sorted(by: { $0.key < $1.key }) where !groups.contains(spot.group) {
-            end(.hold(group: spot.group), at: now)
+    private mutating func endHolds(except groups: [String?], at now: Instant) {
+        let holds = spots.keys.filter { $0 == Blindness.hold(group: $0.group).subject }
+        for subject in holds.sorted() where !groups.contains(subject.group) {
+            set(.hold(group: subject.group), nil, at: now)
         }
     }
 
-    /// - Returns: False if the cause has an incident already.
-    mutating func restore(_ incident: Incident, as ticket: IncidentBook.Ticket, at now: Instant) -> Bool {
-        var spot = Spot(summary: incident.summary, group: incident.group, since: now, ticket: ticket)
-        spot.ending = (.recovered, "The observer was restarted, and can judge again")
-        timers[incident.subject] = now + Self.timeToConfirm
-        return spots.updateValue(spot, forKey: incident.subject) == nil
+    private mutating func end(_ subject: Subject, _ finding: Finding.End, at now: Instant, delay: Duration = .zero) {
+        guard let spot = spots[subject], spot.end == nil else { return }
+        let instant = now < spot.due ? now : now + delay
+        spots[subject]?.end = (finding, instant)
+        timers[subject] = instant
     }
 
-    mutating func advance(to moment: Moment, book: inout IncidentBook) {
-        while let subject = timers.popDue(at: moment.now) {
-            guard let spot = spots[subject], var incident = draft(subject) else { continue }
-            if let ticket = spot.ticket, let (reason, summary) = spot.ending {
-                spots[subject] = nil
-                book.close(ticket, reason, summary, at: moment)
-            } else if let ticket = spot.ticket {
-                book.note(ticket, count: 0, isSilenced: false, at: moment.now)
-            } else {
-                let ticket = book.newTicket()
-                spots[subject]?.ticket = ticket
-                incident.began = moment.time(of: spot.since)
-                book.open(incident, as: ticket, origin: (subject, incident.began))
-            }
-        }
-    }
+    // MARK: Findings
 
-    func draft(_ subject: String) -> Incident? {
+    /// A subject about which there is something new to say.
+    mutating func popChanged(at now: Instant) -> Subject? { timers.popDue(at: now) }
+
+    /// Nil if the observer has no such trouble, or not for long enough.
+    mutating func finding(about subject: Subject, at moment: Moment) -> Finding? {
         guard let spot = spots[subject] else { return nil }
-        var incident = Incident(.blind, about: subject, spot.summary)
-        incident.group = spot.group
-        incident.groups = spot.group.map { [$0] } ?? []
-        return incident
-    }
-
-    private mutating func end(_ subject: String, _ reason: Incident.EndReason, _ summary: String, at instant: Instant) {
-        guard let spot = spots[subject], spot.ending == nil else { return }
-        if spot.ticket == nil { spots[subject] = nil } else { spots[subject]?.ending = (reason, summary) }
-        timers[subject] = spot.ticket == nil ? nil : instant
+        if let end = spot.end, end.at <= moment.now {
+            spots[subject] = nil
+            return .end(end.finding)
+        }
+        guard moment.now >= spot.due else { return nil }
+        let began = moment.time(of: spot.since)
+        return .trouble(Finding.Trouble(summary: spot.summary, began: began, origin: (subject.name, began)))
     }
 }
 
 extension Blindness {
-    fileprivate var subject: String {
+    fileprivate var subject: Subject {
         switch self {
-        case .hold(let group): group.map { "hold/\($0)" } ?? "hold"
-        case .overload: "overload"
-        case .stateStore: "state-store"
-        case .stalled: "stalled"
-        case .source(let name): "source/\(name)"
+        case .hold(let group): Subject(.blind, group.map { "hold/\($0)" } ?? "hold", group: group)
+        case .overload: Subject(.blind, "overload")
+        case .stateStore: Subject(.blind, "state-store")
+        case .stalled: Subject(.blind, "stalled")
+        case .source(let name): Subject(.blind, "source/\(name)")
         }
     }
 
-    fileprivate var group: String? { if case .hold(let group) = self { group } else { nil } }
-
     /// How long it must last. With the defaults, a hold expires earlier, and only its nodes make an incident.
-    fileprivate func patience(after: Duration) -> Duration {
+    fileprivate func delay(after: Duration) -> Duration {
         switch self {
         case .stateStore: .zero
         case .stalled, .source: after
@@ -111,7 +151,7 @@ extension Blindness {
         }
     }
 
-    fileprivate var relief: String {
+    fileprivate var endSummary: String {
         switch self {
         case .hold(let group): "Suspicions in \(group.map { "group \($0)" } ?? "all groups") are no longer held"
         case .overload: "The detector has caught up"

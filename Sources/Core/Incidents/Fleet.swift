@@ -1,25 +1,37 @@
 import PhiAccrual
 
-/// The last verdict on each node, and the counts that follow from them.
+/// What is known of each node, and the counts that follow from it for groups and domains.
 struct Fleet: Sendable {
     /// A node keeps its slot until it is forgotten.
     typealias Slot = Int32
 
     struct Node {
-        var identity: NodeIdentity
-        var verdict: Verdict
-        var since: Timestamp
+        let identity: NodeIdentity
+        var verdict = Verdict.new
+        var since = Timestamp(unixNanoseconds: 0)
+        var cause: Evidence.Cause?
+        var failure: String?
+        var timeout: Int64 = 0  // ns
+        var labels: [String: String] = [:]
         var isPaused = false
         /// Whether it came back during its present pause.
         var isBackInPause = false
-        var domains: [Domains.ID] = []
-        var cause: Evidence.Cause?
-        /// It is not saved: the snapshot after a restart has it.
-        var failure: String?
-        /// Empty while it is trusted, unless its group has a minimum: such nodes are many, and their labels are not needed.
-        var labels: [String: String] = [:]
+        /// Whether it is heard again, but stays in its incident because it flaps.
+        var isAwaitingSteadiness = false
+        /// Whether the first level decides about it instead of `incidents.level`: it is a job, or it was down when that setting changed.
+        var followsFirstLevel = false
+        /// When it last came back from an incident.
+        var repairedAt: Instant?
+        fileprivate(set) var domains: [Domains.ID] = []
+        /// It takes long to compute, so a node gets it only when it is suspected.
+        fileprivate var key: NodeKey?
 
-        var isDown: Bool { verdict == .suspected }
+        init(_ identity: NodeIdentity) { self.identity = identity }
+
+        var isSuspected: Bool { verdict == .suspected }
+        /// A learning node counts, because it is healthy by its own timeout.
+        var isHeard: Bool { verdict == .trusted || verdict == .learning }
+        var isDown: Bool { isSuspected || isAwaitingSteadiness }
 
         /// The node that the label `parent` names.
         var parent: NodeIdentity? {
@@ -29,102 +41,119 @@ struct Fleet: Sendable {
             return try? NodeIdentity(
                 group: String(Substring(text[..<slash])), name: String(Substring(text[slash...].dropFirst())))
         }
+
+        var member: IncidentState.Member {
+            let wasNeverHeard = cause == .joinTimeout && labels.isEmpty
+            var member = IncidentState.Member(
+                identity, key: key ?? NodeKey(of: identity), labels: wasNeverHeard ? nil : labels)
+            member.isPaused = isPaused
+            return member
+        }
     }
 
     struct Group {
-        var trusted = 0
-        var learning = 0
-        /// Nodes that are not trusted, and paused.
+        var slots: Set<Slot> = []
+        /// The number of nodes that are trusted or learning.
+        var heard = 0
+        /// The number of nodes that are not heard, and are paused.
         var excused = 0
-        /// Nodes that are suspected or have left.
-        var missing: Set<Slot> = []
-        /// The other nodes, if their labels are kept.
-        var labelled: Set<Slot> = []
-
-        fileprivate var isEmpty: Bool { trusted == 0 && learning == 0 && missing.isEmpty }
     }
 
     var domains = Domains()
     private(set) var groups: [String: Group] = [:]
     private(set) var slots: [NodeIdentity: Slot] = [:]
+    /// How often each node has failed recently. Nodes that never failed have no entry.
+    var flapping: [Slot: Flapping] = [:]
     private var nodes: [Node] = []
-    private var free: [Slot] = []
+    private var freeSlots: [Slot] = []
     /// By parent, the nodes that are down.
     private var downChildren: [NodeIdentity: Set<Slot>] = [:]
+    /// The labels that may form a domain; nil: all.
+    private var domainNames: [String]?
+
+    init(domainNames: [String]?) { self.domainNames = domainNames }
 
     subscript(slot: Slot) -> Node { nodes[Int(slot)] }
 
-    func downParent(of slot: Slot) -> Slot? {
-        self[slot].parent.flatMap { slots[$0] }.flatMap { $0 != slot && self[$0].isDown ? $0 : nil }
+    func parent(of slot: Slot) -> Slot? { self[slot].parent.flatMap { slots[$0] }.flatMap { $0 == slot ? nil : $0 } }
+
+    func downParent(of slot: Slot) -> Slot? { parent(of: slot).flatMap { self[$0].isDown ? $0 : nil } }
+
+    func downChildren(of slot: Slot) -> [Slot] {
+        downChildren.isEmpty ? [] : downChildren[self[slot].identity]?.sorted() ?? []
     }
 
-    func downChildren(of slot: Slot) -> [Slot] { downChildren[self[slot].identity]?.sorted() ?? [] }
-
-    /// Whether the labels of all these nodes are unknown.
-    func areUnheard(_ slots: some Sequence<Slot>) -> Bool {
-        slots.allSatisfy { self[$0].cause == .joinTimeout && self[$0].labels.isEmpty }
-    }
+    func isFlapping(_ slot: Slot, at now: Instant) -> Bool { flapping[slot]?.isFlapping(at: now) ?? false }
 
     /// The nodes in the order of their verdicts.
     func chronological(_ slots: some Sequence<Slot>) -> [Slot] {
-        slots.map { (self[$0].since, $0) }.sorted(by: <).map(\.1)
+        slots.map { (self[$0].since.unixNanoseconds, $0) }.sorted(by: <).map(\.1)
     }
 
-    mutating func set(_ verdict: NodeVerdict, isPaused: Bool, under settings: IncidentSettings, at now: Instant) -> Slot
-    {
-        var node = Node(identity: verdict.node, verdict: verdict.verdict, since: verdict.since, isPaused: isPaused)
-        (node.cause, node.failure) = (verdict.cause.flatMap(Evidence.Cause.init), verdict.failure)
-        node.domains = domains.retain(group: verdict.node.group, labels: verdict.labels, names: settings.domains)
-        if node.verdict != .trusted || settings.minTrusted[verdict.node.group] != nil { node.labels = verdict.labels }
-        let slot: Slot
-        if let known = slots[verdict.node] {
-            slot = known
-            let old = self[slot]
-            if old.isDown, node.isDown {
-                (node.since, node.cause, node.failure) = (old.since, old.cause, old.failure ?? node.failure)
-            }
-            node.isBackInPause = isPaused && (old.isDown || old.isBackInPause)
-            count(slot, sign: -1)
-            domains.noteRelabelling(from: old.domains, to: node.domains, at: now)
-            for id in old.domains { domains.release(id) }
-        } else {
-            slot = free.popLast() ?? Slot(nodes.count)
-            slots[verdict.node] = slot
-        }
-        if slot == nodes.count { nodes.append(node) } else { nodes[Int(slot)] = node }
-        count(slot, sign: 1)
+    // MARK: Changes
+
+    /// Adds a node, unless it is known. A new node counts nowhere until it has a verdict.
+    mutating func slot(for identity: NodeIdentity) -> Slot {
+        if let known = slots[identity] { return known }
+        let slot = freeSlots.popLast() ?? Slot(nodes.count)
+        if slot == nodes.count { nodes.append(Node(identity)) } else { nodes[Int(slot)] = Node(identity) }
+        slots[identity] = slot
+        groups[identity.group, default: Group()].slots.insert(slot)
         return slot
     }
 
-    mutating func setPaused(_ isPaused: Bool, _ slot: Slot) {
+    /// The only way to change a node, so that all counts stay right.
+    mutating func change(_ slot: Slot, at now: Instant, _ edit: (inout Node) -> Void) {
         count(slot, sign: -1)
-        nodes[Int(slot)].isPaused = isPaused
-        nodes[Int(slot)].isBackInPause = false
+        let labels = self[slot].labels
+        edit(&nodes[Int(slot)])
+        if self[slot].isSuspected, self[slot].key == nil { nodes[Int(slot)].key = NodeKey(of: self[slot].identity) }
+        if self[slot].domains.isEmpty || self[slot].labels != labels {
+            let former = assignDomains(to: slot)
+            domains.noteRelabelling(from: former, to: self[slot].domains, at: now)
+            for id in former { domains.release(id) }
+        }
         count(slot, sign: 1)
+    }
+
+    mutating func change(domainNames: [String]?) {
+        guard domainNames != self.domainNames else { return }
+        self.domainNames = domainNames
+        for slot in slots.values.sorted() {
+            count(slot, sign: -1)
+            for id in assignDomains(to: slot) { domains.release(id) }
+            count(slot, sign: 1)
+        }
     }
 
     mutating func remove(_ slot: Slot) {
         count(slot, sign: -1)
+        let identity = self[slot].identity
         for id in self[slot].domains { domains.release(id) }
-        slots[self[slot].identity] = nil
-        nodes[Int(slot)] = Node(identity: self[slot].identity, verdict: .forgotten, since: self[slot].since)
-        free.append(slot)
+        groups[identity.group]?.slots.remove(slot)
+        if groups[identity.group]?.slots.isEmpty == true { groups[identity.group] = nil }
+        slots[identity] = nil
+        flapping[slot] = nil
+        nodes[Int(slot)] = Node(identity)
+        freeSlots.append(slot)
     }
 
+    /// - Returns: The node's former domains, which the caller must release.
+    private mutating func assignDomains(to slot: Slot) -> [Domains.ID] {
+        let new = domains.retain(group: self[slot].identity.group, labels: self[slot].labels, names: domainNames)
+        return exchange(&nodes[Int(slot)].domains, with: new)
+    }
+
+    /// - Parameter sign: 1 adds the node to all counts, and -1 removes it.
     private mutating func count(_ slot: Slot, sign: Int) {
         let node = self[slot]
-        domains.count(node, in: slot, sign: Int32(sign))
-        var group = groups.removeValue(forKey: node.identity.group) ?? Group()
-        switch node.verdict {
-        case .trusted: group.trusted += sign
-        case .learning: group.learning += sign
-        default: if sign > 0 { group.missing.insert(slot) } else { group.missing.remove(slot) }
+        guard node.verdict != .new else { return }
+        domains.count(node, sign: Int32(sign))
+        if node.isHeard {
+            groups[node.identity.group]?.heard += sign
+        } else if node.isPaused {
+            groups[node.identity.group]?.excused += sign
         }
-        if node.verdict == .trusted || node.verdict == .learning, !node.labels.isEmpty {
-            if sign > 0 { group.labelled.insert(slot) } else { group.labelled.remove(slot) }
-        }
-        if node.isPaused, node.verdict != .trusted { group.excused += sign }
-        if !group.isEmpty { groups[node.identity.group] = group }
         guard node.isDown, let parent = node.parent else { return }
         if sign > 0 { downChildren[parent, default: []].insert(slot) } else { downChildren[parent]?.remove(slot) }
         if downChildren[parent]?.isEmpty == true { downChildren[parent] = nil }

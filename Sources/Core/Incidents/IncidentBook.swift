@@ -1,143 +1,190 @@
 import PhiAccrual
 
-/// What has been published about incidents. It gives them their ids, and decides when a change is worth a message.
+/// The life of the incidents of all kinds: their ids, their revisions, their flapping, and their notices.
+///
+/// Each kind only says what it finds about a subject at present. The book compares that with the incident that is open.
 struct IncidentBook: Sendable {
-    /// Counts the incidents of a run in the order of their opening.
-    typealias Ticket = Int
-    /// Of each kind. Further nodes share an incident.
+    /// The most open incidents of each kind. Further nodes share an incident.
     static let maxOpen = 1000
     static let maxClosed = 200
-    /// How long a change waits for more changes, or for the end.
-    private static let changeDelay = Duration.seconds(30)
-    private static let maxChangeDelay = Duration.seconds(600)
 
     private struct Entry {
+        /// Counts the incidents of a run in the order of their opening.
+        let number: Int
         var incident: Incident
-        var maxCount: Int
-        var lastCount: Int
-        /// For changes that bring no more nodes than it has had. It doubles with each message.
-        var delay = IncidentBook.changeDelay
-        /// The latest instant for the update that is waiting.
-        var limit: Instant?
-        /// When further receivers must learn of it.
-        var urgentUpdate: Instant?
-        /// Such updates keep a distance, which doubles up to the usual delay.
-        var nextUrgentUpdate = Instant(nanoseconds: .min)
-        var urgentDistance = Duration.seconds(1)
+        /// The version in the last notice.
+        var announced: Incident
+        /// How it ends, if its trouble is over and it only waits because it flaps.
+        var pendingEnd: Finding.End?
     }
-    private var entries: [Ticket: Entry] = [:]
+    private var entries: [Subject: Entry] = [:]
+    /// The oldest first.
     private(set) var closed: [Incident] = []
-    /// Of the open and the recently closed incidents.
+    /// The ids of the open and the recently closed incidents.
     private var ids: Set<String> = []
-    private var lastTicket = 0
-    private var updates = Timers<Ticket>()
-    private var changes: [IncidentChange] = []
+    private var lastNumber = 0
+    /// How often the incident of each subject has opened recently.
+    private(set) var flapping: [Subject: Flapping] = [:]
+    private var pruneFlappingAt = Self.maxOpen
+    /// When the incidents with a `pendingEnd` will be steady.
+    private var steadyTimers = Timers<Subject>()
+    private var noticeTimers = Timers<Subject>()
+    private var update = IncidentUpdate()
 
-    var tickets: [Ticket] { entries.keys.sorted() }
-    var nextDeadline: Instant? { updates.next }
+    /// The oldest first.
+    var open: [Incident] { entries.values.sorted { $0.number < $1.number }.map(\.incident) }
+    var subjects: some Sequence<Subject> { entries.keys }
+    var nextDeadline: Instant? { earliest(steadyTimers.next, noticeTimers.next) }
 
-    subscript(ticket: Ticket) -> Incident? { entries[ticket]?.incident }
+    subscript(subject: Subject) -> Incident? { entries[subject]?.incident }
 
-    /// For an incident that is not published yet.
-    mutating func newTicket() -> Ticket {
-        lastTicket += 1
-        return lastTicket
+    // MARK: Findings
+
+    mutating func record(_ finding: Finding, about subject: Subject, at moment: Moment) {
+        switch finding {
+        case .trouble(let trouble): record(trouble, about: subject, at: moment)
+        case .end(let end):
+            guard entries[subject] != nil else { return }
+            flapping[subject]?.recover(at: end.at ?? moment.now)
+            // An incident of unstable nodes is about flapping itself, and ends only when its nodes are steady.
+            let mayWait = end.reason == .recovered && subject.kind != .unstable
+            if mayWait, let steadyAt = flapping[subject]?.steadyAt, moment.now < steadyAt {
+                entries[subject]?.pendingEnd = end
+                steadyTimers[subject] = steadyAt
+            } else {
+                close(subject, end, at: moment)
+            }
+        }
     }
 
-    /// - Parameter origin: The name and the time that the id is made of. Observers of the same events then agree on it.
-    mutating func open(_ draft: Incident, as ticket: Ticket, origin: (name: String, at: Timestamp)) {
-        var incident = draft
+    private mutating func record(_ trouble: Finding.Trouble, about subject: Subject, at moment: Moment) {
+        var series = flapping[subject] ?? Flapping(at: moment.now)
+        if trouble.isRelapse, series.steadyAt == nil {
+            let summary = "\(subject.name) has failed again, and has a new incident"
+            close(subject, Finding.End(reason: .merged, summary: summary, wasRepaired: true), at: moment)
+            series.recover(at: moment.now)
+        }
+        series.fail(at: moment.now)
+        flapping[subject] = series
+        steadyTimers[subject] = nil
+        entries[subject]?.pendingEnd = nil
+        pruneFlapping(at: moment.now)
+
+        let state = state(of: trouble, about: subject)
+        update.states.append(state)
+        guard let announced = entries[subject]?.announced else {
+            add(state.incident)
+            return update.notices.append(IncidentChange(.opened, state.incident))
+        }
+        entries[subject]?.incident = state.incident
+        if trouble.hasTakenOver || state.incident.isSilenced != announced.isSilenced {
+            announceChange(of: subject)
+        } else if state.incident != announced, noticeTimers[subject] == nil {
+            noticeTimers[subject] = moment.now + IncidentTiming.changeDelay
+        }
+    }
+
+    private func state(of trouble: Finding.Trouble, about subject: Subject) -> IncidentState {
+        let earlier = self[subject]
+        var incident = earlier ?? newIncident(about: subject, trouble)
+        incident.summary = trouble.summary.escapingControls
+        incident.isSilenced = trouble.isSilenced
+        incident.name(trouble.members)
+        incident.listValues(of: trouble.members, and: trouble.labelsOfOthers)
+        if let earlier { incident.keepValues(of: earlier) }
+        var state = IncidentState(incident)
+        state.members = trouble.members
+        state.labelsOfOthers = trouble.labelsOfOthers
+        state.severity = trouble.severity
+        state.wasRepaired = trouble.wasRepaired
+        return state
+    }
+
+    private func newIncident(about subject: Subject, _ trouble: Finding.Trouble) -> Incident {
+        var incident = Incident()
+        incident.kind = subject.kind
+        incident.subject = subject.name
+        incident.group = subject.group
+        incident.node = subject.node?.name
+        incident.began = trouble.began
         // FNV-1a
-        let hash = origin.name.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-        var random = SplitMix64(seed: hash ^ UInt64(truncatingIfNeeded: origin.at.unixNanoseconds))
+        let hash = trouble.origin.name.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        var random = SplitMix64(seed: hash ^ UInt64(truncatingIfNeeded: trouble.origin.at.unixNanoseconds))
         repeat {
-            incident.id = "\(draft.kind.rawValue)-\(NodeKey(rawValue: random.next()))"
+            incident.id = "\(subject.kind.rawValue)-\(NodeKey(rawValue: random.next()))"
         } while ids.contains(incident.id)
-        incident.summary = draft.summary.escapingControls
-        restore(incident, as: ticket)
-        changes.append(IncidentChange(.opened, incident))
+        return incident
     }
 
-    mutating func restore(_ incident: Incident, as ticket: Ticket) {
+    private mutating func announceChange(of subject: Subject) {
+        noticeTimers[subject] = nil
+        guard var entry = entries[subject], entry.incident != entry.announced else { return }
+        entry.incident.advanceRevision()
+        entry.announced = entry.incident
+        entries[subject] = entry
+        update.notices.append(IncidentChange(.changed, entry.incident))
+    }
+
+    /// The end repeats the nodes of the last notice. The last version may have only the node that came back last.
+    private mutating func close(_ subject: Subject, _ end: Finding.End, at moment: Moment) {
+        guard let entry = entries.removeValue(forKey: subject) else { return }
+        noticeTimers[subject] = nil
+        steadyTimers[subject] = nil
+        var incident = entry.announced
+        incident.keepValues(of: entry.incident)
+        incident.advanceRevision()
+        incident.ended = max(moment.time, incident.began)
+        incident.endReason = end.reason
+        incident.summary = end.summary.escapingControls
+        restore(closed: incident)
+        var state = IncidentState(incident)
+        state.wasRepaired = end.wasRepaired
+        update.states.append(state)
+        update.notices.append(IncidentChange(.closed, incident))
+    }
+
+    private mutating func add(_ incident: Incident) {
+        lastNumber += 1
         ids.insert(incident.id)
-        entries[ticket] = Entry(incident: incident, maxCount: incident.count, lastCount: incident.count)
+        entries[Subject(of: incident)] = Entry(number: lastNumber, incident: incident, announced: incident)
+    }
+
+    /// Keeps the memory bounded if names are ever new. It takes constant time on average.
+    private mutating func pruneFlapping(at now: Instant) {
+        guard flapping.count > pruneFlappingAt else { return }
+        flapping = flapping.filter { !$0.value.isOver(at: now) }
+        pruneFlappingAt = max(Self.maxOpen, 2 * flapping.count)
+    }
+
+    // MARK: Time
+
+    /// What has changed since the last call. Ends come last, so that a node that moves between incidents is never without one.
+    mutating func dequeueUpdate(at moment: Moment) -> IncidentUpdate {
+        let now = moment.now
+        while let subject = steadyTimers.popDue(at: now) {
+            if let end = entries[subject]?.pendingEnd { close(subject, end, at: moment) }
+        }
+        while let subject = noticeTimers.popDue(at: now) { announceChange(of: subject) }
+        var finished = exchange(&update, with: IncidentUpdate())
+        finished.notices =
+            finished.notices.filter { $0.step != .closed } + finished.notices.filter { $0.step == .closed }
+        return finished
+    }
+
+    // MARK: An earlier run
+
+    /// - Returns: False if its subject has an incident already.
+    mutating func restore(open incident: Incident, flapping series: Flapping) -> Bool {
+        let subject = Subject(of: incident)
+        guard entries[subject] == nil else { return false }
+        add(incident)
+        flapping[subject] = series
+        return true
     }
 
     mutating func restore(closed incident: Incident) {
         ids.insert(incident.id)
         closed.append(incident)
         if closed.count > Self.maxClosed { ids.remove(closed.removeFirst().id) }
-    }
-
-    /// Schedules an update of an incident that may have changed.
-    mutating func note(_ ticket: Ticket, count: Int, isSilenced: Bool, at now: Instant) {
-        guard let entry = entries[ticket] else { return }
-        let limit = entry.limit ?? now + Self.maxChangeDelay
-        entries[ticket]?.lastCount = count
-        entries[ticket]?.limit = limit
-        if isSilenced != entry.incident.isSilenced {
-            updates[ticket] = now
-        } else if count > entry.maxCount {
-            updates[ticket] = earliest(updates[ticket], now + Self.changeDelay)
-        } else if count < entry.lastCount {
-            updates[ticket] = min(now + entry.delay, limit)  // while nodes come back, the end may be near
-        } else if updates[ticket] == nil {
-            updates[ticket] = now + entry.delay
-        }
-        updates[ticket] = earliest(updates[ticket], entry.urgentUpdate)
-    }
-
-    /// Hastens the update of an incident if this node of it concerns receivers that do not have it.
-    mutating func noteMember(of ticket: Ticket, group: String, labels: [String: String], at now: Instant) {
-        guard let entry = entries[ticket], entry.urgentUpdate == nil,
-            !entry.incident.concerns(group: group) || !entry.incident.concerns(labels: labels)
-        else { return }
-        let due = max(now, entry.nextUrgentUpdate)
-        entries[ticket]?.nextUrgentUpdate = due + entry.urgentDistance
-        entries[ticket]?.urgentDistance = min(entry.urgentDistance * 2, Self.changeDelay)
-        hasten(ticket, to: due)
-    }
-
-    /// An incident that takes nodes from another says so before the other ends.
-    mutating func noteTakeover(by ticket: Ticket, at now: Instant) { hasten(ticket, to: now) }
-
-    private mutating func hasten(_ ticket: Ticket, to due: Instant) {
-        guard entries[ticket] != nil else { return }
-        entries[ticket]?.urgentUpdate = due
-        updates[ticket] = earliest(updates[ticket], due)
-    }
-
-    mutating func popDueUpdate(at now: Instant) -> Ticket? { updates.popDue(at: now) }
-
-    /// Publishes the draft if it says something new.
-    mutating func update(_ ticket: Ticket, to draft: Incident) {
-        entries[ticket]?.limit = nil
-        entries[ticket]?.urgentUpdate = nil
-        guard var entry = entries[ticket] else { return }
-        var incident = entry.incident.updated(to: draft)
-        guard incident != entry.incident else { return }
-        incident.revision = min(incident.revision, .max - 1) + 1
-        entry.incident = incident
-        entry.maxCount = max(entry.maxCount, incident.count)
-        entry.delay = min(entry.delay * 2, Self.maxChangeDelay)
-        entries[ticket] = entry
-        changes.append(IncidentChange(.changed, incident))
-    }
-
-    mutating func close(_ ticket: Ticket, _ reason: Incident.EndReason, _ summary: String, at moment: Moment) {
-        guard var incident = entries.removeValue(forKey: ticket)?.incident else { return }
-        updates[ticket] = nil
-        incident.revision = min(incident.revision, .max - 1) + 1
-        incident.ended = max(moment.time, incident.began)
-        incident.endReason = reason
-        incident.summary = summary.escapingControls
-        restore(closed: incident)
-        changes.append(IncidentChange(.closed, incident))
-    }
-
-    /// Ends come last, so that a node that moves between incidents is never without one.
-    mutating func drainChanges() -> [IncidentChange] {
-        defer { changes = [] }
-        return changes.filter { $0.step != .closed } + changes.filter { $0.step == .closed }
     }
 }

@@ -8,6 +8,8 @@ package struct IncidentSettings: Hashable, Sendable {
     package var domains: [String]?
     /// By name of a group, how many of its nodes must be trusted.
     package var minTrusted: [String: Int] = [:]
+    /// The name of the installation in the keys of its alerts; nil: one that Phi chooses.
+    package var scope: String?
 
     package init() {}
 }

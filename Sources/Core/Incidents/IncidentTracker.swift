@@ -1,326 +1,279 @@
+import BinaryCoding
 import PhiAccrual
 
 /// Turns verdicts into incidents: one for each cause.
 ///
+/// `NodeTroubles` follows the nodes, and `BlindSpots` the observer. They say what they find about each subject that has changed,
+/// and `IncidentBook` keeps the incidents.
+///
 /// It owns no clock. Apply a snapshot and then each event; call `advance` after each batch of inputs and at `nextDeadline`. Equal
-/// inputs give equal changes. An event takes time in proportion to its labels, and memory grows only with the nodes.
+/// inputs give equal updates. An event takes time in proportion to its labels, and memory grows only with the nodes.
 package struct IncidentTracker: Sendable {
-    /// How long a node that was down gets to reappear at a detector that has lost its state.
-    private static let timeToReappear = Duration.seconds(900)
-    /// How long a node stays down after the detector has dropped it of its own accord.
-    private static let timeToReturn = Duration.seconds(30 * 86400)
-    /// Further nodes that the detector drops are forgotten at once.
-    private static let maxDropped = 10_000
-    /// Larger incidents take too long to describe at each request.
-    private static let maxNodesOfPresent = 2000
+    package enum Input: Sendable {
+        /// Any events of the feed, of any level, in order.
+        case events([EventMessage])
+        /// Replaces what is known of the nodes. It is needed at the start, after events were missed, and if `needsSnapshot`.
+        case snapshot(VerdictSnapshot)
+        /// Events from before the last snapshot. They may tell why nodes were missing in it.
+        case missedEvents([EventMessage])
+        /// All pauses, with the time that is left of each.
+        case pauses([NodeIdentity: Duration])
+        /// By group, the number of nodes that are learning. It is needed for a feed that shows only trusted nodes.
+        case learningNodes([String: Int])
+        case beacon(Beacon)
+        /// Why the observer cannot judge, as a sentence; nil if it can again.
+        case blindness(Blindness, String?)
+        case settings(IncidentSettings)
+    }
+
+    /// Describing incidents with more nodes than these is followed by a rest, so that it takes a bounded share of the time.
+    private static let maxNodesWithoutRest = 256
+    private static let restPerNode = Duration.microseconds(50)
 
     package private(set) var settings: IncidentSettings
-    /// The name of the level whose verdicts count.
-    package private(set) var level: String
-    var fleet = Fleet()
-    var book = IncidentBook()
-    var outages: Outages
-    var shortages: Shortages
-    var unstable = UnstableNodes()
-    var blindSpots = BlindSpots()
-    var pauses = Timers<NodeIdentity>()
-    /// The log and the level of the last snapshot.
-    var source: (epoch: UInt64, level: String)?
-    /// Until the first snapshot, restored incidents stay as they are, and only blindness opens one.
-    private var hasSnapshot = false
-    /// Nodes in trouble on which the detector has no verdict, with the end of the wait for one.
-    var vanished = Timers<NodeIdentity>()
-    /// Of those, the verdicts that a new level assumes until it has watched them.
-    private var assumed: [NodeIdentity: NodeVerdict] = [:]
-    /// The instant of the last input.
-    var now = Instant(nanoseconds: 0)
+    /// The level whose verdicts count; nil before the first snapshot, also of an earlier run.
+    private var level: String?
+    /// Nil until this run has a snapshot. Until then restored incidents stay as they are, and only blindness opens one.
+    private var firstLevel: String?
+    /// The time of the last event. A subscriber that was away asks for the events since then.
+    package private(set) var lastEventTime: Timestamp?
+    private var troubles: NodeTroubles
+    private var blindSpots: BlindSpots
+    private var book = IncidentBook()
+    /// Subjects whose finding is due although none of their nodes has changed.
+    private var subjectsToExamine: Set<Subject> = []
+    private var restsUntil = Instant(nanoseconds: .min)
+    private var lastInput = Instant(nanoseconds: .min)
 
-    /// - Parameter firstLevel: The name of the detector's first level.
-    package init(_ settings: IncidentSettings, firstLevel: String) {
+    package init(_ settings: IncidentSettings) {
         self.settings = settings
-        level = settings.level ?? firstLevel
-        outages = Outages(after: settings.after)
-        shortages = Shortages(settings)
+        troubles = NodeTroubles(settings)
+        blindSpots = BlindSpots(after: settings.after)
     }
 
     // MARK: Results
 
-    /// The open incidents as they were last published, the oldest first.
-    package var open: [Incident] { book.tickets.compactMap { book[$0] } }
-
-    /// The same with the counts and sentences of this moment.
-    package var present: [Incident] {
-        book.tickets.compactMap { ticket in
-            guard let published = book[ticket] else { return nil }
-            guard hasSnapshot, published.count <= Self.maxNodesOfPresent, let draft = draft(ticket) else {
-                return published
-            }
-            return published.updated(to: draft)
-        }
-    }
-
+    /// The oldest first.
+    package var open: [Incident] { book.open }
     /// The oldest first.
     package var recentlyClosed: [Incident] { book.closed }
 
-    /// The incident that explains why a node is down, else the one that says it is unstable, else that of a group that misses it.
-    package func incident(of node: NodeIdentity) -> Incident? {
-        guard let slot = fleet.slots[node] else { return nil }
-        let shortage = fleet[slot].verdict == .trusted ? nil : shortages.ticket(of: node.group)
-        return (outages.ticket(of: slot) ?? unstable.ticket(of: node) ?? shortage).flatMap { book[$0] }
+    package var hasSnapshot: Bool { firstLevel != nil }
+    package var needsSnapshot: Bool { firstLevel.map { settings.level ?? $0 != level } ?? true }
+
+    /// The nodes that are called down, on the page as in alerts: those in an incident of the kind `node` or `domain`.
+    package var downNodes: Set<NodeKey> {
+        Set(troubles.outages.table.causes.keys.lazy.map { troubles.fleet[$0].member.key })
+    }
+
+    package static let maxDroppedNodes = NodeTroubles.maxDropped
+
+    package var hasDroppedNodes: Bool { troubles.dropped.count > 0 }
+    /// Rises whenever `droppedNodes` changes.
+    package var droppedRevision: Int { troubles.droppedRevision }
+
+    /// The nodes that are down, and that the detector no longer watches, by name.
+    package func droppedNodes(at now: Instant, time: Timestamp) -> [DroppedNode] {
+        let moment = Moment(now: now, time: time)
+        let nodes = troubles.dropped.keys.compactMap { troubles[$0] }.filter(\.isSuspected).map { node in
+            DroppedNode(
+                node.identity, labels: node.labels, since: node.since,
+                pausedUntil: troubles.pauses[node.identity].map(moment.time))
+        }
+        return nodes.sorted { ($0.group, $0.node) < ($1.group, $1.node) }
     }
 
     /// When to call `advance` at the latest. It may have passed.
     package var nextDeadline: Instant? {
-        guard hasSnapshot else { return earliest(blindSpots.nextDeadline, book.nextDeadline) }
-        return earliest(
-            outages.hasChanges || shortages.hasChanges || unstable.hasChanges ? now : nil, outages.nextDeadline,
-            shortages.nextDeadline, unstable.nextDeadline, blindSpots.nextDeadline, book.nextDeadline, pauses.next,
-            vanished.next)
+        let ofObserver = earliest(blindSpots.nextDeadline, book.nextDeadline)
+        guard hasSnapshot else { return ofObserver }
+        let hasChanges =
+            !(subjectsToExamine.isEmpty && troubles.outages.table.changed.isEmpty && troubles.unstable.changed.isEmpty
+            && troubles.shortages.changed.isEmpty)
+        return earliest(ofObserver, troubles.nextDeadline, hasChanges ? max(lastInput, restsUntil) : nil)
     }
 
     /// - Parameter time: The wall clock at `now`. It decides nothing.
-    /// - Returns: What to publish, in this order.
-    package mutating func advance(to now: Instant, time: Timestamp) -> [IncidentChange] {
-        self.now = now
+    package mutating func advance(to now: Instant, time: Timestamp) -> IncidentUpdate {
         let moment = Moment(now: now, time: time)
-        if hasSnapshot {
-            while let node = pauses.popDue(at: now) { setPause(of: node, until: nil) }
-            while let node = vanished.popDue(at: now) {
-                if let verdict = assumed[node] { set(verdict, relief: .reconfigured) } else { forget(node) }
+        lastInput = now
+        if hasSnapshot { troubles.advance(to: now) }
+        let examinesNodes = hasSnapshot && now >= restsUntil
+        if examinesNodes { recordFindingsAboutNodes(at: moment) }
+        while let subject = blindSpots.popChanged(at: now) {
+            if let finding = blindSpots.finding(about: subject, at: moment) {
+                book.record(finding, about: subject, at: moment)
             }
-            outages.advance(to: moment, fleet: &fleet, book: &book)
-            shortages.advance(to: moment, fleet: fleet, book: &book)
-            unstable.advance(to: moment, fleet: fleet, outages: outages, book: &book)
         }
-        blindSpots.advance(to: moment, book: &book)
-        while let ticket = book.popDueUpdate(at: now) {
-            if let draft = draft(ticket) { book.update(ticket, to: draft) }
-        }
-        return book.drainChanges()
+        var update = book.dequeueUpdate(at: moment)
+        guard examinesNodes else { return update }
+        update.departures = exchange(&troubles.outages.table.departures, with: [:])
+            .merging(exchange(&troubles.unstable.departures, with: [:])) { ofOutage, _ in ofOutage }
+        let described = update.states.reduce(0) { $0 + $1.members.count + $1.labelsOfOthers.count }
+        if described > Self.maxNodesWithoutRest { restsUntil = now + Self.restPerNode * described }
+        return update
     }
 
-    private func draft(_ ticket: IncidentBook.Ticket) -> Incident? {
-        guard let incident = book[ticket] else { return nil }
-        return switch incident.kind {
-        case .node, .domain: outages.outages[ticket]?.draft(in: fleet)
-        case .group: shortages.draft(incident.subject, in: fleet)
-        case .unstable: unstable.draft(ticket, in: fleet)
-        case .blind: blindSpots.draft(incident.subject)
+    private mutating func recordFindingsAboutNodes(at moment: Moment) {
+        var subjects = exchange(&subjectsToExamine, with: [])
+        subjects.formUnion(exchange(&troubles.outages.table.changed, with: []).map(\.subject))
+        subjects.formUnion(exchange(&troubles.unstable.changed, with: []))
+        subjects.formUnion(exchange(&troubles.shortages.changed, with: []).map(Shortages.subject))
+        let fleet = troubles.fleet
+        for subject in subjects.sorted() {
+            let open = book[subject]
+            let finding: Finding? =
+                switch subject.kind {
+                case .node, .domain:
+                    Outage.Cause(subject).flatMap {
+                        troubles.outages.finding(about: $0, since: open?.began, in: fleet, at: moment)
+                    }
+                case .unstable: troubles.unstable.finding(about: subject, in: fleet, at: moment)
+                case .group:
+                    troubles.shortages.finding(about: subject.name, hasIncident: open != nil, in: fleet, at: moment)
+                case .blind: nil
+                }
+            if let finding { book.record(finding, about: subject, at: moment) }
         }
     }
 
     // MARK: Inputs
 
-    /// Replaces what is known of the nodes. Apply one at the start, and after events were missed.
-    ///
-    /// - Parameters:
-    ///   - snapshot: The verdicts on all nodes at `level`.
-    ///   - epoch: Of the event log. In the same log and level, a node that is missing was forgotten. Else it may not be known yet.
-    package mutating func apply(snapshot: some Sequence<NodeVerdict>, epoch: UInt64, at now: Instant) {
-        self.now = now
-        let isNewLog = source?.epoch != epoch
-        let isNewLevel = source.map { $0.level != level } ?? false
-        source = (epoch, level)
-        var missing = Set(fleet.slots.values)
-        for verdict in snapshot where verdict.verdict != .new {
-            if let slot = fleet.slots[verdict.node] { missing.remove(slot) }
-            guard !deferAssumption(verdict, isNewLevel: isNewLevel) else { continue }
-            set(verdict, relief: isNewLevel ? .reconfigured : .recovered)
+    package mutating func apply(_ input: Input, at now: Instant) {
+        lastInput = now
+        switch input {
+        case .events(let events):
+            for event in events { apply(event, at: now) }
+            lastEventTime = events.last?.place.at ?? lastEventTime
+        case .snapshot(let snapshot): apply(snapshot, at: now)
+        case .missedEvents(let events): for event in events { applyToDroppedNode(event, at: now) }
+        case .pauses(let left): troubles.replacePauses(left, at: now)
+        case .learningNodes(let counts): troubles.shortages.note(unseenNodes: counts)
+        case .beacon(let beacon): blindSpots.apply(beacon, at: now)
+        case .blindness(let cause, let sentence): blindSpots.set(cause, sentence, at: now)
+        case .settings(let settings):
+            self.settings = settings
+            troubles.change(settings)
+            blindSpots.after = settings.after
         }
-        for node in missing.sorted().map({ fleet[$0] }) where vanished[node.identity] == nil {
-            let isInTrouble = node.isDown || unstable.ticket(of: node.identity) != nil
-            if isNewLog || isNewLevel, isInTrouble {
-                vanished[node.identity] = now + Self.timeToReappear
-            } else {
-                forget(node.identity)
-            }
-        }
-        shortages.noteSnapshot(isFirst: isNewLog || !hasSnapshot, at: now)
-        hasSnapshot = true
     }
 
-    /// Replaces all pauses.
-    ///
-    /// - Parameter pauses: The time that is left of each.
-    package mutating func apply(pauses: [NodeIdentity: Duration], at now: Instant) {
-        self.now = now
-        for (node, slot) in fleet.slots where fleet[slot].isPaused && pauses[node] == nil {
-            setPause(of: node, until: nil)
+    private mutating func apply(_ snapshot: VerdictSnapshot, at now: Instant) {
+        let newLevel = settings.level ?? snapshot.firstLevel
+        let endReason: Incident.EndReason = level ?? newLevel == newLevel ? .recovered : .reconfigured
+        var missing = Set(troubles.fleet.slots.keys)
+        // The first level decides about jobs. It also keeps down what was down before another level came to count.
+        var decidedByFirstLevel: Set<NodeIdentity> = []
+        for verdict in newLevel == snapshot.firstLevel ? AnySequence([]) : snapshot.verdicts(snapshot.firstLevel)
+        where verdict.verdict == .suspected && (verdict.isJob || troubles[verdict.node]?.isSuspected == true) {
+            decidedByFirstLevel.insert(verdict.node)
+            missing.remove(verdict.node)
+            troubles.set(verdict, followsFirstLevel: true, at: now)
         }
-        for (node, left) in pauses { setPause(of: node, until: now + left) }
+        for verdict in snapshot.verdicts(newLevel)
+        where verdict.verdict != .new && !decidedByFirstLevel.contains(verdict.node) {
+            if !missing.isEmpty { missing.remove(verdict.node) }
+            troubles.set(verdict, followsFirstLevel: false, endReason: endReason, at: now)
+        }
+        for node in missing.sorted(by: { ($0.group, $0.name) < ($1.group, $1.name) }) { troubles.drop(node, at: now) }
+        troubles.shortages.noteSnapshot(at: now)
+        if !hasSnapshot { subjectsToExamine.formUnion(book.subjects) }
+        level = newLevel
+        firstLevel = snapshot.firstLevel
     }
 
-    /// Applies any event of the detector, of any level.
-    package mutating func apply(_ event: EventMessage, at now: Instant) {
-        self.now = now
+    private mutating func apply(_ event: EventMessage, at now: Instant) {
         switch event {
         case .transition(let transition):
-            guard transition.level == level, let verdict = NodeVerdict(transition) else { return }
-            guard !deferAssumption(verdict, isNewLevel: false), let suspicion = set(verdict, relief: .recovered),
-                pauses[verdict.node] == nil
+            guard hasSnapshot, transition.level == level || transition.level == firstLevel,
+                let verdict = NodeVerdict(transition)
             else { return }
-            unstable.note(.flap(suspicion), of: verdict.node, labels: verdict.labels, after: settings.after, at: now)
+            let followsFirstLevel =
+                level != firstLevel && (verdict.isJob || troubles[verdict.node]?.followsFirstLevel == true)
+            guard transition.level == (followsFirstLevel ? firstLevel : level) else { return }
+            troubles.set(verdict, followsFirstLevel: followsFirstLevel && verdict.verdict == .suspected, at: now)
         case .notice(let notice):
-            if let name = notice.node, let node = try? NodeIdentity(group: notice.group ?? "", name: name) {
-                apply(notice, about: node)
-            } else {
-                apply(notice)
-            }
+            guard let node = event.node else { return blindSpots.apply(notice, at: now) }
+            apply(notice, about: node, at: now)
         }
     }
 
-    /// Corrects what the notices of a single detector said about its holds and its listening.
-    package mutating func apply(_ beacon: Beacon, at now: Instant) {
-        if let holds = beacon.holds?.prefix(IncidentBook.maxOpen).map({ $0 == "all" ? nil : $0 }) {
-            blindSpots.endHolds(except: holds, at: now)
-            for group in holds { beginHold(of: group, at: now) }
-        }
-        guard let listening = beacon.listening else { return }
-        setBlind(.stalled, listening == .stalled ? "The detector is stalled, and suspects no node" : nil, at: now)
-        if listening == .overloaded { setBlind(.overload, Self.overload, at: now) }
-        if listening == .yes { setBlind(.overload, nil, at: now) }
-    }
-
-    /// - Parameter sentence: Why the observer cannot judge; nil if it can again.
-    package mutating func setBlind(_ cause: Blindness, _ sentence: String?, at now: Instant) {
-        self.now = now
-        guard let sentence else { return blindSpots.end(cause, at: now) }
-        blindSpots.begin(cause, sentence.cut(to: 1000), after: settings.after, at: now)
-    }
-
-    /// - Returns: Whether a new snapshot is needed, because another level or other labels count.
-    @discardableResult
-    package mutating func change(_ settings: IncidentSettings, firstLevel: String, at now: Instant) -> Bool {
-        let needsSnapshot =
-            settings.level ?? firstLevel != level || settings.domains != self.settings.domains
-            || settings.minTrusted.keys.contains { self.settings.minTrusted[$0] == nil }
-        (self.now, self.settings, level) = (now, settings, settings.level ?? firstLevel)
-        outages.change(after: settings.after)
-        shortages.change(settings)
-        return needsSnapshot
-    }
-
-    // MARK: Nodes
-
-    /// A new level begins by trusting a restored node that the old one suspected. That is no sign of life.
-    ///
-    /// - Returns: Whether the verdict is of this kind, and waits for a real one.
-    private mutating func deferAssumption(_ verdict: NodeVerdict, isNewLevel: Bool) -> Bool {
-        let node = verdict.node
-        guard verdict.cause == Evidence.Cause.restored.rawValue, [.trusted, .learning].contains(verdict.verdict),
-            isNewLevel || vanished[node] != nil, isDown(node)
-        else { return false }
-        assumed[node] = verdict
-        vanished[node] = vanished[node] ?? now + Self.timeToReappear
-        return true
-    }
-
-    private func isDown(_ node: NodeIdentity) -> Bool { fleet.slots[node].map { fleet[$0].isDown } ?? false }
-
-    /// - Parameter relief: Why an incident ends if the node is heard.
-    /// - Returns: The duration of a suspicion that ends, unless a domain or a parent was its cause.
-    @discardableResult
-    private mutating func set(_ verdict: NodeVerdict, relief: Incident.EndReason) -> Duration? {
-        let node = verdict.node
-        guard verdict.verdict != .new else { return nil }
-        guard verdict.verdict != .forgotten else {
-            let cause = verdict.cause.flatMap(Evidence.Cause.init)
-            if cause == .retention || cause == .displaced, isDown(node), vanished.count < Self.maxDropped {
-                (vanished[node], assumed[node]) = (now + Self.timeToReturn, nil)
-            } else {
-                forget(node)
-            }
-            return nil
-        }
-        (vanished[node], assumed[node]) = (nil, nil)
-        let known = fleet.slots[node]
-        let wasDown = isDown(node)
-        var flap: Duration?
-        if let known { outages.noteChange(of: known, in: fleet) }
-        if let known, wasDown, verdict.verdict != .suspected {
-            let isFlap = verdict.verdict != .left && !outages.explains(known, in: fleet)
-            let time = outages.clear(known, verdict.verdict == .left ? .left : relief, in: fleet, at: now)
-            if isFlap { flap = time }
-        }
-        let slot = fleet.set(verdict, isPaused: pauses[node] != nil, under: settings, at: now)
-        if !wasDown, verdict.verdict == .suspected {
-            outages.suspect(slot, silence: verdict.silence, patience: unstable.patience(with: node), in: fleet, at: now)
-        }
-        outages.noteChange(of: slot, in: fleet)
-        shortages.noteChange(in: node.group)
-        if let ticket = shortages.ticket(of: node.group) {
-            book.noteMember(of: ticket, group: node.group, labels: verdict.labels, at: now)
-        }
-        return flap
-    }
-
-    private mutating func forget(_ node: NodeIdentity) {
-        (pauses[node], vanished[node], assumed[node]) = (nil, nil, nil)
-        guard let slot = fleet.slots[node] else { return }
-        outages.noteChange(of: slot, in: fleet)
-        _ = outages.clear(slot, .forgotten, in: fleet, at: now)
-        unstable.remove(node, .forgotten)
-        shortages.noteChange(in: node.group)
-        fleet.remove(slot)
-    }
-
-    mutating func setPause(of node: NodeIdentity, until end: Instant?) {
-        pauses[node] = end
-        guard let slot = fleet.slots[node], fleet[slot].isPaused != (end != nil) else { return }
-        fleet.setPaused(end != nil, slot)
-        outages.noteChange(of: slot, in: fleet)
-        shortages.noteChange(in: node.group)
-        unstable.notePause(of: node)
-    }
-
-    // MARK: Notices
-
-    private static let overload = "The detector is overloaded, and suspects no node"
-
-    private mutating func apply(_ notice: NoticeMessage, about node: NodeIdentity) {
-        switch Notice.Code(rawValue: notice.code) {
-        case .paused:
-            let left = Int64(saturating: (notice.numbers["seconds"] ?? .infinity) * 1e9)
-            setPause(of: node, until: now + .nanoseconds(left))
-        case .resumed: setPause(of: node, until: nil)
-        case .restarted:
-            guard let slot = fleet.slots[node] else { return }
-            let isPlanned = fleet[slot].verdict == .left || fleet[slot].cause == .notBack || pauses[node] != nil
-            // A quick restart makes no transition, but may bring other labels.
-            if fleet[slot].verdict == .trusted && vanished[node] == nil || assumed[node] != nil {
-                set(NodeVerdict(node, .trusted, since: fleet[slot].since, labels: notice.labels), relief: .recovered)
-            }
-            guard !isPlanned else { return }
-            unstable.note(.restart, of: node, labels: notice.labels, after: settings.after, at: now)
-        case .flapping:
-            guard let slot = fleet.slots[node] else { return }
-            unstable.note(.damped, of: node, labels: notice.labels, after: settings.after, at: now)
-            // The notice may follow its suspicion.
-            outages.extendPatience(with: slot, to: unstable.patience(with: node))
+    private mutating func apply(_ notice: NoticeMessage, about node: NodeIdentity, at now: Instant) {
+        switch notice.code {
+        case Notice.Code.paused.rawValue:
+            troubles.setPause(
+                of: node, until: now + Duration(bounding: notice.numbers["seconds"] ?? .infinity), at: now)
+        case Notice.Code.resumed.rawValue: troubles.setPause(of: node, until: nil, at: now)
+        case Notice.Code.restarted.rawValue: troubles.noteRestart(of: node, labels: notice.labels, at: now)
+        case Notice.Code.flapping.rawValue: troubles.noteDamping(of: node, at: now)
+        case NodeNotice.relabelledCode: troubles.relabel(node, notice.labels, at: now)
+        case NodeNotice.forgottenCode: if troubles[node]?.isDown == true { troubles.forget(node, at: now) }
         default: break
         }
     }
 
-    private mutating func apply(_ notice: NoticeMessage) {
-        switch (notice.kind, notice.code) {
-        case (.hold, HoldChange.Phase.begins.rawValue): beginHold(of: notice.group, at: now)
-        case (.hold, HoldChange.Phase.expired.rawValue):
-            blindSpots.expireHold(of: notice.group, at: now + settings.after + .seconds(5))
-        case (.hold, _): setBlind(.hold(group: notice.group), nil, at: now)
-        case (_, "overloaded"): setBlind(.overload, Self.overload, at: now)
-        case (_, "caught-up"): setBlind(.overload, nil, at: now)
-        case (_, "state-store-lost"):
-            let reason = notice.explanation.hasSuffix(".") ? String(notice.explanation.dropLast()) : notice.explanation
-            setBlind(.stateStore, reason, at: now)
-        case (_, "detector-started"):
-            blindSpots.endHolds(except: [], at: now)
-            for cause in [Blindness.overload, .stateStore, .stalled] { setBlind(cause, nil, at: now) }
+    /// Ends the trouble of a dropped node if the event shows that an operator forgot it, or that it said goodbye.
+    private mutating func applyToDroppedNode(_ event: EventMessage, at now: Instant) {
+        guard let node = event.node, troubles.dropped[node] != nil, let since = troubles[node]?.since,
+            event.place.at >= since
+        else { return }
+        switch event {
+        case .transition(let transition) where transition.to == .left: troubles.forget(node, .left, at: now)
+        case .transition(let transition) where transition.to == .forgotten && transition.cause == nil:
+            troubles.forget(node, at: now)
+        case .notice(let notice) where notice.code == NodeNotice.forgottenCode: troubles.forget(node, at: now)
         default: break
         }
     }
 
-    private mutating func beginHold(of group: String?, at now: Instant) {
-        let nodes = group.map { "Many nodes of group \($0)" } ?? "Many nodes"
-        setBlind(.hold(group: group), "\(nodes) fell silent at once, and their suspicions are held", at: now)
+    // MARK: Restarts
+
+    /// The open incidents with their nodes, and the recently closed ones. A snapshot supplies the rest after a restart.
+    package func saved(at now: Instant, time: Timestamp) -> [UInt8] {
+        let moment = Moment(now: now, time: time)
+        let open = book.open.map {
+            SavedIncidents.Open($0, flapping: book.flapping[Subject(of: $0)], troubles, at: moment)
+        }
+        return SavedIncidents(level: level, lastEventTime: lastEventTime, closed: book.closed, open: open).bytes
+    }
+
+    /// Continues the incidents of an earlier run, with their ids and beginnings. Apply a snapshot next.
+    package init(_ settings: IncidentSettings, restoring bytes: [UInt8], at now: Instant, time: Timestamp)
+        throws(CorruptData)
+    {
+        self.init(settings)
+        let saved = try SavedIncidents(bytes, at: time)
+        level = saved.level
+        lastEventTime = saved.lastEventTime
+        for incident in saved.closed { book.restore(closed: incident) }
+        for open in saved.open {
+            guard restore(open, at: Moment(now: now, time: time)) else {
+                throw CorruptData("two incidents in it have the same subject or node, or one has no valid subject")
+            }
+        }
+        // Version 0.3 kept a node that was down in its incident of unstable nodes too.
+        for slot in troubles.outages.table.causes.keys { troubles.unstable.remove(slot, .merged, in: troubles.fleet) }
+    }
+
+    private mutating func restore(_ open: SavedIncidents.Open, at moment: Moment) -> Bool {
+        let incident = open.incident
+        let series = Flapping(failures: open.failures, longestPhase: open.longestPhase, isFailing: true, at: moment.now)
+        guard book.restore(open: incident, flapping: series) else { return false }
+        switch incident.kind {
+        case .node, .domain:
+            guard let cause = Outage.Cause(Subject(of: incident)) else { return false }
+            var outage = Outage(cause, at: moment.now)
+            outage.members = Set(open.nodes.map { troubles.restore($0, isDown: true, at: moment) })
+            outage.losses = open.losses
+            outage.hasLostCause = open.hasLostCause
+            return troubles.outages.table.restore(outage)
+        case .unstable:
+            let members = open.nodes.map { troubles.restore($0, isDown: false, at: moment) }
+            return troubles.unstable.restore(incident, members: members, in: troubles.fleet)
+        case .group: return Subject(of: incident) == Shortages.subject(of: incident.subject)
+        case .blind:
+            blindSpots.restore(incident, at: moment.now)
+            return true
+        }
     }
 }

@@ -1,43 +1,65 @@
 @_exported import HeartbeatProtocol
 import PhiAccrual
 
-/// The present verdict on a node at the level that counts: one entry of a snapshot.
+/// The present verdict on a node at one level, with what incidents need of its evidence.
 package struct NodeVerdict: Hashable, Sendable {
     package var node: NodeIdentity
     package var verdict: Verdict
-    /// The time of the transition that led to it.
+    /// When the trouble began: the time of the transition, less the time for which a hold delayed it.
     package var since: Timestamp
-    /// The `cause` of that transition.
+    /// The `cause` of the transition.
     package var cause: String?
     /// What its prober or job reported.
     package var failure: String?
-    /// The silence at that transition.
+    /// The silence at the transition.
     package var silence = Duration.zero
+    /// The time between its heartbeats; zero if that is unknown.
+    package var interval = Duration.zero
+    /// Zero if it is unknown.
+    package var timeout = Duration.zero
+    package var isJob = false
     package var labels: [String: String]
 
     package init(
         _ node: NodeIdentity, _ verdict: Verdict, since: Timestamp, cause: String? = nil, labels: [String: String] = [:]
     ) {
-        (self.node, self.verdict, self.since, self.cause, self.labels) = (node, verdict, since, cause, labels)
+        self.node = node
+        self.verdict = verdict
+        self.since = since
+        self.cause = cause
+        self.labels = labels
     }
 
     /// Nil if the transition has an invalid name.
     package init?(_ transition: TransitionMessage) {
         guard let node = try? NodeIdentity(group: transition.group, name: transition.node) else { return nil }
-        self.init(node, transition.to, since: transition.place.at, cause: transition.cause, labels: transition.labels)
+        let held = Duration(bounding: transition.hold?.heldSeconds)
+        let since = transition.place.at.unixNanoseconds.subtractingSaturated(held.nanoseconds)
+        self.init(
+            node, transition.to, since: Timestamp(unixNanoseconds: since), cause: transition.cause,
+            labels: transition.labels)
         failure = transition.failure
-        silence = .nanoseconds(Int64(saturating: transition.silenceSeconds * 1e9))
+        silence = Duration(bounding: transition.silenceSeconds)
+        interval = Duration(bounding: transition.expectedSeconds)
+        timeout = Duration(bounding: transition.threshold.seconds)
+        isJob = transition.isJob
     }
 }
 
-/// Why an observer cannot judge.
-package enum Blindness: Hashable, Sendable {
-    /// Suspicions are held in a group, or in all.
-    case hold(group: String?)
-    case overload
-    case stateStore
-    /// The detector's loop does not turn.
-    case stalled
-    /// A reader lacks what it needs from a source: the beacons of a detector, a quorum, or etcd.
-    case source(String)
+/// The verdicts on all nodes at one moment.
+package struct VerdictSnapshot: Sendable {
+    /// The name of the detector's first level.
+    package let firstLevel: String
+    /// Gives the verdicts at a level. It may take long to parse them, so the receiver of the snapshot does that.
+    package let verdicts: @Sendable (_ level: String) -> AnySequence<NodeVerdict>
+
+    package init(firstLevel: String, verdicts: @escaping @Sendable (_ level: String) -> AnySequence<NodeVerdict>) {
+        self.firstLevel = firstLevel
+        self.verdicts = verdicts
+    }
+}
+
+extension Duration {
+    /// A time from an event, which may be anything. Sums of such times do not overflow.
+    init(bounding seconds: Double?) { self = .nanoseconds(Int64(saturating: min(max(0, seconds ?? 0), 1e9) * 1e9)) }
 }

@@ -17,6 +17,7 @@ struct Timers<Key: Hashable & Sendable>: Sendable {
 
     var next: Instant? { heap.min?.at }
     var count: Int { entries.count }
+    var keys: some Sequence<Key> { entries.keys }
 
     subscript(key: Key) -> Instant? {
         get { entries[key]?.at }
@@ -35,21 +36,6 @@ struct Timers<Key: Hashable & Sendable>: Sendable {
         guard let top = heap.min, top.at <= now else { return nil }
         self[top.key] = nil
         return top.key
-    }
-}
-
-/// The present on both clocks. The monotonic one decides, and the wall clock is only shown.
-struct Moment {
-    var now: Instant
-    var time: Timestamp
-
-    func time(of earlier: Instant) -> Timestamp {
-        Timestamp(unixNanoseconds: time.unixNanoseconds.subtractingSaturated((now - earlier).nanoseconds))
-    }
-
-    /// For people: the time that has passed.
-    func elapsed(since earlier: Timestamp) -> String {
-        max(0, time.unixNanoseconds.subtractingSaturated(earlier.unixNanoseconds)).seconds.spokenDuration
     }
 }
 

@@ -21,8 +21,11 @@ package struct ClusterFeed: ~Copyable {
     }
     /// If set, it gets the number of detectors that are registered, at least once a second while the feed is live.
     package var onDetectors: (@Sendable (Int) -> Void)?
-    /// If set, it gets the levels of the cluster before their events.
-    package var onLevels: (@Sendable ([String]) -> Void)?
+    /// If set, it gets the levels and the id of the cluster before its events.
+    package var onDefinition: (@Sendable (_ levels: [String], _ id: String) -> Void)?
+    /// Whether the subscriber keeps a copy of the state. It then gets the whole state again after a compaction, and the state
+    /// includes the notices that amend verdicts.
+    package var mirrorsState = false
     private let reader: ClusterReader
     private let start: PhiEvents.Start
     /// Nil if that of the position is not known.
@@ -53,8 +56,9 @@ package struct ClusterFeed: ~Copyable {
                 (position, newest, isCompacted, needsState) = (nil, nil, false, true)
             }
             epoch = definition.epoch
-            onLevels?(definition.levels)
+            onDefinition?(definition.levels, definition.id)
             if isCompacted, let position { deliver(.compacted(after: Int64(position / ClusterEvent.perRevision))) }
+            if isCompacted, mirrorsState { position = nil }
             if isCompacted || needsState { try readState(definition, deliver) }
             (isCompacted, needsState) = (false, false)
             do {
@@ -77,17 +81,16 @@ package struct ClusterFeed: ~Copyable {
         }
     }
 
-    /// Delivers the last event of each key that is later than the position. Without one, notices and forgotten nodes are of no interest.
+    /// Delivers the last event of each key that is later than the position. Without one, it delivers the present state.
     private mutating func readState(_ definition: ClusterDefinition, _ deliver: (Item) -> Void) throws {
         var events: [ClusterEvent] = []
         var newest: KeyVersion?
         let known = position
+        let withAmendments = mirrorsState
         let revision = try reader.etcd.read(reader.keys.feed) { page in
             for version in page where version.revision > newest?.revision ?? 0 { newest = version }
             events += page.compactMap(ClusterEvent.init).filter { event in
-                if let known { return event.message.place.sequence > known }
-                guard case .transition(let transition) = event.message else { return false }
-                return transition.to != .forgotten
+                known.map { event.message.place.sequence > $0 } ?? event.isState(withAmendments: withAmendments)
             }
         }
         for event in events.inOrder(epoch: definition.epoch) { deliver(.event(event)) }

@@ -1,8 +1,7 @@
+import DurableFiles
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
-import Platform
-import PlatformFoundation
 
 /// What a detector keeps of its cluster in its state folder, because it must outlast etcd's data.
 struct ClusterFiles {
@@ -13,24 +12,25 @@ struct ClusterFiles {
     private var failing: Set<String> = []
     private var nextWrite = Instant(nanoseconds: .min)
 
-    /// Far more than the leaders of all groups take.
-    private static let maxSize = 64 << 20
-
     /// - Parameter folder: Nil if nothing is stored.
     init(in folder: String?, logger: Logger) {
         (self.folder, self.logger) = (folder, logger)
-        let text = folder.flatMap { readText(of: "\($0)/cluster-id", size: 256) }
+        let text = (try? file("cluster-id")?.read()).map { String(decoding: $0, as: UTF8.self) }
         id = text?.split(whereSeparator: \.isNewline).first.map(String.init)
     }
 
+    private func file(_ name: String) -> DurableFile? {
+        folder.map { DurableFile(path: "\($0)/\(name)", layout: .text) }
+    }
+
     func readTokens() -> SeenTokens {
-        var status = stat()
-        guard let path = folder.map({ "\($0)/cluster-tokens" }), stat(path, &status) == 0 else { return SeenTokens() }
-        let text = readText(of: path, size: min(Int(status.st_size), Self.maxSize)) ?? ""
-        if let tokens = try? WireJSON.decode(SeenTokens.self, from: Array(text.utf8)) { return tokens }
+        guard let file = file("cluster-tokens") else { return SeenTokens() }
+        if let tokens = try? file.read().map({ try WireJSON.decode(SeenTokens.self, from: $0) }) ?? SeenTokens() {
+            return tokens
+        }
         logger.warning(
             "cannot read the fencing tokens of an earlier run; after a restore of etcd, only other detectors know them",
-            metadata: ["file": "\(path)"])
+            metadata: ["file": "\(file.path)"])
         return SeenTokens()
     }
 
@@ -52,10 +52,10 @@ struct ClusterFiles {
     }
 
     private mutating func write(_ bytes: [UInt8], to name: String, what: String) -> Bool {
-        guard let path = folder.map({ "\($0)/\(name)" }) else { return true }
-        do { try Data(bytes).write(to: URL(filePath: path), options: .atomic) } catch {
+        guard let file = file(name) else { return true }
+        do { try file.write(bytes) } catch {
             if failing.insert(name).inserted {
-                logger.warning("cannot store \(what)", metadata: ["file": "\(path)", "reason": "\(error)"])
+                logger.warning("cannot store \(what)", metadata: ["file": "\(file.path)", "reason": "\(error)"])
             }
             return false
         }

@@ -110,7 +110,7 @@ struct NodeDocument: Encodable {
     init(of node: NodeArrivals, hasCharts: Bool = false) { (self.node, self.hasCharts) = (node, hasCharts) }
 
     private enum Key: String, CodingKey {
-        case model, sentences, arrivals, histogram, calibration, charts, at, phi, lost, mistake, outage
+        case model, sentences, arrivals, histogram, calibration, charts, at, phi, lost, mistake, outage, down
         case hasEarlier = "has_earlier_arrivals"
         case gap = "gap_seconds"
         case timeout = "threshold_seconds"
@@ -122,6 +122,7 @@ struct NodeDocument: Encodable {
         try object.encode(node.model, forKey: .model)
         try object.encode(node.explanation.sentences, forKey: .sentences)
         try object.encode(node.hasEarlierGaps, forKey: .hasEarlier)
+        try object.encode(node.isDown, forKey: .down)
         var arrivals = object.nestedUnkeyedContainer(forKey: .arrivals)
         for gap in node.gaps.suffix(NodeCharts.lastCount) {
             var arrival = arrivals.nestedContainer(keyedBy: Key.self)

@@ -8,7 +8,7 @@ import ZeroMQ
 package final class ClusterLink: Sendable {
     /// From the detector.
     package enum Report: Sendable {
-        /// Transitions and restarts, in order.
+        /// Transitions, restarts, and the notices that amend verdicts, in order.
         case published([EventMessage])
         /// The verdicts of an earlier run. It takes long to parse them, so the receiver does.
         case restored(@Sendable () -> [EventMessage])
@@ -95,7 +95,7 @@ struct ClusterOutbox {
             {
                 paused.append(node)
             }
-            guard notice.code == Notice.Code.restarted.rawValue else { return }
+            guard notice.code == Notice.Code.restarted.rawValue || event.amendsVerdicts else { return }
         }
         events.append(event)
     }

@@ -1,6 +1,7 @@
 import EventLoop
 import HeartbeatProtocol
 import Logging
+import Notifications
 import PhiAccrual
 import PhiConfiguration
 import ReceivingService
@@ -89,9 +90,8 @@ package final class DetectorService: Service {
         var started: IncidentService?
         do {
             let incidents = try IncidentService(
-                configuration, verdicts: PublishedVerdicts(in: log, labels: labels), pauses: recovered.nodePauses,
-                links,
-                failure: failure)
+                configuration, scope: Self.alertScope(at: endpoints, agent: source?.agent, folder: configuration.state),
+                log: log, labels: labels, pauses: recovered.nodePauses, links, failure: failure)
             (self.incidents, started) = (incidents, incidents)
             monitor = ServiceMonitor(
                 levels: configuration.levels.map(\.name), bounds: configuration.limits, feed: feed, cluster: cluster,
@@ -113,6 +113,12 @@ package final class DetectorService: Service {
             started?.stop()
             throw error
         }
+    }
+
+    /// The agents of a gossip cluster all know the same nodes, so they share their alerts.
+    private static func alertScope(at endpoints: ServiceEndpoints, agent: AgentLink?, folder: String?) -> String {
+        if let agent { return "gossip-\(agent.cluster)" }
+        return AlertScope.ofDetector(at: (endpoints.events + endpoints.control).map(\.address), folder: folder)
     }
 
     /// Applies another configuration, as far as that is possible without a restart.

@@ -15,4 +15,5 @@ struct ServiceLinks: Sendable {
     let access: AccessControl
     let clocks: ServiceClocks
     let logger: Logger
+    let downNodes = DownNodes()
 }

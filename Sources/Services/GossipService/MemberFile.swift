@@ -1,21 +1,22 @@
+import DurableFiles
 import EventLoop
 import Gossip
 import Logging
-import Notifications
 import PhiAccrual
 import ReceivingService
 import ZeroMQ
 
 /// Keeps the members of an agent in its state folder. A thread writes them, so that a slow disk delays no counter.
 final class MemberFile: Sendable {
-    private let file: StateFile
+    private let file: DurableFile
     private let cluster: String
     private let logger: Logger
     private let versions: Mailbox<SavedMembers>
     private let thread: ServiceThread
 
     init(in folder: String, cluster: String, logger: Logger) throws(ZeroMQError) {
-        let (file, versions, stop) = (StateFile(path: "\(folder)/members"), try Mailbox<SavedMembers>(), try WakeUp())
+        let file = DurableFile(path: "\(folder)/members", layout: .twoCopies)
+        let (versions, stop) = (try Mailbox<SavedMembers>(), try WakeUp())
         (self.file, self.cluster, self.logger, self.versions) = (file, cluster, logger, versions)
         thread = try ServiceThread(name: "phi-members", owning: (), until: stop) { _ in
             var loop = EventLoop(until: stop)

@@ -41,8 +41,11 @@ package struct AgentLink: Sendable {
     package let forgotten: Mailbox<NodeKey>
     /// The members of the agent's last run. The detector expects them until the agent says otherwise.
     package let restored: [NodeIdentity]
+    /// The name of the gossip cluster.
+    package let cluster: String
 
-    package init(bound: [Endpoint], restored: [NodeIdentity] = []) throws(ZeroMQError) {
+    package init(cluster: String, bound: [Endpoint], restored: [NodeIdentity] = []) throws(ZeroMQError) {
+        self.cluster = cluster
         (self.restored, forgotten) = (restored, try Mailbox())
         (self.bound, reports, resets) = (bound, try Mailbox(), try Mailbox())
     }

@@ -77,7 +77,7 @@ private struct EventTables {
     mutating func append(_ event: StoredEvent) throws {
         let row = event.row
         try events.put(row)
-        guard event.verdict == .forgotten else { return try state.put(row) }
+        guard event.endsTopic else { return try state.put(row) }
         let (level, group, node) = event.topic.names
         try database.run(
             #"DELETE FROM state WHERE "group" = ? AND node = ? AND level IN (?, ?)"#,

@@ -1,4 +1,5 @@
 import BinaryCoding
+import DurableFiles
 import Foundation
 import Platform
 
@@ -29,7 +30,7 @@ struct FileIdentity: Hashable {
 /// | `phi.sqlite`, `-wal`, `-shm` | the database |
 /// | `phi.sqlite-events` | the journal: the newest records, not yet in the tables |
 /// | `complete` | present as long as every published event is in the state store; the number of the last journal record |
-/// | `incidents`, `notifications` | open incidents, and what receivers have acknowledged; no part of the state store |
+/// | `incidents`, `notifications`, `scope` | open incidents, what receivers have acknowledged, and the scope of alerts; no part of the state store |
 /// | `phi.sqlite.damaged-…` | files that could not be read; the last two sets are kept |
 ///
 /// Deleting `complete` signals that events are missing, because deleting needs no space on a full disk.
@@ -41,7 +42,7 @@ struct StateFolder: ~Copyable {
     let path: String
     /// The folder itself, also after it was moved.
     private let folder: Int32
-    private let lock: Int32
+    private let lock: FileLock
 
     var database: String { path + "/phi.sqlite" }
     var journal: String { database + "-events" }
@@ -59,39 +60,22 @@ struct StateFolder: ~Copyable {
     /// - Throws: `.inUse` if another service has locked the folder; `.lost` if the disk is full or fails; `.unusable` if the folder cannot be
     ///   created or locked for another reason.
     init(_ path: String) throws(StoreError) {
-        guard Self.makeFolder(path) else { throw .cannotOpen(path, in: path, errno) }
-        // Child processes of the service must not inherit the lock.
-        let lock = open(path + "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard lock >= 0 else { throw .cannotOpen(path, in: path, errno) }
-        guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-            let code = errno
-            defer { close(lock) }
-            throw code == EWOULDBLOCK
-                ? .inUse(folder: path, process: Self.processNumber(in: lock))
-                : .unusable(folder: path, reason: "cannot lock it: \(Self.reason(code))")
-        }
-        (self.path, self.lock) = (path, lock)
+        guard makeDirectory(path) else { throw .cannotOpen(path, in: path, errno) }
+        let lock = try Self.lock(path)
+        self.path = path
+        self.lock = lock
         folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        // For error messages of other processes only: a full disk may refuse it.
-        let number = Array("\(getpid())\n".utf8)
-        if ftruncate(lock, 0) == 0 { _ = pwrite(lock, number, number.count, 0) }
     }
-    deinit {
-        close(folder)
-        close(lock)
-    }
+    deinit { close(folder) }
 
-    private static func makeFolder(_ path: String) -> Bool {
-        if mkdir(path, 0o700) == 0 || errno == EEXIST { return true }
-        let parent = (path as NSString).deletingLastPathComponent
-        guard errno == ENOENT, !parent.isEmpty, parent != path, makeFolder(parent) else { return false }
-        return mkdir(path, 0o700) == 0 || errno == EEXIST
-    }
-
-    private static func processNumber(in lock: Int32) -> Int32? {
-        var bytes = [UInt8](repeating: 0, count: 16)
-        let count = pread(lock, &bytes, bytes.count, 0)
-        return Int32(String(decoding: bytes.prefix(max(0, count)).prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self))
+    private static func lock(_ path: String) throws(StoreError) -> FileLock {
+        do { return try FileLock(path: path + "/lock") } catch {
+            switch error {
+            case .inUse(let process): throw .inUse(folder: path, process: process)
+            case .cannotOpen(let code): throw .cannotOpen(path, in: path, code)
+            case .cannotLock(let code): throw .unusable(folder: path, reason: "cannot lock it: \(reason(code))")
+            }
+        }
     }
 
     private static func reason(_ code: Int32 = errno) -> String { String(cString: strerror(code)) }
@@ -117,7 +101,7 @@ struct StateFolder: ~Copyable {
         unlinkat(folder, "complete", 0)
         let other = open(path + "/lock", O_RDWR | O_CLOEXEC)
         defer { if other >= 0 { close(other) } }
-        if other < 0 || FileIdentity(other) == FileIdentity(lock) || flock(other, LOCK_EX | LOCK_NB) == 0 {
+        if other < 0 || FileIdentity(other) == FileIdentity(lock.descriptor) || flock(other, LOCK_EX | LOCK_NB) == 0 {
             unlink(completeness)
         }
     }
@@ -158,7 +142,7 @@ struct StateFolder: ~Copyable {
 
     /// Whether the folder and its database are still those that this service uses.
     func isInPlace(_ file: FileIdentity?) -> Bool {
-        FileIdentity(path + "/lock") == FileIdentity(lock) && FileIdentity(database) == file
+        FileIdentity(path + "/lock") == FileIdentity(lock.descriptor) && FileIdentity(database) == file
     }
 
     // MARK: Damaged files

@@ -1,4 +1,5 @@
-import HeartbeatProtocol
+import Incidents
+import PhiAccrual
 
 @testable import Notifications
 
@@ -14,22 +15,31 @@ struct Bench {
     init(_ kinds: Receiver.Kind...) { self.init(kinds.map { Receiver($0, "http://receiver.invalid/topic") }) }
     init(_ receivers: [Receiver]) {
         reconciler = Reconciler(receivers, seed: 1, at: now)
+        reconciler.scope = "here"
         reconciler.synchronize(open: [], at: now, time: time)
     }
 
     var time: Timestamp { Timestamp(unixNanoseconds: now.nanoseconds) }
     var accepted: [Delivery] { attempts.filter { $0.outcome == .accepted }.map(\.delivery) }
     /// Such as `opened a`.
-    var messages: [String] { accepted.flatMap(\.changes).map { "\($0.step) \($0.incident.id)" } }
+    var messages: [String] { accepted.flatMap(\.messages).map { "\($0.step) \($0.incident.id)" } }
     var state: ReceiverState { reconciler.states[0] }
 
-    mutating func update(_ incidents: Incident...) { reconciler.update(incidents, at: now) }
+    mutating func update(_ incidents: Incident...) { update(incidents.map(IncidentState.init(named:))) }
+
+    /// - Parameter departures: By name, why nodes have left their incidents.
+    mutating func update(_ states: [IncidentState], departures: [String: Incident.EndReason] = [:]) {
+        let byKey = Dictionary(uniqueKeysWithValues: departures.map { (IncidentState.Member($0.key).key, $0.value) })
+        reconciler.update(IncidentUpdate(states: states, departures: byKey), at: now, time: time)
+    }
 
     mutating func reload(_ receivers: [Receiver]) { reconciler.reload(receivers, at: now, time: time) }
 
     mutating func restart(with receivers: [Receiver], open: [Incident]) throws {
         reconciler = Reconciler(receivers, restoring: try SavedLedgers(reconciler.saved.bytes), seed: 2, at: now)
+        reconciler.scope = "here"
         reconciler.synchronize(open: open, at: now, time: time)
+        update(open.map(IncidentState.init(named:)))
     }
 
     mutating func run(for duration: Duration) {
@@ -73,5 +83,39 @@ extension Incident {
 
     func closed(_ reason: EndReason = .recovered) -> Incident {
         changed { ($0.ended, $0.endReason) = (Timestamp(unixNanoseconds: 1), reason) }
+    }
+}
+
+extension IncidentState.Member {
+    /// - Parameter name: As `group/name`.
+    init(_ name: String, _ labels: [String: String] = [:]) {
+        let parts = name.split(separator: "/", maxSplits: 1).map(String.init)
+        guard let node = try? NodeIdentity(group: parts[0], name: parts[1]) else {
+            preconditionFailure("invalid name \(name)")
+        }
+        self.init(node, key: NodeKey(of: node), labels: labels)
+    }
+}
+
+extension IncidentState {
+    /// With the nodes that the incident names.
+    init(named incident: Incident) {
+        self.init(incident)
+        guard incident.ended == nil else { return }
+        members = incident.nodes.map { Member($0, incident.labels) }
+        for index in members.indices { members[index].isPaused = incident.isSilenced }
+    }
+
+    /// The open incident `rack` with these nodes.
+    static func rack(_ members: [Member]) -> IncidentState {
+        var incident = Incident()
+        incident.id = "rack"
+        incident.kind = .domain
+        incident.subject = "rack=2"
+        incident.summary = "\(members.count) nodes with rack=2 are down"
+        incident.name(members)
+        var state = IncidentState(incident)
+        state.members = members
+        return state
     }
 }

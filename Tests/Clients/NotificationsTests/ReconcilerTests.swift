@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import Incidents
 import PhiAccrual
 import Testing
 
@@ -65,7 +65,7 @@ import Testing
 
     @Test func `that rejects one message gets the others at once`() {
         var bench = Bench(.webhook)
-        bench.answer = { $0.changes[0].incident.id == "a" ? .rejected("no") : .accepted }
+        bench.answer = { $0.messages[0].incident.id == "a" ? .rejected("no") : .accepted }
         bench.update(a)
         bench.run(for: .seconds(100))
         bench.update(.down("b"))
@@ -115,13 +115,15 @@ import Testing
     }
 
     @Test func `keeps its state in bytes of a known version`() throws {
+        let incident = String(decoding: try WireJSON.encode(a), as: UTF8.self)
         let saved = """
-            {"receivers":{"k":[{"acknowledged":{"count":1,"phase":"firing","revision":1},"incident":\
-            \(String(decoding: try WireJSON.encode(a), as: UTF8.self)),"wasSent":true}]},"roles":{"k":"r"},"version":1}
+            {"receivers":{"k":[{"acknowledged":{"count":1,"phase":"firing","revision":1},"digest":7,"group":"db",\
+            "hasNews":false,"incident":\(incident),"key":{"firstNumber":1,"lastNumber":2,"scope":"here"},"loss":"merged",\
+            "severity":1,"takenOverNodes":[7],"wasSent":true}]},"roles":{"k":"r"},"version":2}
             """
         #expect(try SavedLedgers(Array(saved.utf8)).bytes == Array(saved.utf8))
         #expect([Receiver(.slack, "http://a.invalid")].keys == ["e307392688737a30bde90990-1"])
-        for bad in ["", String(saved.dropLast()), saved.replacing("\"version\":1", with: "\"version\":2")] {
+        for bad in ["", String(saved.dropLast()), saved.replacing("\"version\":2", with: "\"version\":3")] {
             #expect(throws: SavedLedgers.Unreadable.self) { try SavedLedgers(Array(bad.utf8)) }
         }
     }
@@ -130,29 +132,18 @@ import Testing
         var bench = Bench(.slack)
         let (silenced, b) = (a.changed { $0.isSilenced = true }, Incident.down("b").changed { $0.isSilenced = true })
         for incidents in [[a, b], [silenced], [silenced.closed(), b.closed()]] {
-            bench.reconciler.update(incidents, at: bench.now)
+            bench.update(incidents.map(IncidentState.init(named:)))
             bench.run(for: .seconds(100))
         }
         #expect(
-            bench.accepted.map { Text($0.changes).title }
+            bench.accepted.map { Text($0.messages).title }
                 == ["opened", "silenced", "resolved"].map { "Phi: incident \($0)" })
-    }
-
-    @Test(arguments: [(Receiver.Kind.slack, [7, 14]), (.webhook, [7, 8, 14, 3])])
-    func `that is read by people hears of growth only when it doubles`(kind: Receiver.Kind, expected: [Int]) {
-        var (bench, rack) = (Bench(kind), a)
-        for count in [7, 8, 14, 3] {
-            rack = rack.changed { $0.count = count }
-            bench.update(rack)
-            bench.run(for: .seconds(60))
-        }
-        #expect(bench.accepted.map { $0.changes[0].incident.count } == expected)
     }
 
     @Test func `that is read by people gets a storm in few messages, and misses nothing`() {
         var bench = Bench(.slack)
         for second in 0..<100 {
-            bench.reconciler.update((0..<10).map { .down("\(second)-\($0)") }, at: bench.now)
+            bench.update((0..<10).map { IncidentState(named: .down("\(second)-\($0)")) })
             bench.run(for: .seconds(1))
         }
         bench.run(for: .seconds(10))
@@ -179,20 +170,26 @@ import Testing
         }
         bench.run(for: .seconds(25))
         #expect(bench.attempts.map(\.at) == [0, 3, 10, 20, 30].map { .seconds($0) })
-        #expect(bench.accepted.last?.changes.count == 2)
+        #expect(bench.accepted.last?.messages.count == 2)
         bench.update(a.closed(), .down("b").closed())
         bench.run(for: .seconds(3600))
         #expect(bench.attempts.last?.at == .seconds(340))
     }
 
-    @Test(arguments: [Receiver.Kind.alertmanager, .pagerduty])
-    func `that knows alerts by subject never gets an old end for a present alert`(kind: Receiver.Kind) {
+    @Test(arguments: [Receiver.Kind.alertmanager, .pagerduty], [true, false])
+    func `that keeps alerts never gets an old end for a present alert`(kind: Receiver.Kind, hasEnd: Bool) {
         var bench = Bench(kind)
         bench.update(a)
         bench.run(for: .zero)
-        bench.update(a.closed(), .down("again", node: "a"))
+        bench.update(a.closed())
+        if hasEnd { bench.run(for: .zero) }
+        let earlier = bench.accepted.count
+        bench.update(.down("again", node: "a"))
         bench.run(for: .seconds(60))
-        #expect(bench.messages.contains("opened again") && !bench.messages.contains("closed a"))
+        let later = bench.accepted.dropFirst(earlier).flatMap(\.messages)
+        let keys = Dictionary(grouping: later, by: \.phase).mapValues { Set($0.map(\.key)) }
+        #expect(keys[.firing] == [AlertKey(scope: "here", number: hasEnd ? 1 : 2)])
+        #expect(keys[.ended] == (hasEnd ? nil : [AlertKey(scope: "here")]))
     }
 
     @Test func `that is a dead man's switch is called only while the detector can judge`() {
@@ -231,17 +228,17 @@ import Testing
         }
         bench.answer = back
         bench.run(for: .seconds(600))
-        let key: (Incident) -> String = kind == .alertmanager || kind == .pagerduty ? \.alertKey : \.id
         for lostAnswersArrive in [false, true] {
-            var believed: [String: Ledger.Phase] = [:]
+            var believed: [String: Message] = [:]
             for attempt in bench.attempts where attempt.outcome == .accepted || lostAnswersArrive {
-                for change in attempt.delivery.changes {
-                    believed[key(change.incident)] = Ledger.Phase(of: change.incident)
+                for message in attempt.delivery.messages {
+                    believed[
+                        message.key.map { "\(message.incident.subject) \($0.firstNumber)" } ?? message.incident.id] =
+                        message
                 }
             }
-            #expect(
-                Set(believed.filter { $0.value == .firing }.keys) == Set(open.values.filter { !$0.isSilenced }.map(key))
-            )
+            let firing = believed.values.filter { $0.phase == .firing }.map(\.incident.id)
+            #expect(firing.sorted() == open.values.filter { !$0.isSilenced }.map(\.id).sorted())
         }
         #expect(bench.state.pending == 0 && bench.state.failure == nil)
     }

@@ -1,4 +1,4 @@
-import HeartbeatProtocol
+import Incidents
 import Testing
 
 @testable import Notifications
@@ -31,7 +31,7 @@ import Testing
         bench.reload([])
         #expect(bench.reconciler.states.isEmpty)
         bench.run(for: .seconds(3600))
-        #expect(Set(bench.attempts.dropFirst().map { $0.delivery.changes[0].step }) == [.closed])
+        #expect(Set(bench.attempts.dropFirst().map { $0.delivery.messages[0].step }) == [.closed])
         #expect((570...600).contains(bench.attempts.last?.at.components.seconds ?? 0) && bench.reconciler.keys.isEmpty)
     }
 
@@ -65,6 +65,17 @@ import Testing
         bench.run(for: .seconds(1))
         #expect(bench.messages == ["opened a"] + (kind == .alertmanager ? ["changed a"] : []) + ["closed a"])
         #expect(bench.accepted.dropFirst().allSatisfy { $0.receiver == new })
+    }
+
+    @Test func `that shares its service with another ends no alert that the other needs`() {
+        var (storage, web) = (Receiver(.pagerduty, "http://a.invalid"), Receiver(.pagerduty, "http://a.invalid"))
+        (storage.labels, web.labels) = (["team": "storage"], ["team": "web"])
+        var bench = Bench([storage, web])
+        bench.update([.rack([.init("db/a", storage.labels), .init("web/a", web.labels)])])
+        bench.run(for: .zero)
+        bench.update([.rack([.init("web/a", web.labels)])], departures: ["db/a": .recovered])
+        bench.run(for: .seconds(99))
+        #expect(bench.messages == ["opened rack", "opened rack"])
     }
 
     @Test func `that shares its routing key leaves its alerts to the other`() {

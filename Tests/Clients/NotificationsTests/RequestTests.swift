@@ -11,8 +11,8 @@ import Testing
     {
         var receiver = Receiver(kind, url)
         receiver.secret = Array("key".utf8)
-        let changes = incidents.map { IncidentChange($0.ended == nil ? .opened : .closed, $0) }
-        return Request(Delivery(receiver: receiver, changes: changes), at: time)
+        let changes = incidents.map { Message($0.ended == nil ? .opened : .closed, $0) }
+        return Request(Delivery(receiver: receiver, messages: changes), at: time)
     }
     private func text(_ request: Request) -> String { String(decoding: request.body ?? [], as: UTF8.self) }
 
@@ -42,6 +42,20 @@ import Testing
         let labelled = try alert(.down("1", node: "a", labels: ["node": "worker", "app.io/näme": "x"]))
         #expect(try labelled.labels == alert(.down("2", node: "a").closed()).labels)
         #expect(labelled.labels["node"] == "a" && labelled.annotations["label_app_io_n_me"] == "x")
+    }
+
+    @Test func `to Alertmanager has an alert for each piece of news, of which at most ten fire`() throws {
+        var message = Message(.changed, .down("a"))
+        message.key = AlertKey(scope: "here")
+        message.key?.lastNumber = 13
+        let request = Request(
+            Delivery(receiver: Receiver(.alertmanager, "http://a.invalid"), messages: [message]), at: time)
+        let alerts = try WireJSON.decode([Alert].self, from: request.body ?? [])
+        #expect(
+            alerts.filter { $0.endsAt > time }.map { $0.labels["phi_update"] } == [nil] + (2...9).map { "\($0)" } + [
+                "13"
+            ])
+        #expect(alerts.count == 13 && alerts.allSatisfy { $0.labels["phi_scope"] == "here" })
     }
 
     @Test func `to Alertmanager ends no alert before its start, even after the clock was set back`() throws {
@@ -78,9 +92,9 @@ import Testing
 
     @Test(arguments: [1, 500]) func `to ntfy is short, and has names only in its body`(count: Int) {
         let changes = (0..<count).map {
-            IncidentChange(.opened, .down("\($0)", node: String(repeating: "ü\r\n", count: 2000)))
+            Message(.opened, .down("\($0)", node: String(repeating: "ü\r\n", count: 2000)))
         }
-        let request = Request(Delivery(receiver: Receiver(.ntfy, "http://a.invalid/t"), changes: changes), at: time)
+        let request = Request(Delivery(receiver: Receiver(.ntfy, "http://a.invalid/t"), messages: changes), at: time)
         #expect((1..<4096).contains(request.body?.count ?? 0))
         #expect(request.fields.values.joined().utf8.allSatisfy { (32..<127).contains($0) })
     }

@@ -34,11 +34,12 @@ import Testing
 
     @Test func `has all fields`() throws {
         let place = `An event as JSON`.place
-        let transition = Transition(
+        var transition = Transition(
             node: try NodeIdentity(group: "edge", name: "edge-1"), incarnation: 0, life: 1, level: 0,
             effectivePolicy: .init(policy: .phi(8)), from: .new, to: .learning, at: Instant(nanoseconds: 0),
             evidence: Evidence(
                 phi: nil, silence: 0, expected: nil, timeout: nil, missing: 0, senderLate: nil, ownLate: 0, samples: 0))
+        transition.isJob = true
         var change = TransitionMessage(transition, level: "suspect", at: place)
         change.scope = .local
         change.failure = "status 503"
@@ -52,6 +53,7 @@ import Testing
 
     @Test func `has all codes`() throws {
         let policy = PolicyTable.EffectivePolicy(policy: .phi(8))
+        let node = try NodeIdentity(group: "a", name: "b")
         let notices: [ServiceNotice] =
             [
                 .started(away: nil), .stopped, .observed(.paused(.zero)), .observed(.overloaded),
@@ -62,13 +64,13 @@ import Testing
                 .feedBehind(.zero), .feedCaughtUp(.zero), .stateStoreLost(""), .recordingStopped(""),
                 .tuned(level: "suspect", scope: .everyone, .phi(8), effectivePolicy: policy),
                 .tuned(level: "suspect", scope: .everyone, nil, effectivePolicy: policy), .reloaded(""),
-                .holdReleased(group: nil), .duplicateAgent(try NodeIdentity(group: "a", name: "b")), .clusterJoined(""),
-                .clusterLost(""),
+                .holdReleased(group: nil), .duplicateAgent(node), .clusterJoined(""),
+                .clusterLost(""), .node(NodeNotice(.relabelled, node)), .node(NodeNotice(.forgotten, node)),
             ] + AccessNotice.Code.allCases.map { .access(AccessNotice($0, "")) }
         for notice in notices {
             switch notice {  // A new case does not compile here: add it to the list above, too.
             case .started, .stopped, .observed, .pausedRepeatedly, .restarted, .unnamed, .limitReached, .socketReset,
-                .feedBehind, .access, .clusterJoined, .clusterLost,
+                .feedBehind, .access, .node, .clusterJoined, .clusterLost,
                 .feedCaughtUp, .stateStoreLost, .recordingStopped, .tuned, .reloaded, .duplicateAgent, .holdReleased:
                 break
             }

@@ -2,6 +2,8 @@ import Incidents
 import PhiAccrual
 import Testing
 
+@testable import HeartbeatProtocol
+
 /// Events in the form of the state store, with times in seconds after `origin`.
 private struct Past {
     static let origin = 1_800_000_000.0
@@ -10,8 +12,8 @@ private struct Past {
     private var sequence: UInt64 = 0
     private var last: [String: (sequence: UInt64, verdict: Verdict)] = [:]
 
-    init(maxAge: Int = 100_000, maxChanges: Int = 1000) {
-        book = AvailabilityBook(levels: ["suspect"], maxAge: .seconds(maxAge), maxChanges: maxChanges)
+    init(maxAge: Int = 100_000, maxChanges: Int = 1000, levels: [String] = ["suspect"]) {
+        book = AvailabilityBook(levels: levels, maxAge: .seconds(maxAge), maxChanges: maxChanges)
         notice("detector-started", at: 0)
     }
 
@@ -27,12 +29,14 @@ private struct Past {
     @discardableResult
     mutating func set(
         _ name: String, _ verdict: Verdict, at seconds: Double, startedAt start: Double = 0, cause: String? = nil,
-        level: String = "suspect", labels: [String: String] = [:], isKept: Bool = true
+        level: String = "suspect", labels: [String: String] = [:], isKept: Bool = true,
+        _ edit: (inout TransitionMessage) -> Void = { _ in }
     ) -> AvailabilityEvent {
         var change = TransitionMessage(about: identity(name), level: level)
         change.place = place(at: seconds, previous: last[name]?.sequence ?? 0)
         (change.from, change.to, change.cause, change.labels) = (last[name]?.verdict ?? .new, verdict, cause, labels)
         change.incarnation = UInt32(Self.origin + start)
+        edit(&change)
         last[name] = verdict == .forgotten ? nil : (sequence, verdict)
         let event = stored(.transition(change))
         if isKept { book.apply(event) }
@@ -229,5 +233,38 @@ private struct Past {
             cursor = page.next
         } while cursor != nil && pages.count < 9
         #expect(pages == ["456", "123", "0"])
+    }
+}
+
+@Suite struct `Availability counts the same nodes as down as incidents do` {
+    private var past = Past(levels: ["suspect", "evict"])
+
+    init() { past.set("db/a", .trusted, at: 0) }
+
+    @Test(arguments: [true, false]) mutating func `also after their retention`(returns: Bool) throws {
+        past.set("db/a", .suspected, at: 100)
+        past.set("db/a", .forgotten, at: 200, cause: "retention")
+        if returns { past.set("db/a", .learning, at: 500) } else { past.notice("forgotten", of: "db/a", at: 500) }
+        #expect(try past.seconds(of: "db/a", at: 600) == [returns ? 200 : 100, 400, 0, 0, 0])
+    }
+
+    @Test(arguments: [true, false]) mutating func `also while they were held`(restarts: Bool) throws {
+        past.set("db/b", .trusted, at: 0)
+        past.notice("begins", at: 100)
+        if restarts { past.notice("restarted", of: "db/a", at: 130, ["held_seconds": 30]) }
+        past.notice("released", at: 130)
+        if !restarts {
+            past.set("db/a", .suspected, at: 130) {
+                $0.hold = .init(began: Past.time(100), reason: "all-silent", heldSeconds: 30)
+            }
+        }
+        #expect(try past.seconds(of: "db/a", at: 140) == (restarts ? [110, 30, 0, 0, 0] : [100, 40, 0, 0, 0]))
+        #expect(try past.seconds(of: "db/b", at: 140) == [110, 0, 0, 0, 30])
+    }
+
+    @Test mutating func `also a failed job at a later level`() throws {
+        past.set("jobs/a", .trusted, at: 0) { $0.threshold.origin = "job" }
+        past.set("jobs/a", .suspected, at: 100) { $0.threshold.origin = "job" }
+        #expect(try past.answer(at: 160) { $0.level = "evict" }.total.seconds.suspected == 60)
     }
 }

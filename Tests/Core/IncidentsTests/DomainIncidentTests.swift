@@ -7,13 +7,14 @@ import Testing
     var watch = Watch(datacenter)
     var rack: [String] { watch.nodes(with: "rack", "2") }
 
-    @Test mutating func `is one message and one end, although the nodes go and come seconds apart`() throws {
+    @Test mutating func `opens once and ends once, although the nodes go and come seconds apart`() throws {
         watch.set(rack, .suspected, at: 0, apart: 0.125)
         watch.set(rack, .trusted, at: 100, apart: 1)
         watch.run(to: 999)
         #expect(
             watch.lines == [
                 "10 opened: 40 of 40 nodes with rack=2 are down",
+                "130 changed: 10 of 40 nodes with rack=2 are down",
                 "139 closed: The nodes with rack=2 are back after 2 min",
             ])
         let incident = try #require(watch.opened.first)
@@ -22,7 +23,7 @@ import Testing
     }
 
     @Test mutating func `waits while its nodes are still failing`() {
-        _ = watch.change { $0.after = .seconds(1) }
+        watch.change { $0.after = .seconds(1) }
         watch.set(rack, .suspected, at: 0, apart: 0.125)
         watch.run(to: 999)
         #expect(watch.lines == ["5.875 opened: 40 of 40 nodes with rack=2 are down"])
@@ -69,24 +70,60 @@ import Testing
         watch.set(Array(rack[3...]), .suspected, at: 0)
         watch.set(Array(rack[..<3]), .suspected, at: 50, apart: 5)
         watch.run(to: 70)
-        #expect(watch.tracker.open.map(\.count) == [37] && watch.tracker.present.map(\.count) == [40])
+        #expect(watch.tracker.open.map(\.count) == [39])
         watch.set(Array(rack[1...]), .trusted, at: 200)
         watch.run(to: 999)
         #expect(
             watch.lines == [
-                "10 opened: 37 of 40 nodes with rack=2 are down", "80 changed: 40 of 40 nodes with rack=2 are down",
+                "10 opened: 37 of 40 nodes with rack=2 are down", "90 changed: 40 of 40 nodes with rack=2 are down",
                 "210 opened: api/api-1 is down: its heartbeats stopped",
                 "210 closed: Some nodes with rack=2 are back after 4 min; 1 node is still down, in another incident",
             ])
         #expect(watch.messages.last?.incident.endReason == .merged)
     }
 
-    @Test mutating func `stays open for many nodes that remain, but hides no new crash`() {
+    @Test mutating func `ends at its repair although many nodes stay dead, and hides no later failure`() {
         watch.set(rack, .suspected, at: 0)
         watch.set(Array(rack[15...]), .trusted, at: 100)
         watch.set([rack[39]], .suspected, at: 200)
+        watch.set(Array(rack[15..<39]), .suspected, at: 500)
+        watch.set(Array(rack[15..<39]), .trusted, at: 600)
         watch.run(to: 999)
-        #expect(watch.tracker.open.map(\.count) == [15, 1] && watch.messages.count <= 4)
+        #expect(watch.opened.map(\.subject) == ["rack=2", "rest of rack=2", rack[39], "rack=2"])
+        #expect(watch.opened.map(\.count) == [40, 15, 1, 24] && watch.tracker.open.map(\.count) == [15, 1])
+    }
+
+    @Test mutating func `leaves nodes that died long before in their own incidents`() {
+        watch.set(Array(rack[..<25]), .suspected, at: 0, apart: 60)
+        for start in [2000.0, 3000] {
+            watch.set(Array(rack[25...]), .suspected, at: start)
+            watch.set(Array(rack[25...]), .trusted, at: start + 45)
+        }
+        watch.run(to: 9999)
+        #expect(watch.messages.filter { $0.incident.kind == .domain }.map(\.at) == [2010, 2045, 3010, 3045])
+        #expect(watch.tracker.open.count == 25)
+    }
+
+    @Test mutating func `opens anew if the nodes that came back fail again, although most stayed dead`() {
+        watch.set(rack, .suspected, at: 0)
+        watch.set(Array(rack[25...]), .trusted, at: 100)
+        watch.set(Array(rack[25...]), .suspected, at: 500)
+        watch.run(to: 999)
+        #expect(watch.opened.map(\.subject) == ["rack=2", "rack=2"] && watch.tracker.open.map(\.count) == [40])
+    }
+
+    @Test mutating func `that flaps stays open from its fifth time until it is steady`() {
+        for time in stride(from: 0.0, to: 3600, by: 60) {
+            watch.set(rack, .suspected, at: time)
+            watch.set(rack, .trusted, at: time + 33)
+        }
+        watch.run(to: 9999)
+        #expect(watch.opened.count == 5 && watch.lines.count == 10)
+        #expect(
+            watch.lines.suffix(2) == [
+                "250 opened: 40 of 40 nodes with rack=2 are flapping",
+                "3672 closed: The nodes with rack=2 are back after 57 min",
+            ])
     }
 
     @Test mutating func `changes rarely while a node flaps for an hour`() {
@@ -162,5 +199,44 @@ import Testing
             watch.run(to: 9999)
             #expect(watch.opened.allSatisfy { $0.kind == .node } && watch.tracker.open.isEmpty, "seed \(seed)")
         }
+    }
+}
+
+@Suite struct `The name of a cause` {
+    /// - Parameter labels: Gives the further labels of the node with a number from 0 to 3 in a rack from 1 to 4.
+    private func summaries(
+        losing isDown: ([String: String]) -> Bool, labels: (_ rack: Int, _ number: Int) -> [String: String]
+    ) -> [String] {
+        let nodes = (0..<16).map {
+            ("web/n\($0)", labels($0 / 4 + 1, $0 % 4).merging(["rack": "\($0 / 4 + 1)"]) { $1 })
+        }
+        var watch = Watch(Dictionary(uniqueKeysWithValues: nodes))
+        watch.set(nodes.filter { isDown($0.1) }.map(\.0), .suspected, at: 0)
+        watch.run(to: 999)
+        return watch.opened.map(\.summary)
+    }
+
+    @Test func `comes with each other one that fits as well`() {
+        let found = summaries(
+            losing: { $0["rack"] == "2" }, labels: { rack, _ in ["arch": rack == 2 ? "arm64" : "amd64"] })
+        #expect(found == ["4 of 4 nodes with rack=2 are down (also fits: arch=arm64)"])
+    }
+
+    @Test(arguments: 1...3) func `is not a label that two dead racks share with living nodes`(living: Int) {
+        let found = summaries(
+            losing: { ["1", "2"].contains($0["rack"]) },
+            labels: { rack, number in ["kernel": rack <= 2 || rack == 3 && number < living ? "6.1" : "6.6"] })
+        #expect(found == ["4 of 4 nodes with rack=1 are down", "4 of 4 nodes with rack=2 are down"])
+    }
+
+    @Test func `lists the whole racks within it`() {
+        let found = summaries(losing: { $0["zone"] == "a" }, labels: { rack, _ in ["zone": rack <= 2 ? "a" : "b"] })
+        #expect(found == ["8 of 8 nodes with zone=a are down (all of rack=1, rack=2)"])
+    }
+
+    @Test func `is the version of a bad rollout`() {
+        let found = summaries(
+            losing: { $0["version"] == "2.0" }, labels: { _, number in ["version": number == 0 ? "2.0" : "1.9"] })
+        #expect(found == ["4 of 4 nodes with version=2.0 are down"])
     }
 }

@@ -17,25 +17,26 @@ private func racks() -> Watch {
         watch.set([rack[5]], .suspected, at: 20)
         watch.run(to: 999)
         let seen = watch.messages.filter { $0.incident.concerns(labels: ["team": "storage"]) }
-        #expect(seen.map { "\($0.at.notation) \($0.change.step)" } == ["10 opened", "20 changed", "20 closed"])
+        #expect(seen.map { "\($0.at.notation) \($0.change.step)" } == ["10 opened", "30 changed", "30 closed"])
     }
 
-    @Test mutating func `learn at once that their node has joined`() {
-        watch.labels[rack[5]]?["team"] = "storage"
+    @Test mutating func `get a node that fails later after its own wait`() {
         watch.set(Array(rack[..<5]), .suspected, at: 0)
         watch.set([rack[5]], .suspected, at: 100)
-        watch.run(to: 999)
-        #expect(watch.messages.filter { $0.incident.concerns(labels: ["team": "storage"]) }.map(\.at) == [100])
+        watch.run(to: 109)
+        #expect(watch.incident(of: rack[5]) == nil)
+        watch.run(to: 111)
+        #expect(watch.incident(of: rack[5])?.subject == "rack=1")
     }
 
-    @Test mutating func `get few messages if each node brings another label`() {
+    @Test mutating func `get a notice of changes at most every 30 seconds`() {
         watch.set(rack, .suspected, at: 0)
         for index in 0..<60 {
             watch.labels["g0/late\(index)"] = ["rack": "1", "own\(index)": "x"]
-            watch.set(["g0/late\(index)"], .suspected, at: 20 + Double(index))
+            watch.set(["g0/late\(index)"], .suspected, at: 20.5 + Double(index))
         }
         watch.run(to: 999)
-        #expect(watch.messages.map(\.at) == [10, 20, 21, 23, 27, 35, 51, 81])
+        #expect(watch.messages.map(\.at) == [10, 60.5, 91.5])
     }
 
     @Test func `are those of the whole group, and all if no node was heard`() {
@@ -51,8 +52,6 @@ private func racks() -> Watch {
         #expect(subjects("a") == ["api", "none", "db/x"] && subjects("b") == subjects("a"))
         #expect(subjects("c") == ["none", "db/x"] && watch.tracker.open.count == 4)
         #expect(watch.lines.contains("11 opened: db/x is down: it was not heard in time"))
-        let needsSnapshot = watch.change { $0.minTrusted["bare"] = 1 }
-        #expect(needsSnapshot)
     }
 
     @Test mutating func `get no page of a rack that came back in its pause`() {
@@ -82,15 +81,48 @@ private func racks() -> Watch {
 
     init() { watch.set(["db/db-1"], .suspected, at: 0) }
 
-    @Test(arguments: ["retention", "displaced"], [true, false])
-    mutating func `keeps its incident until it is back, or for 30 days`(cause: String, returns: Bool) throws {
-        watch.set(["db/db-1"], .forgotten, at: day, cause: cause)
-        watch.set(["db/db-2"], .trusted, at: 2 * day)
-        try watch.restart(at: 2 * day)
-        if returns { watch.set(["db/db-1"], .learning, at: 3 * day) }
+    @Test(arguments: ["retention", "displaced", "state-lost", nil], [true, false])
+    mutating func `keeps its incident until it is back, or an operator forgets it`(cause: String?, returns: Bool) throws
+    {
+        watch.run(to: day)
+        if let cause { watch.set(["db/db-1"], .forgotten, at: day, cause: cause) } else { watch.apply(snapshot: []) }
+        watch.run(to: 2 * day)
+        try watch.restore(watch.saved)
+        watch.apply(snapshot: [])
         watch.run(to: 99 * day)
-        #expect(watch.messages.map(\.at) == [10, (returns ? 3 : 31) * day])
+        #expect(watch.tracker.droppedNodes(at: watch.now, time: watch.time).map(\.node) == ["db-1"])
+        if returns {
+            watch.set(["db/db-1"], .learning, at: 100 * day)
+        } else {
+            watch.notice("forgotten", about: "db/db-1", at: 100 * day)
+        }
+        watch.run(to: 101 * day)
+        #expect(watch.messages.map(\.at) == [10, 100 * day] && !watch.tracker.hasDroppedNodes)
         #expect(watch.messages.last?.incident.endReason == (returns ? .recovered : .forgotten))
+    }
+
+    @Test mutating func `keeps its pause over a restart, although the detector knows none`() throws {
+        watch.set(["db/db-1"], .forgotten, at: 100, cause: "retention")
+        watch.pause(["db/db-1"], at: 200, for: 1000)
+        try watch.restart(at: 300)
+        watch.apply(.pauses([:]))
+        watch.run(to: 9999)
+        #expect(
+            watch.messages.map(\.at) == [10, 200, 1200]
+                && watch.messages.map(\.incident.isSilenced) == [false, true, false])
+    }
+
+    @Test(arguments: [-5.0, 50]) mutating func `ends if it was forgotten meanwhile, and not in an earlier life`(
+        forgottenAt: Double
+    ) {
+        var forgetting = TransitionMessage(about: identity("db/db-1"), level: "suspect")
+        forgetting.to = .forgotten
+        forgetting.place.at = Timestamp(unixNanoseconds: watch.time.unixNanoseconds + Int64(forgottenAt * 1e9))
+        watch.run(to: 100)
+        watch.apply(snapshot: [])
+        watch.apply(.missedEvents([.transition(forgetting)]))
+        watch.run(to: 999)
+        #expect(watch.tracker.open.isEmpty == (forgottenAt > 0))
     }
 
     @Test mutating func `is one of at most 10,000`() {
@@ -104,10 +136,9 @@ private func racks() -> Watch {
     @Test(arguments: [true, false], [true, false])
     mutating func `keeps its incident when the level is renamed`(isInSnapshot: Bool, isDead: Bool) throws {
         watch.run(to: 100)
-        watch.tracker = try IncidentTracker(
-            watch.tracker.settings, firstLevel: "other", restoring: watch.tracker.saved, at: watch.now)
+        try watch.restore(watch.saved)
         let assumed = NodeVerdict(identity("db/db-1"), .trusted, since: watch.time, cause: "restored")
-        watch.tracker.apply(snapshot: isInSnapshot ? [assumed] : [], epoch: 1, at: watch.now)
+        watch.apply(snapshot: isInSnapshot ? [assumed] : [], firstLevel: "other")
         if !isInSnapshot { watch.set(["db/db-1"], .trusted, at: 101, cause: "restored", level: "other") }
         if isDead { watch.set(["db/db-1"], .suspected, at: 110, level: "other") }
         watch.run(to: 9999)

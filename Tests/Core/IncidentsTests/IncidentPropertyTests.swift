@@ -27,7 +27,7 @@ import Testing
             }
             let names = message.topic.names
             message.labels = nodes["\(names.group ?? "")/\(names.node ?? "")"] ?? [:]
-            watch.tracker.apply(message, at: watch.now)
+            watch.apply(.events([message]))
         }
         watch.run(to: 999)
         return watch
@@ -80,11 +80,11 @@ private struct Coverage {
         let suspected = watch.verdicts.filter { $0.value.verdict == .suspected }
         dueTimes = dueTimes.filter { suspected[$0.key] != nil }
         covered = covered.filter { suspected[$0] != nil }
-        for (name, verdict) in suspected {
+        for name in suspected.keys {
             // `after`, the wait for a domain, and one retry.
             let due = dueTimes[name] ?? watch.now + .milliseconds(20_500)
             dueTimes[name] = due
-            if let incident = watch.tracker.incident(of: verdict.node), incident.kind != .group {
+            if watch.incident(of: name) != nil {
                 covered.insert(name)
             } else if covered.contains(name) || watch.now > due {
                 Issue.record("\(name) has no incident at \(watch.now.nanoseconds.seconds)")
@@ -121,8 +121,7 @@ private struct Coverage {
                 coverage.dueTimes = [:]
             case 13: for name in some + some + some { watch.notice("restarted", about: name, at: time) }
             case 14:
-                _ = watch.change { $0.domains = random.next() % 2 == 0 ? nil : [] }
-                watch.tracker.apply(snapshot: watch.snapshot, epoch: 1, at: watch.now)
+                watch.change { $0.domains = random.next() % 2 == 0 ? nil : [] }
             case 15:
                 for length in [60.0, 1, 1, 1, 1] {
                     watch.set([name], .suspected, at: time)
@@ -154,11 +153,11 @@ private struct Coverage {
         var watch = Watch([:])
         let nodes = try (0..<count).map { try NodeIdentity(group: "g", name: "n\($0)") }
         for isDown in [true, false] {
-            let snapshot = nodes.lazy.enumerated().map { index, node in
+            let snapshot = nodes.enumerated().map { index, node in
                 let verdict: Verdict = isDown && index % every == 0 ? .suspected : .trusted
                 return NodeVerdict(node, verdict, since: watch.time, labels: ["host": node.name])
             }
-            watch.tracker.apply(snapshot: snapshot, epoch: 1, at: watch.now)
+            watch.apply(snapshot: snapshot)
             watch.run(to: watch.now + .seconds(100))
             #expect(watch.tracker.open.count == (!isDown ? 0 : every == 1 ? 1 : 1001))
         }

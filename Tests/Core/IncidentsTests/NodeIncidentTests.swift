@@ -2,6 +2,8 @@ import Incidents
 import PhiAccrual
 import Testing
 
+@testable import HeartbeatProtocol
+
 @Suite struct `The incident of a node` {
     var watch = Watch(unlabelled("db", 9))
 
@@ -12,7 +14,7 @@ import Testing
         let began = watch.time
         watch.set(["db/db-2"], .trusted, at: 9)
         watch.run(to: 20)
-        let incident = try #require(watch.tracker.incident(of: identity("db/db-1")))
+        let incident = try #require(watch.incident(of: "db/db-1"))
         #expect(incident.began == began && incident.nodes == ["db/db-1"] && watch.tracker.open == [incident])
         watch.set(["db/db-1"], .learning, at: 61)
         watch.run(to: 999)
@@ -49,33 +51,63 @@ import Testing
             watches[index].run(to: 99)
         }
         var late = Watch([:])
-        late.tracker.apply(snapshot: watches[0].snapshot, epoch: 1, at: late.now)
+        late.apply(snapshot: watches[0].snapshot)
         late.run(to: 99)
         let ids = (watches + [late]).flatMap(\.opened).map(\.id)
         #expect(ids.count == 3 && Set(ids).count == 1)
     }
 
     @Test mutating func `follows new settings`() {
-        _ = watch.change { $0.after = .seconds(3600) }
+        watch.change { $0.after = .seconds(3600) }
         watch.set(["db/db-1"], .suspected, at: 0)
         watch.run(to: 100)
-        _ = watch.change { $0.after = .seconds(120) }
+        watch.change { $0.after = .seconds(120) }
         watch.run(to: 200)
-        let needsSnapshot = watch.change { $0.level = "evict" }
-        let verdict = NodeVerdict(identity("db/db-1"), .trusted, since: watch.time)
-        watch.tracker.apply(snapshot: [verdict], epoch: 1, at: watch.now)
-        watch.run(to: 300)
-        #expect(needsSnapshot && watch.messages.map(\.at) == [120, 200])
-        #expect(watch.messages.last?.incident.endReason == .reconfigured)
+        #expect(watch.messages.map(\.at) == [120] && !watch.tracker.needsSnapshot)
     }
 
-    @Test(arguments: [(1 as UInt64, 20.0), (2, 920)])
-    mutating func `waits for a missing node only in a new log`(epoch: UInt64, end: Double) {
+    @Test mutating func `lasts until the node is heard, also if a later level counts from now on`() {
         watch.set(["db/db-1"], .suspected, at: 0)
-        watch.run(to: 20)
-        watch.tracker.apply(snapshot: [], epoch: epoch, at: watch.now)
-        watch.run(to: 9999)
-        #expect(watch.messages.map(\.at) == [10, end] && watch.messages.last?.incident.endReason == .forgotten)
+        watch.run(to: 100)
+        watch.change { $0.level = "evict" }
+        #expect(watch.tracker.needsSnapshot)
+        watch.apply(snapshot: watch.snapshot, others: [NodeVerdict(identity("db/db-1"), .trusted, since: watch.time)])
+        watch.set(["db/db-1"], .trusted, at: 300)
+        watch.run(to: 999)
+        #expect(watch.messages.map(\.at) == [10, 300] && watch.messages.last?.incident.endReason == .recovered)
+    }
+
+    @Test(arguments: [true, false]) mutating func `of a job opens at any level`(restarts: Bool) throws {
+        watch.change { $0.level = "evict" }
+        watch.apply(snapshot: watch.snapshot, others: watch.snapshot)
+        watch.set(["db/db-1"], .suspected, at: 0, cause: "failure-reported") { $0.threshold.origin = "job" }
+        watch.set(["db/db-2"], .suspected, at: 0)
+        if restarts { try watch.restart(at: 50) }
+        watch.set(["db/db-1"], .trusted, at: 100) { $0.threshold.origin = "job" }
+        watch.run(to: 999)
+        #expect(
+            watch.lines == [
+                "10 opened: db/db-1 is down: its failure was reported", "100 closed: db/db-1 is back after 2 min",
+            ])
+    }
+
+    @Test mutating func `began when a hold spared the node its suspicion`() {
+        let began = watch.time
+        watch.set(["db/db-1"], .suspected, at: 30) {
+            $0.hold = .init(began: began, reason: "group-silent", heldSeconds: 30)
+        }
+        watch.run(to: 999)
+        #expect(watch.opened.map(\.began) == [began])
+    }
+
+    @Test mutating func `has the present labels of its node, also after a restart`() throws {
+        watch.labels["db/db-1"] = ["team": "old"]
+        watch.set(["db/db-1"], .suspected, at: 0)
+        watch.labels["db/db-1"] = ["team": "new"]
+        watch.notice("relabelled", about: "db/db-1", at: 20)
+        try watch.restart(at: 30)
+        watch.run(to: 999)
+        #expect(watch.tracker.open.map(\.labels) == [["team": "new"]])
     }
 }
 
@@ -112,6 +144,49 @@ import Testing
                 "30 opened: app/a is down: its heartbeats stopped",
                 "30 closed: net/switch is back after 30 s; 1 dependent node is still down, in another incident",
             ])
+    }
+
+    @Test(arguments: [true, false]) mutating func `get their own timeout from its repair`(isSuspectedInTime: Bool) {
+        watch.set(["net/switch"], .suspected, at: 0)
+        if !isSuspectedInTime { watch.set(["net/switch"], .trusted, at: 50) }
+        // It runs each minute, and its run at 30 s was lost.
+        watch.set(["app/a"], .suspected, at: isSuspectedInTime ? 35 : 55) { transition in
+            transition.silenceSeconds = isSuspectedInTime ? 65 : 85
+            transition.expectedSeconds = 60
+            transition.threshold.seconds = transition.silenceSeconds
+        }
+        if isSuspectedInTime { watch.set(["net/switch"], .trusted, at: 50) }
+        watch.set(["app/a"], .trusted, at: 90)
+        watch.run(to: 999)
+        #expect(watch.opened.map(\.subject) == ["net/switch"] && watch.tracker.open.isEmpty)
+    }
+
+    @Test mutating func `are not excused by an outage between two of their heartbeats`() {
+        watch.set(["net/switch"], .suspected, at: 0)
+        watch.set(["net/switch"], .trusted, at: 50)
+        watch.set(["app/a"], .suspected, at: 4000) { transition in
+            transition.silenceSeconds = 4100
+            transition.expectedSeconds = 3600
+            transition.threshold.seconds = 4100
+        }
+        watch.run(to: 9999)
+        #expect(watch.lines.last == "4010 opened: app/a is down: its heartbeats stopped")
+    }
+
+    @Test mutating func `do not hide its next outage while they are awaited`() {
+        watch.set(["net/switch", "app/a"], .suspected, at: 0) { $0.threshold.seconds = 86400 }
+        watch.set(["net/switch"], .trusted, at: 50)
+        watch.set(["net/switch"], .suspected, at: 3600)
+        watch.run(to: 9999)
+        #expect(watch.opened.map(\.subject) == ["net/switch", "net/switch"] && watch.tracker.open.map(\.count) == [2])
+    }
+
+    @Test mutating func `are not silenced by its pause`() {
+        watch.set(["net/switch", "app/a"], .suspected, at: 0)
+        watch.pause(["net/switch"], at: 20, for: 9999)
+        watch.pause(["app/a"], at: 200, for: 9999)
+        watch.run(to: 999)
+        #expect(watch.messages.filter(\.incident.isSilenced).map(\.at) == [200])
     }
 
     @Test(arguments: [1, 2, 5000]) func `in a cycle make one incident`(length: Int) {

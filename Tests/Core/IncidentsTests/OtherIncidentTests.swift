@@ -16,15 +16,24 @@ import Testing
         #expect(watch.opened.first?.nodes.sorted() == all)
     }
 
-    @Test func `opens for a group that never came, and waits for nodes that are learning`() {
+    @Test func `opens for a group that never came, and counts a slow node that is still learning`() {
         var watch = Watch([:]) { $0.minTrusted = ["api": 1, "slow": 1] }
         watch.set(["slow/a"], .learning, at: 1)
-        watch.set(["slow/a"], .trusted, at: 40)
+        watch.set(["slow/a"], .trusted, at: 91)
         watch.run(to: 100)
-        _ = watch.change { $0.minTrusted = [:] }
+        watch.change { $0.minTrusted = [:] }
         watch.run(to: 999)
         #expect(watch.messages.map(\.at) == [10, 100] && watch.lines.first == "10 opened: api has 0 of 1 node")
         #expect(watch.tracker.recentlyClosed.map(\.endReason) == [.reconfigured])
+    }
+
+    @Test mutating func `that flaps with ever other nodes stays open from its fifth time`() {
+        for cycle in 0..<30 {
+            watch.set([all[cycle % 3]], .left, at: 20 + Double(cycle) * 40)
+            watch.set([all[cycle % 3]], .trusted, at: 40 + Double(cycle) * 40)
+        }
+        watch.run(to: 9999)
+        #expect(watch.opened.count == 5 && watch.tracker.open.isEmpty)
     }
 
     @Test mutating func `is silenced while pauses cover what is missing`() {
@@ -49,30 +58,34 @@ import Testing
     }
 
     @Test mutating func `is not one that restarts now and then`() {
-        for time in stride(from: 0.0, to: 3600, by: 80) { watch.notice("restarted", about: "web/web-5", at: time) }
+        for time in stride(from: 0.0, to: 3600, by: 310) { watch.notice("restarted", about: "web/web-5", at: time) }
         #expect(watch.messages.isEmpty)
     }
 
-    @Test mutating func `stops paging for each flap, but pages when it stays down`() {
+    @Test mutating func `stops paging for each flap, and says when it stays down`() {
         for time in stride(from: 0.0, to: 3600, by: 40) {
             watch.set(["web/web-1"], .suspected, at: time)
             watch.set(["web/web-1"], .trusted, at: time + 15)
         }
-        #expect(watch.opened.count == 6 && watch.lines.last == "185 opened: web/web-1 was suspected 5 times in 160 s")
+        #expect(
+            watch.opened.count == 5
+                && watch.lines.last == "170 opened: web/web-1 is flapping: it keeps failing and coming back")
         watch.set(["web/web-1"], .suspected, at: 3600)
         watch.run(to: 9999)
-        #expect(watch.tracker.open.map(\.kind) == [.node] && watch.messages.last?.incident.endReason == .merged)
+        #expect(
+            watch.lines.last == "3705 changed: web/web-1 is down: its heartbeats stopped"
+                && watch.tracker.open.count == 1)
     }
 
     @Test mutating func `that dies keeps its incident until the next one opens`() {
-        for (time, length) in [(0.0, 60.0), (62, 2), (66, 2), (70, 2), (74, 2)] {
+        for time in stride(from: 0.0, to: 20, by: 4) {
             watch.set(["web/web-1"], .suspected, at: time)
-            watch.set(["web/web-1"], .trusted, at: time + length)
+            watch.set(["web/web-1"], .trusted, at: time + 2)
         }
-        watch.set(["web/web-1"], .suspected, at: 77)
+        watch.set(["web/web-1"], .suspected, at: 20)
         watch.run(to: 999)
-        let steps = watch.messages.dropFirst(2).map { "\($0.at.notation) \($0.change.step) \($0.incident.kind)" }
-        #expect(steps == ["86 opened unstable", "197 opened node", "197 closed unstable"])
+        let steps = watch.messages.map { "\($0.at.notation) \($0.change.step) \($0.incident.kind)" }
+        #expect(steps == ["28 opened unstable", "80 opened node", "80 closed unstable"])
     }
 
     @Test(arguments: [true, false]) mutating func `is not one whose restarts are planned`(saysGoodbye: Bool) {
@@ -94,7 +107,7 @@ import Testing
         if isHeard { watch.set(["web/web-1"], .trusted, at: 70) }
         watch.run(to: 999)
         #expect(watch.messages.map(\.incident.kind) == [.unstable] + (isHeard ? [] : [.node]) + [.unstable])
-        #expect(watch.messages.map(\.at) == (isHeard ? [10, 280] : [10, 300, 300]))
+        #expect(watch.messages.map(\.at) == (isHeard ? [10, 370] : [10, 300, 300]))
     }
 
     @Test mutating func `shares an incident with many of its group`() {
@@ -122,7 +135,7 @@ import Testing
         watch.set(watch.labels.keys.sorted(), .suspected, at: 400)
         watch.run(to: 999)
         #expect(
-            watch.messages.map { "\($0.at.notation) \($0.incident.kind)" } == ["140 blind", "410 domain", "415 blind"])
+            watch.messages.map { "\($0.at.notation) \($0.incident.kind)" } == ["140 blind", "410 domain", "420 blind"])
     }
 
     @Test mutating func `reports a lost store at once, and an overload later, until the next start`() {
@@ -139,16 +152,16 @@ import Testing
         watch.run(to: 100)
         var beacon = Beacon(epoch: 1, sequence: 1, levels: [:])
         (beacon.holds, beacon.listening) = ([], .stalled)
-        watch.tracker.apply(beacon, at: watch.now)
+        watch.apply(.beacon(beacon))
         watch.run(to: 999)
         #expect(watch.tracker.open.map(\.subject) == ["stalled"] && watch.messages.count == 3)
     }
 
     @Test(arguments: [true, false]) mutating func `stays so over a restart only if it says it again`(says: Bool) throws
     {
-        watch.tracker.setBlind(.source("a"), "No beacons from a", at: watch.now)
+        watch.apply(.blindness(.source("a"), "No beacons from a"))
         try watch.restart(at: 100)
-        if says { watch.tracker.setBlind(.source("a"), "No beacons from a", at: watch.now) }
+        if says { watch.apply(.blindness(.source("a"), "No beacons from a")) }
         watch.run(to: 999)
         #expect(watch.messages.map(\.at) == (says ? [10] : [10, 110]))
     }

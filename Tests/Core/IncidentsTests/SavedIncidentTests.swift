@@ -26,7 +26,7 @@ import Testing
         watch.messages = []
         try watch.restart(at: 40)
         watch.notice("state-store-lost", at: 41) { $0.explanation = "Persistence disabled." }
-        watch.run(to: 200)
+        watch.run(to: 70)
         #expect(watch.lines == [] && watch.tracker.open == open && watch.tracker.recentlyClosed == closed)
         watch.set(watch.labels.keys.sorted(), .trusted, at: 200)
         watch.notice("detector-started", at: 200)
@@ -36,16 +36,30 @@ import Testing
 
     @Test mutating func `stay as they are until verdicts are known`() throws {
         let open = watch.tracker.open.filter { $0.kind != .blind }
-        watch.tracker = try IncidentTracker(
-            watch.tracker.settings, firstLevel: "suspect", restoring: watch.tracker.saved, at: watch.now)
-        watch.tracker.setBlind(.source("a"), "No beacons from a", at: watch.now)
+        try watch.restore(watch.saved)
+        watch.apply(.blindness(.source("a"), "No beacons from a"))
         watch.run(to: 9999)
-        #expect(watch.tracker.present.dropLast() == open && watch.tracker.open.last?.subject == "source/a")
+        #expect(watch.tracker.open.dropLast() == open && watch.tracker.open.last?.subject == "source/a")
+    }
+
+    @Test mutating func `of version 1 go on with their ids, and end`() throws {
+        let path = GoldenBytes("incidents-version-1.txt").path
+        try watch.restore(try #require(GoldenEntry.present(at: path)["saved, version 1"]))
+        let open = watch.tracker.open
+        #expect(Set(open.map(\.kind)) == Set(Incident.Kind.allCases) && watch.tracker.recentlyClosed.count == 1)
+        watch.messages = []
+        watch.apply(snapshot: watch.snapshot)
+        watch.run(to: 200)
+        #expect(watch.opened.isEmpty && watch.tracker.open.map(\.id) == open.filter { $0.kind != .blind }.map(\.id))
+        #expect(watch.tracker.open.filter(\.isSilenced).map(\.subject) == ["web/web-1"])
+        watch.set(watch.labels.keys.sorted(), .trusted, at: 200)
+        watch.run(to: 999)
+        #expect(watch.tracker.open.isEmpty)
     }
 
     @Test func `keep their bytes and their JSON`() throws {
         var golden = GoldenBytes("incidents.txt")
-        golden.add("saved, version 1", watch.tracker.saved)
+        golden.add("saved, version 2", watch.saved)
         let place = EventPosition(epoch: 1, sequence: 2, previous: 0, at: watch.time)
         golden.add(
             "notice", String(decoding: EventMessage(watch.messages[0].change) { _ in place }.json, as: UTF8.self))
@@ -66,20 +80,22 @@ import Testing
     }
 
     @Test func `that are damaged are refused, or heal`() {
-        let (bytes, settings) = (watch.tracker.saved, watch.tracker.settings)
+        let (bytes, settings) = (watch.saved, watch.tracker.settings)
         var random = SplitMix64(seed: 1)
         for _ in 0..<200 {
             let place = Int.random(in: bytes.indices, using: &random)
             #expect(throws: CorruptData.self) {
-                try IncidentTracker(settings, firstLevel: "suspect", restoring: Array(bytes[..<place]), at: watch.now)
+                try IncidentTracker(settings, restoring: Array(bytes[..<place]), at: watch.now, time: watch.time)
             }
             var (damaged, copy) = (bytes, watch)
             damaged[place] ^= 1 << UInt8.random(in: 0..<8, using: &random)
-            guard let tracker = try? IncidentTracker(settings, firstLevel: "suspect", restoring: damaged, at: copy.now)
-            else { continue }
-            copy.tracker = tracker
+            guard (try? copy.restore(damaged)) != nil else { continue }
             copy.set(copy.labels.keys.sorted(), .trusted, at: 50)
-            copy.tracker.apply(snapshot: copy.snapshot, epoch: 1, at: copy.now)
+            copy.apply(snapshot: copy.snapshot)
+            // A damaged name is that of a node that the detector does not know.
+            for node in copy.tracker.droppedNodes(at: copy.now, time: copy.time) {
+                copy.notice("forgotten", about: "\(node.group)/\(node.node)", at: 50)
+            }
             copy.run(to: 9999)
             #expect(copy.tracker.open.isEmpty)
         }

@@ -15,6 +15,8 @@ struct Watch {
     var messages: [Message] = []
     var labels: [String: [String: String]] = [:]
     private(set) var verdicts: [String: NodeVerdict] = [:]
+    /// By id, the open incidents with all their nodes, as receivers get them.
+    private(set) var states: [String: IncidentState] = [:]
     private(set) var now = Instant(nanoseconds: 0)
 
     var lines: [String] { messages.map(\.line) }
@@ -26,12 +28,25 @@ struct Watch {
     init(_ nodes: [String: [String: String]], _ configure: (inout IncidentSettings) -> Void = { _ in }) {
         var settings = IncidentSettings()
         configure(&settings)
-        tracker = IncidentTracker(settings, firstLevel: "suspect")
+        tracker = IncidentTracker(settings)
         labels = nodes
         for (name, labels) in nodes {
             verdicts[name] = NodeVerdict(identity(name), .trusted, since: time, labels: labels)
         }
-        tracker.apply(snapshot: snapshot, epoch: 1, at: now)
+        apply(snapshot: snapshot)
+    }
+
+    mutating func apply(_ input: IncidentTracker.Input) { tracker.apply(input, at: now) }
+
+    /// - Parameter others: The verdicts at the other levels.
+    mutating func apply(snapshot: [NodeVerdict], firstLevel: String = "suspect", others: [NodeVerdict] = []) {
+        apply(.snapshot(VerdictSnapshot(firstLevel: firstLevel) { AnySequence($0 == firstLevel ? snapshot : others) }))
+    }
+
+    /// The incident that has the node, unless that is about its group.
+    func incident(of name: String) -> Incident? {
+        states.values.first { $0.incident.kind != .group && $0.members.contains { $0.identity == identity(name) } }?
+            .incident
     }
 
     mutating func run(to seconds: Double) { run(to: Instant(nanoseconds: Int64(saturating: seconds * 1e9))) }
@@ -46,14 +61,16 @@ struct Watch {
             }
             now = max(now, deadline)
             let at = now.nanoseconds.seconds
-            messages += tracker.advance(to: now, time: time).map { Message(at: at, change: $0) }
+            let update = tracker.advance(to: now, time: time)
+            messages += update.notices.map { Message(at: at, change: $0) }
+            for state in update.states { states[state.incident.id] = state.incident.ended == nil ? state : nil }
         }
         now = max(now, end)
     }
 
     mutating func set(
         _ names: [String], _ verdict: Verdict, at seconds: Double, apart: Double = 0, cause: String? = nil,
-        level: String = "suspect"
+        level: String = "suspect", _ edit: (inout TransitionMessage) -> Void = { _ in }
     ) {
         for (index, name) in names.enumerated() {
             run(to: seconds + apart * Double(index))
@@ -62,8 +79,9 @@ struct Watch {
             transition.cause = cause
             transition.labels = labels[name] ?? [:]
             transition.place.at = time
+            edit(&transition)
             if level == "suspect" { verdicts[name] = verdict == .forgotten ? nil : NodeVerdict(transition) }
-            tracker.apply(.transition(transition), at: now)
+            apply(.events([.transition(transition)]))
         }
     }
 
@@ -75,23 +93,30 @@ struct Watch {
         var notice = NoticeMessage(code: code, about: name.map(identity), at: place)
         notice.labels = name.flatMap { labels[$0] } ?? [:]
         edit(&notice)
-        tracker.apply(.notice(notice), at: now)
+        apply(.events([.notice(notice)]))
     }
 
     mutating func pause(_ names: [String], at seconds: Double, for length: Double) {
         for name in names { notice("paused", about: name, at: seconds) { $0.numbers["seconds"] = length } }
     }
 
-    mutating func change(_ edit: (inout IncidentSettings) -> Void) -> Bool {
+    mutating func change(_ edit: (inout IncidentSettings) -> Void) {
         var settings = tracker.settings
         edit(&settings)
-        return tracker.change(settings, firstLevel: "suspect", at: now)
+        apply(.settings(settings))
+    }
+
+    var saved: [UInt8] { tracker.saved(at: now, time: time) }
+
+    /// The new run has no snapshot yet.
+    mutating func restore(_ bytes: [UInt8]) throws {
+        tracker = try IncidentTracker(tracker.settings, restoring: bytes, at: now, time: time)
     }
 
     mutating func restart(at seconds: Double) throws {
         run(to: seconds)
-        tracker = try IncidentTracker(tracker.settings, firstLevel: "suspect", restoring: tracker.saved, at: now)
-        tracker.apply(snapshot: snapshot, epoch: 1, at: now)
+        try restore(saved)
+        apply(snapshot: snapshot)
     }
 
     func nodes(with name: String, _ value: String) -> [String] {

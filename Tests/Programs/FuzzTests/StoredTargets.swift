@@ -78,15 +78,19 @@ extension FuzzTarget {
     }
 
     private static let incidents = FuzzTarget("incident-state", maxSize: 8192) {
-        try goldenEntries("Tests/Core/IncidentsTests/Golden/incidents.txt").filter { $0.key.hasPrefix("saved") }.map(
-            \.value)
+        try ["incidents.txt", "incidents-version-1.txt"].flatMap { file in
+            try goldenEntries("Tests/Core/IncidentsTests/Golden/\(file)").filter { $0.key.hasPrefix("saved") }.map(
+                \.value)
+        }
     } parse: { bytes in
-        let start = Instant(nanoseconds: 0)
-        var tracker = try IncidentTracker(IncidentSettings(), firstLevel: "suspect", restoring: bytes, at: start)
-        _ = tracker.advance(to: start + .seconds(1), time: Timestamp(unixNanoseconds: 1 << 60))
-        tracker.apply(snapshot: [], epoch: 1, at: start + .seconds(2))
-        _ = tracker.advance(to: start + .seconds(7200), time: Timestamp(unixNanoseconds: 1 << 60))
-        let again = try? IncidentTracker(IncidentSettings(), firstLevel: "suspect", restoring: tracker.saved, at: start)
+        let (start, time) = (Instant(nanoseconds: 0), Timestamp(unixNanoseconds: 1 << 60))
+        var tracker = try IncidentTracker(IncidentSettings(), restoring: bytes, at: start, time: time)
+        _ = tracker.advance(to: start + .seconds(1), time: time)
+        tracker.apply(
+            .snapshot(VerdictSnapshot(firstLevel: "suspect") { _ in AnySequence([]) }), at: start + .seconds(2))
+        for seconds in [2, 7200] { _ = tracker.advance(to: start + .seconds(seconds), time: time) }
+        let again = try? IncidentTracker(
+            IncidentSettings(), restoring: tracker.saved(at: start, time: time), at: start, time: time)
         try require(again != nil, "the state can be saved and restored again")
     }
 
@@ -98,9 +102,14 @@ extension FuzzTarget {
         (ended.ended, ended.endReason, ended.revision) = (Timestamp(unixNanoseconds: 1 << 59), .recovered, 2)
         return receivers.enumerated().map { number, receiver in
             var saved = Reconciler([receiver], seed: 1, at: Instant(nanoseconds: 0)).saved
-            let record = Ledger.Record(
+            var record = AlertRecord(
                 incident: incident, end: number % 2 == 0 ? nil : ended, wasSent: true,
                 acknowledged: number % 3 == 2 ? nil : .init(phase: .firing, revision: 0, count: 1))
+            if number % 2 == 0 {
+                record.digest = 1
+                record.key = AlertKey(scope: "a")
+                record.takenOverNodes = [1]
+            }
             saved.receivers = saved.receivers.mapValues { _ in [record] }
             return saved.bytes
         }
@@ -109,6 +118,8 @@ extension FuzzTarget {
         var reconciler = Reconciler(receivers, restoring: saved, seed: 1, at: Instant(nanoseconds: 0))
         let open = saved.receivers.values.joined().filter(\.wasSent).map(\.incident)
         reconciler.synchronize(open: open, at: Instant(nanoseconds: 0), time: time)
+        reconciler.scope = "a"
+        reconciler.update(IncidentUpdate(states: open.map(IncidentState.init)), at: Instant(nanoseconds: 0), time: time)
         for key in reconciler.keys {
             let now = Instant(nanoseconds: 100_000_000_000)
             guard case .send(let delivery)? = reconciler.next(for: key, at: now) else { continue }

@@ -10,8 +10,10 @@ struct Ballot: Sendable {
     typealias Absences = [Votes.Absence?]
 
     /// Without the node, a detector's trust no longer counts. Its suspicion does: it would have said if it had heard the node again.
-    enum Validity: Sendable {
-        case current, forgotten
+    enum Validity: Hashable, Sendable {
+        case current
+        /// Without a cause, an operator has forgotten the node.
+        case forgotten(cause: String?)
         /// Not repeated since a gap in the detector's feed.
         case lost
     }
@@ -51,6 +53,9 @@ struct Ballot: Sendable {
     private var decided: Int? { starts.firstIndex { $0.verdict != nil } }
     private var verdict: TransitionMessage? { decided.flatMap { starts[$0].verdict } }
 
+    /// Whether the quorum has a verdict on the node.
+    var isWatched: Bool { verdict?.to ?? .forgotten != .forgotten }
+
     /// Whether nothing is lost without it.
     var isOver: Bool {
         verdict?.to ?? .forgotten == .forgotten
@@ -72,7 +77,7 @@ struct Ballot: Sendable {
     }
 
     mutating func note(_ opinion: Opinion, of detector: Int) {
-        if opinion.transition.to == .forgotten { return set(.forgotten, of: detector) }
+        if opinion.transition.to == .forgotten { return set(.forgotten(cause: opinion.transition.cause), of: detector) }
         // A snapshot repeats the last transition, whose incarnation is out of date after a quick restart.
         if let last = newestOpinion(of: detector), last.validity == .lost,
             last.transition.place == opinion.transition.place
@@ -108,6 +113,11 @@ struct Ballot: Sendable {
         note(
             Opinion(transition: last, countsFrom: isSuspected ? now + .seconds(1) : nil, isCarriedOver: isSuspected),
             of: detector)
+    }
+
+    /// The next verdict has the labels that the node has announced since its last transition.
+    mutating func noteLabels(_ labels: [String: String], at detector: Int) {
+        if let index = newestStart(for: detector) { starts[index].opinions[detector]?.transition.labels = labels }
     }
 
     /// The detector may have lost its state. What it still knows follows.
@@ -178,14 +188,25 @@ struct Ballot: Sendable {
             votes.add(opinion, agrees: validity != .current)
         }
         guard votes.agreeing.count >= quorum.required, votes.against.count < quorum.required else { return nil }
-        (evidence.from, evidence.to, evidence.cause, evidence.explanation) = (
-            evidence.to, .forgotten, nil, "The node is no longer watched."
-        )
+        evidence.from = evidence.to
+        evidence.to = .forgotten
+        evidence.cause = causeOfForgetting(among: absences.indices)
+        evidence.explanation = "The node is no longer watched."
         for index in starts.indices {
             starts[index].opinions = starts[index].opinions.filter { $1.validity == .current }
         }
         starts[decided].verdict = evidence
         return Motion(evidence: evidence, votes: votes)
+    }
+
+    /// Nil if an operator has forgotten the node at any detector. With any other cause, a node that is down stays down for alerts.
+    private func causeOfForgetting(among detectors: Range<Int>) -> String? {
+        var found = Evidence.Cause.stateLost.rawValue
+        for case .forgotten(let cause)? in detectors.map({ newestOpinion(of: $0)?.validity }) {
+            guard let cause else { return nil }
+            found = cause
+        }
+        return found
     }
 
     /// What some detector claims, and too few can confirm or refute; nil if the verdict stands.

@@ -62,6 +62,10 @@ struct QuorumTally: Sendable {
                 Subject(node: node, level: transition.level),
                 Ballot.Opinion(transition: transition, countsFrom: timeout(after: transition))
             )
+            let isForgottenByOperator = transition.to == .forgotten && transition.cause == nil
+            if isForgottenByOperator, subject.level == levels?.names.first, !isWatched(node) {
+                pass(NoticeMessage(NodeNotice(.forgotten, node, labels: transition.labels), at: transition.place))
+            }
             ballots[subject, default: Ballot(level: subject.level)].note(opinion, of: detector)
             count(subject)
         case .event(.notice(let notice), _) where notice.code == Notice.Code.restarted.rawValue:
@@ -73,11 +77,37 @@ struct QuorumTally: Sendable {
                 ballots[subject]?.noteRestart(notice, of: detector, at: now.instant)
                 count(subject)
             }
+        case .event(.notice(let notice), _): receive(notice, from: detector)
         case .gap, .rolledBack:
             for index in ballots.indices { ballots.values[index].noteGap(of: detector) }
             set(Voter(), of: detector)
-        case .event, .live, .unknown, .feedSilent, .controlSilent, .listening: break
+        case .live, .unknown, .feedSilent, .controlSilent, .listening: break
         }
+    }
+
+    /// Passes on what needs no vote: a node's own labels, and what an operator does with a node on which there is no verdict.
+    private mutating func receive(_ notice: NoticeMessage, from detector: Int) {
+        guard let node = EventMessage.notice(notice).node else { return }
+        switch notice.code {
+        case NodeNotice.relabelledCode:
+            for level in levels?.names ?? [] {
+                ballots[Subject(node: node, level: level)]?.noteLabels(notice.labels, at: detector)
+            }
+            pass(notice)
+        case NodeNotice.forgottenCode: pass(notice)
+        case Notice.Code.paused.rawValue, Notice.Code.resumed.rawValue: if !isWatched(node) { pass(notice) }
+        default: break
+        }
+    }
+
+    private func isWatched(_ node: NodeIdentity) -> Bool {
+        levels?.names.contains { ballots[Subject(node: node, level: $0)]?.isWatched == true } ?? false
+    }
+
+    private mutating func pass(_ notice: NoticeMessage) {
+        var notice = notice
+        notice.place = nextPlace()
+        elements.append(.event(QuorumEvent(message: .notice(notice), votes: nil)))
     }
 
     /// - Parameter beacon: All events before it must have been received.

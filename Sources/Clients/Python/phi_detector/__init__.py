@@ -11,7 +11,7 @@ from ._errors import CursorError, Error, NoAnswer, Refused
 from ._events import Events, events
 from ._node import Node, Publisher, heartbeat
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 __all__ = [
     "Client", "Cursor", "CursorError", "Error", "Event", "Events", "NoAnswer", "Node", "Publisher", "Refused", "events", "heartbeat",
 ]

@@ -324,6 +324,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var openIncidents: Int?
     /// The receivers of notifications; nil without any.
     public var receivers: [ReceiverStatus]?
+    /// What tells the alerts of this detector from those of others. Nil from a detector before version 0.4.
+    public var alertScope: String?
     /// How many scopes have their own policies.
     public struct Overrides: Codable, Hashable, Sendable {
         /// Number of groups.
@@ -369,10 +371,12 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         security = try object.decodeIfPresent(SecurityStatus.self, forKey: .security)
         openIncidents = try object.decodeIfPresent(Int.self, forKey: .openIncidents)
         receivers = try object.decodeIfPresent([ReceiverStatus].self, forKey: .receivers)
+        alertScope = try object.decodeIfPresent(String.self, forKey: .alertScope)
     }
     private enum CodingKeys: String, CodingKey {
         case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
         case security, cluster, receivers
+        case alertScope = "alert_scope"
         case openIncidents = "open_incidents"
         case stateStore = "state_store"
         case httpFailure = "http_failure"

@@ -9,8 +9,35 @@ package struct IncidentsAnswer: Codable, Hashable, Sendable {
     package var closed: [Incident]
     /// The cursor for those that ended before; nil without any, and unless a page was requested.
     package var next: Int?
+    /// Nil without any.
+    package var dropped: [DroppedNode]?
 
     package init(open: [Incident], closed: [Incident]) { (self.open, self.closed) = (open, closed) }
+}
+
+/// A node that is down, and that the detector has removed, for example at the end of its retention. It counts as down until it is
+/// heard again, or an operator forgets it.
+package struct DroppedNode: Codable, Hashable, Sendable {
+    package let group: String
+    package let node: String
+    package let labels: [String: String]
+    /// When its trouble began.
+    package let since: Timestamp
+    /// Nil unless it is paused.
+    package let pausedUntil: Timestamp?
+
+    package init(_ identity: NodeIdentity, labels: [String: String], since: Timestamp, pausedUntil: Timestamp?) {
+        group = identity.group
+        node = identity.name
+        self.labels = labels
+        self.since = since
+        self.pausedUntil = pausedUntil
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case group, node, labels, since
+        case pausedUntil = "paused_until"
+    }
 }
 
 /// How the notifications of one receiver fare. It contains no secret.

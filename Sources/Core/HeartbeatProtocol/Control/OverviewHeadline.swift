@@ -27,7 +27,7 @@ package struct Headline: Codable, Hashable, Sendable {
         }
         let suspected = count(.down) + count(.suspected)
         let loud = incidents.worst.filter { !$0.isSilenced }
-        // An incident calls its nodes down before the last level does.
+        // The nodes of an incident may no longer be watched.
         let isOutage = count(.down) > 0 || loud.contains { $0.kind == .node || $0.kind == .domain }
         let word = count(.suspected) == 0 ? "down" : isOutage ? "down or suspected" : "suspected"
         (severity, text) =
@@ -36,7 +36,7 @@ package struct Headline: Codable, Hashable, Sendable {
             } else if count(.held) > 0 {
                 (.warning, nodes(count(.held), "is silent", "fell silent at once"))
             } else if let incident = loud.first {
-                (.warning, incident.summary)
+                (isOutage ? .outage : .warning, incident.summary)
             } else if count(.new) > 0 {
                 (.waiting, nodes(count(.new), "has not sent a heartbeat yet", "have not sent a heartbeat yet"))
             } else if count(.withoutTimeout) > 0 {

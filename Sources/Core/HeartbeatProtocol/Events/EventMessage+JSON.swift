@@ -30,6 +30,7 @@ extension TransitionMessage: JSONObject {
         try fields.field("group", &group)
         try fields.field("hold", &hold)
         try fields.field("incarnation", &incarnation)
+        if reports.isJob != nil || Fields.self == JSONFieldReader.self { try fields.field("job", &reports.isJob) }
         try fields.constant("kind", Self.kind)
         try fields.field("labels", &labels)
         try fields.field("level", &level)

@@ -198,7 +198,12 @@ public struct TransitionMessage: Hashable, Sendable {
     /// verdicts.
     public var cause: String?
     /// Why the last probe of a suspected node failed, such as `status 503`; nil if no prober said so.
-    public var failure: String?
+    public var failure: String? {
+        get { reports.failure }
+        set { reports.failure = newValue }
+    }
+    /// Whether the node is a job: it sends a ping for each run.
+    package var isJob: Bool { reports.isJob ?? (threshold.origin == Origin.Source.job.rawValue) }
     /// Number of heartbeats that are missing in the silence.
     public var missing: Int64 = 0
     /// By how many seconds the node sent its last heartbeat late; nil if unknown.
@@ -231,6 +236,14 @@ public struct TransitionMessage: Hashable, Sendable {
     /// The reasons in sentences, for people.
     public var explanation = ""
 
+    var reports = Reports()
+    /// What the node or its prober said.
+    struct Reports: Hashable, Sendable {
+        var failure: String?
+        /// Nil for other nodes, and in events before version 0.4.
+        var isJob: Bool?
+    }
+
     var delays = Delays()
     /// Who was late, in seconds.
     struct Delays: Hashable, Sendable {
@@ -261,6 +274,7 @@ extension TransitionMessage {
         node = transition.node.name
         incarnation = transition.incarnation
         life = transition.life
+        reports.isJob = transition.isJob ? true : nil
         self.level = level
         from = transition.from
         to = transition.to
@@ -362,6 +376,7 @@ extension NoticeMessage {
             numbers["new_incarnation"] = Double(notice.incarnation)
             numbers["silence_seconds"] = restart.silence.seconds
             numbers["life"] = Double(restart.life)
+            numbers["held_seconds"] = restart.held?.seconds
         }
         if let shared = notice.sharedName {
             numbers["senders"] = Double(shared.senders)

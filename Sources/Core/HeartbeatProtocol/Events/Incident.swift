@@ -55,7 +55,7 @@ public struct Incident: Hashable, Sendable {
     package var group: String?
     /// The name of the node that it is about, within that group. Fixed for its life.
     package var node: String?
-    /// The labels that all its nodes had when it opened. Fixed for its life.
+    /// The labels that all its nodes have.
     package var labels: [String: String] = [:]
     /// The groups of all nodes that it ever had. Empty if there are none, or too many to list.
     package var groups: [String] = []
@@ -65,8 +65,9 @@ public struct Incident: Hashable, Sendable {
 
     package init() {}
 
-    /// Whether a receiver that selects nodes by these labels may have one in it. Once true, it stays true. A blind observer concerns
-    /// all receivers.
+    package mutating func advanceRevision() { revision = min(revision, .max - 1) + 1 }
+
+    /// Whether it may have had a node with these labels. A blind observer concerns all nodes.
     package func concerns(labels wanted: [String: String]) -> Bool {
         kind == .blind
             || wanted.allSatisfy { name, value in
@@ -74,7 +75,7 @@ public struct Incident: Hashable, Sendable {
             }
     }
 
-    /// The same for a receiver that selects a group.
+    /// Whether it may have had a node of this group.
     package func concerns(group: String) -> Bool { groups.isEmpty || groups.contains(group) }
 }
 

@@ -1,6 +1,6 @@
 import PhiAccrual
 
-/// A notice about the service itself: no node caused it.
+/// A notice that the service makes, and not its detector. Most are about the service itself.
 package enum ServiceNotice: Hashable, Sendable {
     /// The service started, after so much time without it; nil for the first start, and without a state store.
     case started(away: Duration?)
@@ -33,6 +33,7 @@ package enum ServiceNotice: Hashable, Sendable {
     /// Another agent of the cluster is up under the name of this one.
     case duplicateAgent(NodeIdentity)
     case access(AccessNotice)
+    case node(NodeNotice)
     /// The detector takes part in the verdicts of the cluster with this name.
     case clusterJoined(String)
     /// It does not, for this reason.
@@ -59,6 +60,7 @@ package enum ServiceNotice: Hashable, Sendable {
         case .holdReleased(let group?): .group(group)
         case .duplicateAgent(let identity): .node(identity)
         case .access(let notice): notice.scope
+        case .node(let notice): .node(notice.node)
         default: .everyone
         }
     }
@@ -143,6 +145,7 @@ extension NoticeMessage {
         case .access(let notice):
             (code, explanation, by) = (notice.code.rawValue, notice.explanation, notice.by)
             numbers["count"] = notice.count.map(Double.init)
+        case .node(let notice): self = NoticeMessage(notice, at: place)
         case .clusterJoined(let name):
             code = "cluster-joined"
             explanation = "The detector takes part in the verdicts of the cluster \(name)."

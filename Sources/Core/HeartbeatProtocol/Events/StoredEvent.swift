@@ -53,6 +53,10 @@ extension StoredEvent {
 
     /// The `cause` of a transition; nil without one.
     package var cause: String? { text(after: #""cause":"#) }
+    /// Whether it is the last event that the state keeps of its topic: a node was forgotten.
+    package var endsTopic: Bool {
+        verdict.map { $0 == .forgotten } ?? (text(after: #""code":"#) == NodeNotice.forgottenCode)
+    }
     /// The `threshold.seconds` of a transition; nil without them.
     package var timeoutSeconds: Double? { json(after: #""threshold":{"#)?.number(after: #""seconds":"#) }
     /// The `silence_seconds` of a transition.

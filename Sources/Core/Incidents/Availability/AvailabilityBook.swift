@@ -52,7 +52,9 @@ package struct AvailabilityBook: Sendable {
         missing.note(epoch: event.epoch, sequence: event.sequence, at: time)
         switch event.content {
         case .transition(let transition): apply(transition, of: event)
-        case .restarted(let node, let incarnation):
+        case .forgotten(let node): if nodes[node]?.droppedAt != nil { stopWatching(node, at: time) }
+        case .restarted(let node, let incarnation, let held):
+            if held > 0 { noteHeldOutage(of: node, since: incarnation, for: held, before: time) }
             if nodes[node] == nil { missing.noteRestart(of: node, from: incarnation) }
             if let labels = event.labels { nodes[node]?.labels = labels }
         case .paused(let node, let length):
@@ -75,30 +77,71 @@ package struct AvailabilityBook: Sendable {
     }
 
     private mutating func apply(_ transition: AvailabilityEvent.Transition, of event: AvailabilityEvent) {
-        guard let level = index(ofLevel: transition.level) else { return }
-        let (from, to) = (NodeTimeline.Condition(transition.from), NodeTimeline.Condition(transition.to))
+        guard let level = index(ofLevel: transition.level), level == 0 || !transition.isJob else { return }
         var timeline = nodes.removeValue(forKey: transition.node) ?? NodeTimeline()
+        // A job is down when its first level suspects it, as it is for incidents.
+        let countsForAll = level == 0 && (transition.isJob || timeline.isJob)
+        for index in countsForAll ? 0..<UInt8(clamping: levels.count) : level..<level + 1 {
+            apply(transition, at: index, of: event, to: &timeline)
+        }
+        if level == 0 { timeline.isJob = transition.isJob }
+        let isForgotten = transition.to == .forgotten
+        if transition.dropsNode || !isForgotten { timeline.droppedAt = transition.dropsNode ? event.at : nil }
+        if isForgotten { timeline.pauses.remove(from: event.at) }
+        if let labels = event.labels, !isForgotten || !labels.isEmpty { timeline.labels = labels }
+        nodes[transition.node] = timeline
+    }
+
+    private func apply(
+        _ transition: AvailabilityEvent.Transition, at level: UInt8, of event: AvailabilityEvent,
+        to timeline: inout NodeTimeline
+    ) {
+        let (from, to) = (NodeTimeline.Condition(transition.from), NodeTimeline.Condition(transition.to))
         let last = timeline.last(at: level)
         if from != .unwatched, from != last?.condition, let time = missing.time(before: transition) {
             timeline.set(from, level: level, at: min(max(time, last?.at ?? .min), event.at))
         }
+        guard !transition.dropsNode else { return }
+        if transition.held > 0 { timeline.beginHeldOutage(of: transition.held, before: event.at, level: level) }
         // A node that was only ever trusted has no event in the history of an earlier log.
         let isOfEarlierLog =
             last == nil && from == .unwatched && to == .trusted && hasEarlierLog
             && event.at.subtractingSaturated(Self.restorationTime) / 1_000_000 < Int64(clamping: event.epoch)
         let start = Int64(transition.incarnation) * 1_000_000_000
         timeline.set(to, level: level, at: isOfEarlierLog && start > 0 ? min(start, event.at) : event.at)
-        if to == .unwatched { timeline.pauses.remove(from: event.at) }
-        if let labels = event.labels, to != .unwatched || !labels.isEmpty { timeline.labels = labels }
-        nodes[transition.node] = timeline
     }
 
-    /// A new log repeats the verdicts of the nodes that are still watched. Others must not stay trusted.
+    /// A node has restarted during a hold, so its silence was an outage.
+    private mutating func noteHeldOutage(
+        of node: NodeIdentity, since incarnation: UInt32, for length: Int64, before time: Int64
+    ) {
+        // The history does not have the first heartbeats of a node that was always trusted.
+        let start = min(max(horizon, Int64(incarnation) * 1_000_000_000), time.subtractingSaturated(length))
+        for level in levels.indices.map(UInt8.init(clamping:)) where nodes[node]?.last(at: level) == nil {
+            nodes[node, default: NodeTimeline()].set(.trusted, level: level, at: start)
+        }
+        nodes[node]?.beginHeldOutage(of: length, before: time, level: 0)
+        nodes[node]?.set(.trusted, level: 0, at: time)
+    }
+
+    private mutating func stopWatching(_ node: NodeIdentity, at time: Int64) {
+        for level in levels.indices { nodes[node]?.set(.unwatched, level: UInt8(clamping: level), at: time) }
+        nodes[node]?.pauses.remove(from: time)
+        nodes[node]?.droppedAt = nil
+    }
+
+    /// A new log repeats the verdicts of the nodes that are still watched. Others must not stay trusted, and are not back either.
     private mutating func beginLog(at time: Int64, after end: Int64) {
         endOfEarlierLog = end
         hasEarlierLog = true
         for index in nodes.values.indices {
-            for level in levels.indices { nodes.values[index].set(.unwatched, level: UInt8(clamping: level), at: time) }
+            for level in levels.indices.map(UInt8.init(clamping:)) {
+                if nodes.values[index].last(at: level)?.condition == .suspected {
+                    nodes.values[index].droppedAt = nodes.values[index].droppedAt ?? time
+                } else {
+                    nodes.values[index].set(.unwatched, level: level, at: time)
+                }
+            }
         }
     }
 
@@ -135,8 +178,9 @@ package struct AvailabilityBook: Sendable {
         }
         if nodes[transition.node]?.last(at: level)?.condition != NodeTimeline.Condition(transition.to) {
             apply(transition, of: event)
-        } else if let labels = event.labels {
-            nodes[transition.node]?.labels = labels
+        } else {
+            nodes[transition.node]?.droppedAt = nil
+            if let labels = event.labels { nodes[transition.node]?.labels = labels }
         }
     }
 

@@ -11,6 +11,11 @@ package struct AvailabilityEvent: Hashable, Sendable {
         var previous: UInt64
         /// When the node started, in Unix seconds of its own clock.
         var incarnation: UInt32
+        var isJob = false
+        /// Whether the detector removes a suspected node, and no operator asked for that. The node is still down.
+        var dropsNode = false
+        /// For how long a hold delayed this suspicion.
+        var held: Int64 = 0
     }
     /// Why the detector cannot judge, until a further event ends that.
     enum Blindness: Hashable, Sendable {
@@ -20,7 +25,10 @@ package struct AvailabilityEvent: Hashable, Sendable {
     }
     enum Content: Hashable, Sendable {
         case transition(Transition)
-        case restarted(NodeIdentity, oldIncarnation: UInt32)
+        /// - held: For how long a hold had spared the node its suspicion.
+        case restarted(NodeIdentity, oldIncarnation: UInt32, held: Int64 = 0)
+        /// An operator has forgotten a node that the detector had dropped.
+        case forgotten(NodeIdentity)
         case paused(NodeIdentity, for: Int64)
         case resumed(NodeIdentity)
         /// The detector started, so long after the last sign of life of its earlier run.
@@ -69,12 +77,16 @@ package struct AvailabilityEvent: Hashable, Sendable {
         let node = NodeIdentity(group, name)
         if let level, let node {
             guard let transition = Transition(fields, of: node, at: level) else { return nil }
-            content = .transition(transition)
-            self.labels = transition.to == .forgotten ? Self.message(json)?.labels : labels(node)
+            let isRare =
+                transition.to == .forgotten
+                || transition.to == .suspected && fields.initial(first: "hold") == UInt8(ascii: "{")
+            let message = isRare ? Self.message(json) : nil
+            content = if case .transition(let whole)? = message { Content(whole) } else { .transition(transition) }
+            self.labels = transition.to == .forgotten ? message?.labels : labels(node)
             return
         }
         let code = fields.text(first: "code") ?? ""
-        if code == Notice.Code.restarted.rawValue, let node {
+        if code == Notice.Code.restarted.rawValue, let node, fields.initial(first: "held_seconds") == nil {
             content = .restarted(node, oldIncarnation: UInt32(clamping: fields.number(last: "old_incarnation") ?? 0))
         } else if code == Code.incidentClosed.rawValue {
             content = .incidentClosed(json)
@@ -90,9 +102,9 @@ package struct AvailabilityEvent: Hashable, Sendable {
     }
 }
 
-/// The codes of the notices that matter, besides `restarted`.
+/// The codes of the notices that matter.
 private enum Code: String {
-    case paused, resumed, suspended, overloaded, begins, released, expired
+    case restarted, forgotten, paused, resumed, suspended, overloaded, begins, released, expired
     case started = "detector-started"
     case stopped = "detector-stopped"
     case detectorPaused = "detector-paused"
@@ -110,20 +122,21 @@ extension AvailabilityEvent.Content {
         self = .transition(
             AvailabilityEvent.Transition(
                 node: node, level: message.level, from: message.from, to: message.to, previous: message.place.previous,
-                incarnation: message.incarnation))
+                incarnation: message.incarnation, isJob: message.isJob,
+                dropsNode: message.from == .suspected && message.to == .forgotten && message.cause != nil,
+                held: Duration(bounding: message.hold?.heldSeconds).nanoseconds))
     }
 
     fileprivate init(_ notice: NoticeMessage, json: [UInt8]) {
         func time(_ name: String) -> Int64? { notice.numbers[name].map { Int64(saturating: ($0 * 1e9).rounded()) } }
         let (node, length) = (NodeIdentity(notice.group, notice.node), time("seconds") ?? 0)
         let hold = AvailabilityEvent.Blindness.hold(notice.group.map(GroupName.init))
-        if notice.code == Notice.Code.restarted.rawValue, let node {
-            let incarnation = Int64(saturating: notice.numbers["old_incarnation"] ?? 0)
-            self = .restarted(node, oldIncarnation: UInt32(clamping: incarnation))
-            return
-        }
+        let oldIncarnation = UInt32(clamping: Int64(saturating: notice.numbers["old_incarnation"] ?? 0))
         self =
             switch Code(rawValue: notice.code) {
+            case .restarted:
+                node.map { .restarted($0, oldIncarnation: oldIncarnation, held: time("held_seconds") ?? 0) } ?? .other
+            case .forgotten: node.map { .forgotten($0) } ?? .other
             case .paused: node.map { .paused($0, for: time("seconds") ?? .max) } ?? .other
             case .resumed: node.map { .resumed($0) } ?? .other
             case .started: .started(away: time("away_seconds"))
@@ -149,7 +162,9 @@ extension AvailabilityEvent.Transition {
         else { return nil }
         self.init(
             node: node, level: level, from: from, to: to, previous: fields.number(last: "prev") ?? 0,
-            incarnation: UInt32(clamping: fields.number(first: "incarnation") ?? 0))
+            incarnation: UInt32(clamping: fields.number(first: "incarnation") ?? 0),
+            isJob: fields.initial(first: "job") == UInt8(ascii: "t")
+                || fields.text(last: "origin") == Origin.Source.job.rawValue)
     }
 }
 

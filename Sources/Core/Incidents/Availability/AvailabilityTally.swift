@@ -6,8 +6,8 @@ import PhiAccrual
 /// The first of these that applies decides:
 /// 1. The node is not watched: the instant counts nowhere.
 /// 2. The node is paused.
-/// 3. The detector cannot judge: the instant is unknown.
-/// 4. The node's verdict: trusted, suspected, or left.
+/// 3. The detector cannot judge: the instant is unknown, unless a held silence has proved to be an outage.
+/// 4. The node's verdict: trusted, suspected, or left. A suspected node that the detector has dropped stays suspected.
 ///
 /// An outage is a suspicion with time in the column `suspected`. A pause or a restart of the detector does not split it.
 struct AvailabilityTally {
@@ -36,7 +36,7 @@ struct AvailabilityTally {
             let (start, end) = (max(began, window.start), min(ended ?? .max, window.end))
             guard start < end, condition != .unwatched else { return }
             let column: Column = condition == .trusted ? .trusted : condition == .left ? .left : .suspected
-            let time = add(start..<end, to: column, except: node.pauses, in: window)
+            let time = add(start..<end, to: column, of: node, in: window)
             suspected = (suspected ?? 0) + (column == .suspected ? time : 0)
             guard column == .suspected, time > 0 else { return }
             outages += 1
@@ -48,25 +48,21 @@ struct AvailabilityTally {
 
     /// - Returns: The time that went to the column.
     private mutating func add(
-        _ range: Range<Int64>, to column: Column, except pauses: Spans, in window: AvailabilityWindow
+        _ range: Range<Int64>, to column: Column, of node: NodeTimeline, in window: AvailabilityWindow
     ) -> Int64 {
-        var (start, time) = (range.lowerBound, Int64(0))
-        for pause in pauses.ranges[pauses.firstIndex(endingAfter: start)...] {
-            let pause = pause.clamped(to: range)
-            guard !pause.isEmpty else { break }
-            time += add(start..<pause.lowerBound, to: column, in: window)
-            window.split(pause) { bucket, length, _ in self[.paused, bucket] += Double(length) }
-            start = pause.upperBound
-        }
-        return time + add(start..<range.upperBound, to: column, in: window)
-    }
-
-    private mutating func add(_ range: Range<Int64>, to column: Column, in window: AvailabilityWindow) -> Int64 {
         var time: Int64 = 0
-        window.split(range) { bucket, length, blind in
-            self[column, bucket] += Double(length - blind)
-            self[.unknown, bucket] += Double(blind)
-            time += length - blind
+        node.pauses.divide(range) { part, isPaused in
+            guard !isPaused else {
+                return window.split(part) { bucket, length, _ in self[.paused, bucket] += Double(length) }
+            }
+            node.heldOutages.divide(part) { part, isHeldOutage in
+                window.split(part) { bucket, length, blind in
+                    let unknown = isHeldOutage && column == .suspected ? 0 : blind
+                    self[column, bucket] += Double(length - unknown)
+                    self[.unknown, bucket] += Double(unknown)
+                    time += length - unknown
+                }
+            }
         }
         return time
     }

@@ -11,6 +11,9 @@ struct EventFields {
     func text(first key: StaticString) -> String? { text(in: value(of: key, among: json.indices)) }
     func text(last key: StaticString) -> String? { text(in: value(of: key, among: json.indices.reversed())) }
 
+    /// The first byte of the value. A label's value always begins with a quote.
+    func initial(first key: StaticString) -> UInt8? { value(of: key, among: json.indices).first }
+
     private static let quote = UInt8(ascii: "\"")
 
     /// What follows `"key":`; empty without it.

@@ -26,14 +26,20 @@ struct NodeTimeline: Sendable {
     /// Of all levels, in one array, which is cheaper for a large fleet. Those of each level are in order of time.
     private var changes: [Change] = []
     var pauses = Spans()
+    /// When a hold spared the node a suspicion, and the node proved to be down. That time is not unknown.
+    var heldOutages = Spans()
     var labels: [String: String] = [:]
+    /// Whether its first level counts for all levels.
+    var isJob = false
+    /// When the detector dropped the node while it was suspected. It stays suspected, but takes memory that no detector bounds.
+    var droppedAt: Int64?
 
     var isEmpty: Bool { changes.isEmpty && pauses.isEmpty }
 
     /// Its memory, in changes, beyond what every watched node needs.
     func excess(levels: Int) -> Int {
-        let isWatched = changes.last.map { $0.condition != .unwatched } ?? false
-        return changes.count + pauses.ranges.count + (isWatched ? -levels : 16)
+        let isWatched = droppedAt == nil && changes.last.map { $0.condition != .unwatched } ?? false
+        return changes.count + pauses.ranges.count + heldOutages.ranges.count + (isWatched ? -levels : 16)
     }
 
     func last(at level: UInt8) -> Change? { changes.last { $0.level == level } }
@@ -45,6 +51,13 @@ struct NodeTimeline: Sendable {
         }
         guard condition != last(at: level)?.condition ?? .unwatched else { return }
         changes.append(Change(at: time, level: level, condition: condition))
+    }
+
+    /// The node was down for so long before `time`, while a hold spared it the suspicion.
+    mutating func beginHeldOutage(of length: Int64, before time: Int64, level: UInt8) {
+        let start = min(max(time.subtractingSaturated(length), last(at: level)?.at ?? .min), time)
+        set(.suspected, level: level, at: start)
+        heldOutages.add(from: start, to: time)
     }
 
     /// Calls `body` with each condition at a level, in order. The last one has no end.
@@ -61,13 +74,16 @@ struct NodeTimeline: Sendable {
     mutating func followClock(setBy step: Int64, to time: Int64) {
         for index in changes.indices where changes[index].at > time { changes[index].at = time }
         let left = pauses.ranges.last?.upperBound.subtractingSaturated(time.subtractingSaturated(step)) ?? 0
+        heldOutages.remove(from: time)
         pauses.remove(from: time)
         pauses.add(from: time, to: time.addingSaturated(left))
     }
 
     /// Drops what ended before this time.
     mutating func trim(before time: Int64) {
+        if let droppedAt, droppedAt <= time { self = NodeTimeline() }
         pauses.remove(endedBy: time)
+        heldOutages.remove(endedBy: time)
         var passedLevels: UInt64 = 0
         func isKept(_ change: Change) -> Bool {
             guard change.at <= time else { return true }

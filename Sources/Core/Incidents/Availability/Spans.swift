@@ -38,6 +38,19 @@ struct Spans: Hashable, Sendable {
     /// Removes the ranges that are over at this instant.
     mutating func remove(endedBy instant: Int64) { ranges.removeFirst(firstIndex(endingAfter: instant)) }
 
+    /// Calls `body` with the parts of a range, in order, and with whether each is in this set.
+    func divide(_ range: Range<Int64>, _ body: (Range<Int64>, _ isInside: Bool) -> Void) {
+        var start = range.lowerBound
+        for span in ranges[firstIndex(endingAfter: start)...] {
+            let inside = span.clamped(to: range)
+            guard !inside.isEmpty else { break }
+            body(start..<inside.lowerBound, false)
+            body(inside, true)
+            start = inside.upperBound
+        }
+        body(start..<range.upperBound, false)
+    }
+
     func firstIndex(endingAfter instant: Int64) -> Int { ranges.firstIndex(bisecting: { $0.upperBound > instant }) }
 }
 

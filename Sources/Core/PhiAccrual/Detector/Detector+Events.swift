@@ -57,7 +57,7 @@ extension Detector {
                     node: identity, incarnation: nodes[slot].incarnation, life: nodes.coldStates[slot].life,
                     level: level,
                     effectivePolicy: decisivePolicy(slot, level),
-                    from: from, to: to, at: now, evidence: evidence)))
+                    from: from, to: to, at: now, evidence: evidence, isJob: nodes[slot].isJob)))
     }
 
     private func causeOfSuspicion(_ slot: Int, _ level: Int, at now: Instant) -> Evidence.Cause {

@@ -37,6 +37,8 @@ package struct Transition: Hashable, Sendable {
     /// The scheduled deadline for `.suspected`, the arrival for `.trusted`.
     package var at: Instant
     package var evidence: Evidence
+    /// Whether the node sends pings instead of numbered heartbeats.
+    package var isJob = false
 }
 
 /// What a verdict rests on. Times are nanoseconds.
@@ -92,6 +94,8 @@ package struct Evidence: Hashable, Sendable {
         case displaced
         /// The node was forgotten at the end of its retention.
         case retention
+        /// The detectors of a quorum no longer know the node, because they have lost their state.
+        case stateLost = "state-lost"
 
         /// Whether a suspicion with this cause stands although the node said goodbye. Any other may only mean that the detector missed
         /// the goodbye.
@@ -149,6 +153,9 @@ package struct Notice: Hashable, Sendable {
         package var life: UInt32
         /// Number of accepted restarts, with this one.
         package var count: UInt32
+        /// For how many nanoseconds a hold had spared the node its suspicion at the first level; nil if none had. The restart
+        /// proves that this time was an outage.
+        package var held: Int64?
 
         package init(oldIncarnation: UInt32, silence: Int64, life: UInt32, count: UInt32) {
             (self.oldIncarnation, self.silence, self.life, self.count) = (oldIncarnation, silence, life, count)

@@ -33,7 +33,10 @@ extension ControlClient {
     /// The incidents that may concern selected nodes.
     mutating func incidents(of selection: NodeSelection, within timeout: Duration) throws -> IncidentsAnswer {
         let all: IncidentsAnswer = try request(ControlFrame(.incidents), within: timeout)
-        return IncidentsAnswer(open: all.open.filter(selection.concerns), closed: all.closed.filter(selection.concerns))
+        var selected = IncidentsAnswer(
+            open: all.open.filter(selection.concerns), closed: all.closed.filter(selection.concerns))
+        selected.dropped = all.dropped?.filter { selection.contains(group: $0.group, node: $0.node, labels: $0.labels) }
+        return selected
     }
 }
 

@@ -16,7 +16,7 @@ struct StatusCommand: AsyncParsableCommand {
             until the node is suspected. A node is 'late' if it has been silent for longer than two intervals, and for longer \
             than half of its timeout. It is 'degraded' if its timeout has grown to three times that of its group.
 
-            The exit status is 1 if a node that is not paused is suspected at any level, if suspicions are held, if a group \
+            The exit status is 1 if a node that is not paused is suspected at any level or is down and no longer watched, if suspicions are held, if a group \
             is below its 'min_trusted', if no other gossip agent answers this one, or if a limit has refused new nodes within the last minute. If you select nodes, only these count. \
             It is 2 if no detector answers.
 
@@ -55,11 +55,14 @@ struct StatusCommand: AsyncParsableCommand {
         /// The open ones.
         var incidents: [Incident] = []
         var degraded: [DegradedNode] = []
+        /// The nodes that are down, and no longer watched.
+        var dropped: [DroppedNode] = []
 
         /// Only the service has former keys. The names of labels and levels are the user's.
         var json: [UInt8] {
             get throws {
                 var json = Array(#"{"degraded":"#.utf8) + (try WireJSON.encode(degraded))
+                json += Array(#","dropped":"#.utf8) + (try WireJSON.encode(dropped))
                 json += Array(#","incidents":"#.utf8) + (try WireJSON.encode(incidents))
                 json += Array(#","nodes":"#.utf8) + (try WireJSON.encode(nodes))
                 json += #","service":"#.utf8
@@ -123,7 +126,9 @@ struct StatusCommand: AsyncParsableCommand {
         let (selection, states) = (try nodes.selection, Set(state.map(\.rawValue)))
         var report = Report(service: try client.status(within: timeout), nodes: try client.nodes(within: timeout))
         if report.service.openIncidents ?? 0 > 0 {
-            report.incidents = try client.incidents(of: selection, within: timeout).open
+            let answer = try client.incidents(of: selection, within: timeout)
+            report.incidents = answer.open
+            if state.isEmpty || state.contains(.suspected) { report.dropped = answer.dropped ?? [] }
         }
         let degraded = try degradedNodes(in: report, &client)
         report.nodes.removeAll { node in
@@ -152,6 +157,7 @@ struct StatusCommand: AsyncParsableCommand {
         return isRefusing || report.service.gossip?.problem != nil
             || !(report.service.holds ?? []).isEmpty
             || report.incidents.contains { $0.kind == .group && !$0.isSilenced }
+            || report.dropped.contains { $0.pausedUntil == nil }
             || report.nodes.contains { node in
                 node.levels.values.contains { $0.state == NodeStatus.State.suspected.rawValue }
                     || strict && node.late == true
@@ -165,6 +171,7 @@ struct StatusCommand: AsyncParsableCommand {
         var lines = Self.lines(report.service)
         lines.insert(contentsOf: IncidentTable(times: table.times, now: .now).headlines(report.incidents), at: 1)
         lines += (report.service.receivers ?? []).compactMap { Self.line($0, table.times) }
+        lines += IncidentTable(times: table.times, now: .now, listsAll: all).lines(report.dropped)
         let degraded = report.degraded.prefix(limit ?? (all ? .max : 10))
         lines += degraded.map(\.sentence)
         if degraded.count < report.degraded.count {

@@ -40,6 +40,17 @@ struct IncidentTable {
         return lines + (rest > 0 ? ["… and \(counted(rest, "more incident")): see 'phi incidents'"] : [])
     }
 
+    /// For `phi status`.
+    func lines(_ dropped: [DroppedNode]) -> [String] {
+        let lines = dropped.prefix(listsAll ? .max : Self.maxListed).map { node in
+            let pause = node.pausedUntil.map { ", paused until \(times.format($0))" } ?? ""
+            return "\(node.group)/\(node.node) is down since \(times.format(node.since)), and no longer watched\(pause)"
+                .escapingControls
+        }
+        let rest = dropped.count - lines.count
+        return lines + (rest > 0 ? ["… and \(counted(rest, "more such node")): use --all"] : [])
+    }
+
     /// What nobody has silenced comes first, and then a blind detector and what has the most nodes.
     private static func byUrgency(_ open: [Incident]) -> [Incident] {
         func rank(_ incident: Incident) -> (Int, Int, Int, Timestamp) {

@@ -22,7 +22,8 @@ final class SubscriberThread: Sendable {
     ///   - onJudging: Learns at least once a second whether the detector can judge.
     convenience init(
         events: Endpoint, control: Endpoint, from start: PhiEvents.Start, after cursor: EventCursor? = nil,
-        onState: (@Sendable (EventMessage) -> Void)? = nil, onJudging: @escaping @Sendable (Bool) -> Void = { _ in },
+        startingOverAfterGaps: Bool = false, onState: (@Sendable (EventMessage) -> Void)? = nil,
+        onJudging: @escaping @Sendable (Bool) -> Void = { _ in },
         onItem: @escaping @Sendable (FeedSubscriber.Item) -> Void
     ) throws {
         let wakeUp = try WakeUp()
@@ -34,7 +35,10 @@ final class SubscriberThread: Sendable {
             }
         }
         try self.init(
-            FeedSubscriber(events: events, control: control, from: start, after: cursor, wakeUp: wakeUp), wakeUp
+            FeedSubscriber(
+                events: events, control: control, from: start, after: cursor,
+                startingOverAfterGaps: startingOverAfterGaps,
+                wakeUp: wakeUp), wakeUp
         ) { subscriber in
             if let onState {
                 var state = try FeedSubscriber(events: events, control: control, wakeUp: wakeUp)
@@ -53,18 +57,12 @@ final class SubscriberThread: Sendable {
         }
     }
 
-    /// The merged feed has the items of a single one.
-    convenience init(_ quorum: Quorum, skipsState: Bool, onItem: @escaping @Sendable (FeedSubscriber.Item) -> Void)
+    convenience init(_ quorum: Quorum, skipsState: Bool, onElement: @escaping @Sendable (QuorumEvents.Element) -> Void)
         throws
     {
         let wakeUp = try WakeUp()
         try self.init(QuorumSubscriber(quorum, skipsState: skipsState, wakeUp: wakeUp), wakeUp) {
-            while let element = try $0.next() {
-                switch element {
-                case .event(let event): onItem(.event(event.message, json: event.json))
-                case .live(let epoch, let sequence): onItem(.live(epoch: epoch, sequence: sequence))
-                }
-            }
+            while let element = try $0.next() { onElement(element) }
         }
     }
 

@@ -217,10 +217,10 @@ struct WatchCommand: AsyncParsableCommand {
             first.note(error)
             report.finish()
         }
-        let source = try WatchNotifier.Source(
+        let feed = try VerdictFeed(
             quorum, isVoting: detectors.isVoting, cluster: cluster.access(isInsecure: keys.isInsecure))
-        let notifier = try await WatchNotifier(notify, reading: source) { report.finish() }
-        let subscriber = try subscribe(view, to: quorum, after: known, hooks: hooks)
+        let notifier = try await WatchNotifier(notify, reading: feed) { report.finish() }
+        let subscriber = try subscribe(view, to: feed, after: known, hooks: hooks)
         await untilStopped(by: signals) { [time, timeout, quorum, name = cluster.cluster] in
             await withTaskGroup { group in
                 group.addTask { for await _ in subscriber.ended {} }
@@ -263,30 +263,16 @@ struct WatchCommand: AsyncParsableCommand {
         return quorum.detectors[0].events.address.replacing("tcp://", with: "").replacing("ipc://", with: "")
     }
 
-    private func subscribe(_ view: FeedView, to quorum: Quorum, after record: WatchRecord?, hooks: WatchHooks?) throws
+    private func subscribe(_ view: FeedView, to feed: VerdictFeed, after record: WatchRecord?, hooks: WatchHooks?)
+        throws
         -> SubscriberThread
     {
         // Without a gap, a watcher that finds another log ends before it begins anywhere.
-        let (start, known) = (start ?? .snapshot, record?.cursor)
-        if let (name, etcd) = try cluster.access(isInsecure: keys.isInsecure) {
-            let position =
-                known.map { (Optional($0.epoch), $0.through) }
-                ?? afterRevision.map { (nil, ClusterEvent.lastSequence(of: $0)) }
-            return try SubscriberThread { stop in
-                var feed = ClusterFeed(cluster: name, etcd: etcd, from: start, after: position, stop: stop)
-                if hooks != nil { feed.onDetectors = { view.note(canJudge: $0 > 0) } }
-                try feed.run { view.show($0) }
-            }
-        }
-        let subscriber =
-            detectors.isVoting
-            ? try SubscriberThread(quorum, skipsState: start == .now) { view.show($0) }
-            : try SubscriberThread(
-                events: quorum.detectors[0].events, control: quorum.detectors[0].control, from: start, after: known,
-                onState: known != nil && hooks?.followsPauses == true ? view.recall : nil,
-                onJudging: view.note(canJudge:)
-            ) { view.show($0) }
-        try quorum.detectors.map(\.events).reportSecurityProblems(as: .subscribe, unless: { view.isReceiving })
+        var start = VerdictFeed.Start(
+            position: self.start ?? .snapshot, cursor: record?.cursor, revision: afterRevision)
+        if record?.cursor != nil, hooks?.followsPauses == true { start.onState = { view.recall($0) } }
+        let subscriber = try feed.subscribe(from: start) { view.show($0) }
+        try feed.detectors.map(\.events).reportSecurityProblems(as: .subscribe, unless: { view.isReceiving })
         return subscriber
     }
 }

@@ -122,6 +122,12 @@ struct ClusterBallot {
 }
 
 extension ClusterBallot.Motion {
+    /// Nil if an operator has forgotten the node at any detector. A node that no detector knows is removed after the retention.
+    var causeOfForgetting: String? {
+        votes.agreeing.contains { $0.cause == nil }
+            ? nil : votes.agreeing.first?.cause ?? Evidence.Cause.retention.rawValue
+    }
+
     fileprivate var isPassed: Bool { votes.agreeing.count >= votes.required && !authors.isEmpty }
 }
 

@@ -18,6 +18,14 @@ package struct ClusterEvent: Sendable {
         UInt64(clamping: revision) * perRevision + perRevision - 1
     }
 
+    /// Whether it belongs to the present state, with which a subscriber begins.
+    ///
+    /// - Parameter withAmendments: Whether the subscriber wants the notices that amend verdicts, too.
+    func isState(withAmendments: Bool) -> Bool {
+        guard case .transition(let transition) = message else { return withAmendments && message.amendsVerdicts }
+        return transition.to != .forgotten
+    }
+
     /// That of the message, with the fields `opinions`, `revision`, and `votes`.
     package var json: [UInt8] {
         let added = Added(opinions: opinions, revision: revision, votes: opinions?.agreeing.count)
@@ -67,6 +75,7 @@ struct EventWriter {
         var message = evidence ?? TransitionMessage(about: node, level: motion.votes.level)
         (message.place, message.from, message.to, message.scope) = (nextPlace(), before, motion.verdict, .cluster)
         (message.incarnation, message.life, message.labels) = (record.incarnation, record.life, labels)
+        if motion.verdict == .forgotten { message.cause = motion.causeOfForgetting }
         message.explanation =
             evidence.map { "\(motion.votes.sentence) \($0.explanation)" } ?? "No detector knows the node any more."
         return ClusterEvent(message: .transition(message), opinions: motion.votes).json
@@ -81,6 +90,13 @@ struct EventWriter {
         ]
         (notice.labels, notice.explanation) = (labels, "\(node) was started again. \(votes.sentence)")
         return ClusterEvent(message: .notice(notice), opinions: votes).json
+    }
+
+    /// - Parameter revision: The last one that the detector knows. It spreads the notices of successive transactions over the keys.
+    mutating func put(_ notice: NodeNotice, after revision: Int64, in keys: ClusterKeys) -> Transaction.Operation {
+        let place = nextPlace()
+        let event = ClusterEvent(message: .notice(NoticeMessage(notice, at: place)))
+        return .put(keys.nodeNotice(revision + Int64(place.sequence)), event.json)
     }
 
     mutating func hold(_ scope: GroupName, begins: Bool, holding: Int, of detectors: Int) -> [UInt8] {

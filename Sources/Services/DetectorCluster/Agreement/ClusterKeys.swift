@@ -31,6 +31,8 @@ struct ClusterKeys: Sendable {
     var state: KeyRange { KeyRange(start: prefix, end: feed.start) }
     func verdict(on node: NodeIdentity, level: String) -> String { "\(feed.start)\(level)/\(node)" }
     func restartNotice(_ node: NodeIdentity) -> String { "\(feed.start)-/restarted/\(node)" }
+    /// Notices about nodes that may have no other key. They share 2,048 keys, so a later one replaces an earlier one at some time.
+    func nodeNotice(_ number: Int64) -> String { "\(feed.start)-/node/\(number % 2048)" }
     func holdNotice(_ scope: GroupName) -> String { "\(feed.start)-/hold/\(scope)" }
 
     /// Nil for a key that this version does not know.

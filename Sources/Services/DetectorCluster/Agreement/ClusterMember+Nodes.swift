@@ -279,6 +279,11 @@ extension ClusterMember {
                 of: node, from: before, to: record, motion, evidence: evidence, labels: local?.labels ?? [:])
             operations.append(.put(keys.verdict(on: node, level: levels[level]), event))
         }
+        // The node's own keys are deleted next. This notice stays for a subscriber that is away.
+        if isOver, ballot.record?[0] == .suspected, ballot.forgetting(level: 0).causeOfForgetting == nil {
+            operations.append(
+                events.put(NodeNotice(.forgotten, node, labels: local?.labels ?? [:]), after: view.revision, in: keys))
+        }
         return (operations.isEmpty ? ballot.record : record, operations)
     }
 }

@@ -10,11 +10,12 @@ extension ClusterMember {
     private static var maxExamined: Int { 2000 }
 
     /// Whether `nextTransaction` may find something without a further change.
-    var hasWork: Bool { isRegistered && !(pending.isEmpty && pendingGroups.isEmpty) }
+    var hasWork: Bool { isRegistered && !(pending.isEmpty && pendingGroups.isEmpty && notices.isEmpty) }
 
     /// The next writes. Call it again once the view has them, or if they failed.
     /// - Parameter limit: Maximum number of nodes or groups in it.
     mutating func nextTransaction(limit: Int, at now: Instant, civil: Timestamp) -> Transaction? {
+        notices.proposeNone()
         guard let definition = view.definition.value, !isNameTaken else { return nil }
         let key = keys.detector(name)
         guard isRegistered, view.detectors[name]?.value == registration else {
@@ -27,6 +28,11 @@ extension ClusterMember {
         var parts = holds(&events, limit: limit)
         if parts.isEmpty { parts = elections(definition, limit: limit) }
         if parts.isEmpty { parts = nodeWrites(definition, &events, limit: limit, at: now) }
+        if parts.isEmpty {
+            parts = notices.propose(limit: limit).map {
+                Transaction(operations: [events.put($0, after: view.revision, in: keys)])
+            }
+        }
         guard !parts.isEmpty else { return nil }
         // The fence: nothing is written by a detector that has lost its lease, or that has missed a change of votes or of the epoch.
         return Transaction(

@@ -36,6 +36,7 @@ struct ClusterMember: Sendable {
     /// When to forget nodes on which no detector has an opinion.
     var orphans: [NodeIdentity: Instant] = [:]
     var requests: [ClusterLink.Request] = []
+    var notices = PendingNotices()
     private var notListeningSince: Instant?
     private var nextSweep = Instant(nanoseconds: .min)
     /// False from a change of owners until each node was examined, and has said whether it needs this detector.
@@ -75,10 +76,13 @@ struct ClusterMember: Sendable {
     }
 
     private mutating func receive(_ event: EventMessage, at now: Instant?) {
-        let names = event.topic.names
-        guard let node = try? NodeIdentity(group: names.group ?? "", name: names.node ?? ""), isWatched(node) else {
-            return
+        guard let node = event.node else { return }
+        if case .notice(let notice) = event, event.amendsVerdicts {
+            let isRelabelled = notice.code == NodeNotice.relabelledCode
+            if isRelabelled { locals[node]?.labels = notice.labels }
+            return notices.append(NodeNotice(isRelabelled ? .relabelled : .forgotten, node, labels: notice.labels))
         }
+        guard isWatched(node) else { return }
         switch event {
         case .transition(let transition):
             guard let level = levels.firstIndex(of: transition.level),

@@ -5,7 +5,7 @@ import PhiAccrual
 struct LocalNode: Sendable {
     /// The last one of each level.
     private(set) var transitions: [TransitionMessage?]
-    private(set) var labels: [String: String] = [:]
+    var labels: [String: String] = [:]
     private var incarnation: UInt32 = 0
     private var life: UInt32?
     private(set) var isHeard = false

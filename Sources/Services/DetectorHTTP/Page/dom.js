@@ -76,8 +76,8 @@ export const nodeLink = (name) => element('a', { href: nodeAddress(name) }, node
 const SIGNS = { down: '✕', suspected: '!', held: '◆', paused: '‖', up: '✓', trusted: '✓', late: '▲', 'no-timeout': '?' };
 const WORDS = { 'no-timeout': 'no timeout yet', new: 'not heard yet', left: 'said goodbye' };
 const MEANINGS = {
-  down: 'The last level suspects the node.',
-  suspected: 'The node exceeded a timeout. The last level does not suspect it yet.',
+  down: 'The node has stayed suspected, and has an incident.',
+  suspected: 'The node exceeded a timeout. It has no incident yet.',
   late: 'A heartbeat is missing, but the timeout has not passed.',
   held: 'Many nodes fell silent at once, so the detector delays its verdict.',
   'no-timeout': 'The interval of the node is unknown, so Phi cannot tell when it is late.',

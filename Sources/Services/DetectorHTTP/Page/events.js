@@ -24,7 +24,6 @@ export const literally = (name) => name.replace(/[\\*?[]/g, '\\$&');
 export function setLevels(names) {
   levels = names;
 }
-export const lastLevel = () => levels.at(-1);
 
 /** Lists of events in their order. The same change of a node at several levels is one list. */
 export function fold(events) {
@@ -41,9 +40,8 @@ export function fold(events) {
 export const changeID = (change) => `${eventID(change[0])}-${change.length}`;
 
 function verdict(change) {
-  const isDown = change[0].to === 'suspected' && change.some(({ level }) => level === lastLevel());
   const where = change.length === levels.length ? '' : ` level ${change.map(({ level }) => level).join(', ')}`;
-  return element('span', {}, badge(isDown ? 'down' : change[0].to), element('span', { class: 'pale' }, where));
+  return element('span', {}, badge(change[0].to), element('span', { class: 'pale' }, where));
 }
 
 /** One line for a list of `fold`, which may stand for `others` more nodes. Its time is a permalink. */

@@ -33,8 +33,8 @@ function levelRow(level) {
     ...Object.entries(facts).map(([label, text]) => element('td', { 'data-label': label }, marked(text))));
 }
 
-function condition({ node, levels: all }) {
-  if (node.state === 'suspected') return all.at(-1).state === 'suspected' || all[0].origin === 'job' ? 'down' : 'suspected';
+function condition({ node, levels: all, down = false }) {
+  if (node.state === 'suspected') return down ? 'down' : 'suspected';
   if (!['trusted', 'learning'].includes(node.state)) return node.state;
   return all[0].threshold_seconds == null ? 'no-timeout' : node.missing ? 'late' : 'up';
 }

@@ -83,6 +83,18 @@ paths:
                   open: {type: array, items: {$ref: "#/components/schemas/Incident"}}
                   closed: {type: array, items: {$ref: "#/components/schemas/Incident"}}
                   next: {type: integer, description: The cursor for those that ended earlier}
+                  dropped:
+                    type: array
+                    description: The nodes that are down, and that the detector no longer watches
+                    items:
+                      type: object
+                      required: [group, node, labels, since]
+                      properties:
+                        group: {type: string}
+                        node: {type: string}
+                        labels: {$ref: "#/components/schemas/Labels"}
+                        since: {$ref: "#/components/schemas/Time"}
+                        paused_until: {$ref: "#/components/schemas/Time"}
         default: {$ref: "#/components/responses/Error"}
   /availability:
     get:
@@ -536,6 +548,7 @@ components:
         endpoints: {type: object, additionalProperties: {$ref: "#/components/schemas/Texts"}}
         limits: {type: array, items: {type: object, required: [name, refused, refusing]}}
         open_incidents: {type: integer}
+        alert_scope: {type: string, description: The name of this detector in the keys of its alerts}
         receivers: {type: array, items: {type: object, required: [name, kind, pending, sent, failed, dropped]}}
     Incident:
       type: object
@@ -620,7 +633,7 @@ components:
             required: [group, node, state, loss, gaps_seconds]
             properties:
               failure: {type: string, description: What a suspected node or its prober said about the failure}
-              down: {type: boolean, description: Present if the last level suspects it}
+              down: {type: boolean, description: Present if an incident says that it is down}
               group: {type: string}
               node: {type: string}
               state: {$ref: "#/components/schemas/State"}
@@ -700,6 +713,7 @@ components:
         sentences: {$ref: "#/components/schemas/Texts"}
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
         failure: {type: string, description: Why the last probe or run failed}
+        down: {type: boolean, description: Whether an incident says that the node is down}
         has_earlier_arrivals:
           type: boolean
           description: False above 20,000 nodes. Arrivals are then kept from a request until 20 s after the last one
@@ -763,5 +777,6 @@ components:
         to: {$ref: "#/components/schemas/Verdict"}
         cause: {type: [string, "null"]}
         failure: {type: string, description: Why the last probe or run failed}
+        job: {type: boolean, description: Present if the node sends pings}
         code: {type: string}
         incident: {$ref: "#/components/schemas/Incident"}

@@ -75,7 +75,10 @@ struct EventLog: Sendable {
         // The key is replaced too: it would keep the memory of the earlier event.
         let before = latest.removeValue(forKey: topic)
         latest[topic] = lastSequence
-        guard case .transition(let transition) = message else { return }
+        guard case .transition(let transition) = message else {
+            if case .notice(let notice) = message, notice.code == NodeNotice.forgottenCode { latest[topic] = nil }
+            return
+        }
         lastOfLevel[transition.level] = lastSequence
         count(transition)
         if let before, let place = state.place(before) {

@@ -209,7 +209,8 @@ struct EventPublisher: ~Copyable {
     private mutating func number(_ notice: ServiceNotice, at now: Instant) throws(ZeroMQError) {
         counter.count(notice)
         guard folded.admits(notice, at: now) else { return }
-        let message = EventMessage(notice) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
+        var message = EventMessage(notice) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
+        if message.amendsVerdicts { cluster?.add(&message) }
         incidents.add(message)
         try number(message)
     }
@@ -289,7 +290,7 @@ struct EventPublisher: ~Copyable {
         beacon.loopSecondsAgo = max(0, (now - turn.at).nanoseconds.seconds)
         beacon.holds = turn.heldGroups.map { $0 ?? "all" }
         try sockets.publish(beacon)
-        incidents.link.inputs.put(.beacon(beacon))
+        incidents.link.put(beacon)
     }
 
     // MARK: Requests
@@ -311,9 +312,9 @@ struct EventPublisher: ~Copyable {
             case .events(let query):
                 received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
             case .history(let request): answer(request, to: received.sink)
-            case .incidents: try incidents.link.request(to: received.sink)
+            case .incidents: try incidents.link.request(to: received.sink, through: links.publisher)
             case .pastIncidents(let cursor, let limit):
-                try incidents.link.request(before: cursor, limit: limit, to: received.sink)
+                try incidents.link.request(before: cursor, limit: limit, to: received.sink, through: links.publisher)
             case .availability(let request): incidents.link.availability.ask(.availability(request), to: received.sink)
             case .detector(let request):
                 try forward(request, received.sink)
@@ -376,6 +377,7 @@ struct EventPublisher: ~Copyable {
         let statistics = incidents.link.statistics
         answer.openIncidents = statistics.open?.values.reduce(0, +)
         answer.receivers = statistics.receivers.isEmpty ? nil : statistics.receivers
+        answer.alertScope = incidents.link.notifier.scope
         return answer
     }
 }

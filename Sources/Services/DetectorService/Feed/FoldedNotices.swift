@@ -10,7 +10,8 @@ struct FoldedNotices {
     /// Returns whether to publish a notice as it is. Otherwise it counts in a sum.
     mutating func admits(_ notice: Notice) -> Bool {
         switch notice.code {
-        case .restarted: restarts.admits(at: notice.at)
+        // A restart that ends a held silence is the only event of that outage.
+        case .restarted: notice.restart?.held != nil || restarts.admits(at: notice.at)
         case .unnamed: unnamed.admits(at: notice.at)
         default: true
         }

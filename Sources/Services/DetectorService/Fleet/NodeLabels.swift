@@ -13,13 +13,19 @@ struct NodeLabels: Sendable {
 
     /// Continues with the labels in the last events of an earlier run: a node that died before the detector restarted
     /// announces nothing.
+    ///
+    /// - Parameter state: In order of sequence.
     init(in state: some Sequence<StoredEvent>, atLevel isPresent: (String?) -> Bool = { _ in true }) {
-        for event in state where event.verdict != nil && event.json(after: #""labels":{""#) != nil {
+        for event in state where event.json(after: #""labels":{""#) != nil {
             let names = event.topic.names
-            guard isPresent(names.level), let group = names.group, let name = names.node,
-                let identity = try? NodeIdentity(group: group, name: name), labels[identity] == nil,
-                let found = try? WireJSON.decode(Labels.self, from: event.json)
+            guard let group = names.group, let name = names.node,
+                let identity = try? NodeIdentity(group: group, name: name)
             else { continue }
+            // The transitions of a node's levels have the same labels, unless it was suspected or relabelled in between.
+            let isKnown = labels[identity] != nil
+            let isUseful =
+                event.verdict == nil ? isKnown : isPresent(names.level) && (!isKnown || event.verdict == .suspected)
+            guard isUseful, let found = try? WireJSON.decode(Labels.self, from: event.json) else { continue }
             labels[identity] = found.labels
         }
     }

@@ -14,6 +14,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     private(set) var failures = FailureReasons()
     private var expected = ExpectedNodes()
     private var events: [Event] = []
+    private var notices: [NodeNotice] = []
     /// Offset from instants to civil time, in nanoseconds. It changes rarely, and each change is recorded, so that
     /// replays report the same times.
     private(set) var wallOffset: Int64
@@ -41,12 +42,35 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         let (identity, key) = (announcement.identity, announcement.key)
         let wasNamed = pauses.isEmpty && expected.isEmpty || detector.hasName(key)
         guard recorded.announce(identity, key: key, at: now, into: &events) else { return false }
+        if announcement.labels != labels[identity], isSuspected(key, at: now) {
+            notices.append(NodeNotice(.relabelled, identity, labels: announcement.labels))
+        }
         labels.apply(announcement)
         guard !wasNamed else { return true }
         // It was forgotten on request, and is back.
         if expected.contains(identity) { expect(identity, at: now) }
         pauseIfSelected(identity, key, at: now)
         return true
+    }
+
+    private func isSuspected(_ key: NodeKey, at now: Instant) -> Bool {
+        detector.status(of: key, at: now)?.levels.contains { $0.verdict == .suspected } ?? false
+    }
+
+    /// Reports what an operator does with a node that the detector does not watch.
+    mutating func report(_ change: NodeNotice.Change, of node: NodeIdentity, labels: [String: String]) {
+        notices.append(NodeNotice(change, node, labels: labels))
+    }
+
+    /// The notices since the last call. A node that came back with its new labels needs none, because its transition has them.
+    mutating func dequeueNotices(at now: @autoclosure () -> Instant) -> [NodeNotice] {
+        guard !notices.isEmpty else { return [] }
+        var kept: [NodeNotice] = []
+        for notice in exchange(&notices, with: [])
+        where notice.change != .relabelled || isSuspected(NodeKey(of: notice.node), at: now()) {
+            kept.append(notice)
+        }
+        return kept
     }
 
     /// Whether a ping brings a name or labels to `announce`. One without labels keeps those of its node.

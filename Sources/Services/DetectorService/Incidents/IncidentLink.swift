@@ -7,16 +7,7 @@ import Synchronization
 
 /// What the other threads of a service exchange with `IncidentLoop`. None of them waits for it.
 final class IncidentLink: Sendable {
-    enum Input: Sendable {
-        /// In order, with the restarts that have no notice of their own.
-        case published([EventMessage])
-        case beacon(Beacon)
-        case verdicts(PublishedVerdicts)
-        case settings(IncidentSettings)
-        /// The request `incidents`.
-        case request(ReplySink)
-    }
-    let inputs: Mailbox<Input>
+    let inputs: Mailbox<IncidentLoop.Input>
     let notifier: Notifier
     let report: IncidentReport
     let availability: AvailabilityLink
@@ -26,25 +17,39 @@ final class IncidentLink: Sendable {
         availability = try AvailabilityLink()
     }
 
+    func put(_ input: IncidentTracker.Input) { inputs.put(.tracker(input)) }
+
+    func put(_ beacon: Beacon) {
+        report.note(beacon, at: MonotonicClock.now)
+        put(.beacon(beacon))
+    }
+
     var statistics: IncidentStatistics {
         IncidentStatistics(open: report.open, receivers: notifier.receivers.map(ReceiverStatus.init))
     }
 
-    func request(to sink: ReplySink) throws(ControlError) {
+    /// - Parameter publisher: It sends the answer.
+    func request(to sink: ReplySink, through publisher: Mailbox<EventPublisherInput>) throws(ControlError) {
         guard report.waitingRequests.load(ordering: .relaxed) < DetectorLoopInput.maxPending else {
             throw .tooManyRequests
         }
         report.waitingRequests.add(1, ordering: .relaxed)
-        inputs.put(.request(sink))
+        inputs.put(
+            .request { [report] json in
+                publisher.put(.reply(Reply(content: .answer { try json.get() }, sink: sink)))
+                report.waitingRequests.subtract(1, ordering: .relaxed)
+            })
     }
 
     /// The ended incidents are looked up after the open ones, so that one that ends meanwhile is not missing.
-    func request(before cursor: Int?, limit: Int, to sink: ReplySink) throws(ControlError) {
+    func request(before cursor: Int?, limit: Int, to sink: ReplySink, through publisher: Mailbox<EventPublisherInput>)
+        throws(ControlError)
+    {
         try request(
             to: ReplySink { [availability] reply in
                 guard case .success(let json) = reply else { return sink.put(reply) }
                 availability.ask(.pastIncidents(before: cursor, limit: limit, present: json), to: sink)
-            })
+            }, through: publisher)
     }
 }
 
@@ -57,8 +62,12 @@ final class IncidentReport: Sendable {
     private let counts = Mutex<[IncidentStatistics.Class: Int]?>(nil)
     private let listed = Mutex(OpenIncidents())
     private let lastJudgement: Mutex<Instant>
+    private let lastTurn: Mutex<Instant>
 
-    init(at now: Instant) { lastJudgement = Mutex(now) }
+    init(at now: Instant) {
+        lastJudgement = Mutex(now)
+        lastTurn = Mutex(now)
+    }
 
     var open: [IncidentStatistics.Class: Int]? { counts.withLock { $0 } }
     /// For the overview.
@@ -71,14 +80,19 @@ final class IncidentReport: Sendable {
         listed.withLock { $0 = worst }
     }
 
-    /// A beacon has passed every thread between a heartbeat and a notification, so it vouches for all of them.
+    /// The loop of incidents runs.
+    func noteTurn(at now: Instant) { lastTurn.withLock { $0 = now } }
+
+    /// A beacon vouches for the detector loop and the event publisher.
     func note(_ beacon: Beacon, at now: Instant) {
         guard beacon.listening != .stalled, beacon.listening != .overloaded else { return }
         lastJudgement.withLock { $0 = now }
     }
 
     /// Whether a node that failed now would get its incident.
-    func canJudge(at now: Instant) -> Bool { now - lastJudgement.withLock { $0 } < Self.maxBeaconAge }
+    func canJudge(at now: Instant) -> Bool {
+        now - min(lastJudgement.withLock { $0 }, lastTurn.withLock { $0 }) < Self.maxBeaconAge
+    }
 }
 
 /// What status and metrics say about incidents and notifications.
@@ -100,11 +114,12 @@ struct IncidentOutbox {
 
     init(_ link: IncidentLink) { self.link = link }
 
+    /// The events include the restarts that have no notice of their own.
     mutating func add(_ event: EventMessage) { events.append(event) }
 
     /// Call it when the events are persisted.
     mutating func flush() {
-        if !events.isEmpty { link.inputs.put(.published(exchange(&events, with: []))) }
+        if !events.isEmpty { link.put(.events(exchange(&events, with: []))) }
     }
 }
 

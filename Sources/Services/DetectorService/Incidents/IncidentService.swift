@@ -1,5 +1,8 @@
+import DurableFiles
 import EventLoop
 import HeartbeatProtocol
+import Incidents
+import Logging
 import Notifications
 import PhiAccrual
 import PhiConfiguration
@@ -9,33 +12,39 @@ import ZeroMQ
 /// Starts, reloads, and stops what turns published verdicts into incidents, notifications, and availability.
 struct IncidentService: Sendable {
     let link: IncidentLink
+    /// The scope of alerts unless the configuration names one.
+    private let ownScope: String
     private let stopLoop: WakeUp
     private let threads: [SocketThread]
 
     /// - Parameter pauses: Of nodes, with the time that is left of each.
     init(
-        _ configuration: ServiceConfiguration, verdicts: PublishedVerdicts, pauses: [NodeIdentity: Duration],
-        _ links: ServiceLinks, failure: ThreadFailure
+        _ configuration: ServiceConfiguration, scope ownScope: String, log: EventLog, labels: NodeLabels,
+        pauses: [NodeIdentity: Duration], _ links: ServiceLinks, failure: ThreadFailure
     ) throws {
-        let (logger, report) = (links.logger, IncidentReport(at: MonotonicClock.now))
+        let logger = links.logger
+        let report = IncidentReport(at: MonotonicClock.now)
         // Beside the state store and not in it: alerts must go on after it was lost, and a write may succeed again.
-        let incidents = configuration.state.map { StateFile(path: "\($0)/incidents") }
-        let acknowledgements = configuration.state.map { StateFile(path: "\($0)/notifications") }
+        let files = configuration.state.map { AlertFiles(incidents: "\($0)/incidents", ledgers: "\($0)/notifications") }
         let stop = try WakeUp()
         let notifier = try Notifier(
-            configuration.notify, restoring: acknowledgements?.read(),
-            canJudge: { report.canJudge(at: MonotonicClock.now) }, save: { try acknowledgements?.write($0) },
+            configuration.notify, files: files, canJudge: { report.canJudge(at: MonotonicClock.now) },
             log: { sentence, isProblem in logger.log(level: isProblem ? .warning : .info, "\(sentence)") })
         let now = links.clocks.wall()
         let restored = AvailabilityLoop.Restored(
-            labels: verdicts.labels ?? NodeLabels(), pauses: pauses.mapValues { now.addingSaturated($0.nanoseconds) })
+            labels: labels, pauses: pauses.mapValues { now.addingSaturated($0.nanoseconds) })
         var threads: [SocketThread] = []
         do {
             let link = try IncidentLink(notifier, report)
-            link.inputs.put(.verdicts(verdicts))
+            let host = DetectorIncidentHost(link: link, links: links, firstLevel: configuration.levels[0].name)
+            link.put(.snapshot(VerdictSnapshot(of: log, firstLevel: host.firstLevel, labels: labels)))
+            link.put(.pauses(pauses))
             threads.append(
                 try SocketThread(name: "phi-incidents") {
-                    var loop = IncidentLoop(configuration, pauses: pauses, file: incidents, link, links, stop: stop)
+                    var loop = IncidentLoop(
+                        configuration.incidentsOfDetector, files: files, inputs: link.inputs, notifier: notifier,
+                        host: host,
+                        stop: stop)
                     failure.catching { try loop.run() }
                 })
             threads.append(
@@ -43,19 +52,31 @@ struct IncidentService: Sendable {
                     var loop = AvailabilityLoop(configuration, restored, link.availability, links, stop: stop)
                     failure.catching { try loop.run() }
                 })
-            (self.link, stopLoop, self.threads) = (link, stop, threads)
+            self.link = link
         } catch {
             stop.signal()
             for thread in threads { thread.join() }
             notifier.stop()
             throw error
         }
+        self.ownScope = ownScope
+        self.threads = threads
+        stopLoop = stop
+        setScope(configuration)
     }
 
     func reload(_ configuration: ServiceConfiguration) {
+        setScope(configuration)
         link.notifier.reload(configuration.notify)
-        link.inputs.put(.settings(configuration.incidentsOfDetector))
+        link.put(.settings(configuration.incidentsOfDetector))
         link.availability.inputs.put(.defaultLevel(configuration.levelOfIncidents))
+    }
+
+    /// Shards often share one configuration file, so a name from the file gets the shard too.
+    private func setScope(_ configuration: ServiceConfiguration) {
+        let shard = configuration.shard
+        let name = configuration.incidents.scope ?? ownScope
+        link.notifier.setScope(shard == .whole ? name : "\(name)-shard-\(shard.number)-of-\(shard.count)")
     }
 
     /// Open incidents stay open: a detector that stops says nothing about its nodes.

@@ -180,6 +180,9 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             }
             links.publisher.put(.events(batch))
         }
+        for notice in fleet.dequeueNotices(at: MonotonicClock.now) {
+            links.publisher.put(.notice(.node(notice), at: MonotonicClock.now))
+        }
         let changes = fleet.pauses.dequeueChanges()
         if !changes.isEmpty { links.publisher.put(.numbered(.changed(changes))) }
         if let reply { links.publisher.put(reply) }

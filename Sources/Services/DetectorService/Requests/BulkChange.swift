@@ -14,6 +14,8 @@ struct BulkChange: Sendable {
     let selection: NodeSelection
     /// Who waits for the answer; nil for a maintenance window, and for a cluster.
     let sink: ReplySink?
+    /// The nodes that are down, and that the detector no longer watches. They are changed last.
+    var dropped: [NodeIdentity: DroppedNode] = [:]
     /// The slot of the next node.
     private var cursor = 0
     /// Number of nodes changed so far.
@@ -36,9 +38,13 @@ struct BulkChange: Sendable {
     {
         let (page, next) = fleet.detector.identities(from: cursor, limit: Self.nodesPerStep)
         let selected = page.filter { fleet.isSelected($0.1, by: selection) }
+        let selectedDropped =
+            next != nil
+            ? [] : dropped.values.filter { selection.contains(group: $0.group, node: $0.node, labels: $0.labels) }
         switch action {
         // An operator's pause that matches no node is refused, and must leave an earlier one as it is.
-        case .pause(let announced) where !hasChangedSelection && (sink == nil || !selected.isEmpty):
+        case .pause(let announced)
+        where !hasChangedSelection && (sink == nil || !selected.isEmpty || !selectedDropped.isEmpty):
             if sink != nil { try fleet.pauses.makeRoom(for: selection, at: now) }
             fleet.pauses.add(announced, civilOffset: civilOffset)
             hasChangedSelection = true
@@ -50,6 +56,7 @@ struct BulkChange: Sendable {
         case .pause, .resume, .forget, .release: break
         }
         for (key, _) in selected where apply(to: key, in: &fleet, at: now) { count += 1 }
+        for node in selectedDropped where apply(toDropped: node, in: &fleet, at: now) { count += 1 }
         cursor = next ?? cursor
         return next != nil
     }
@@ -71,6 +78,24 @@ struct BulkChange: Sendable {
         case .release(let shards) where shards.contains(key.firstByte): return false
         case .forget, .release: fleet.apply(.forgetting(key, at: now))
         }
+        return true
+    }
+
+    private func apply<Model>(toDropped node: DroppedNode, in fleet: inout WatchedFleet<Model>, at now: Instant) -> Bool
+    {
+        guard let identity = try? NodeIdentity(group: node.group, name: node.node),
+            !fleet.detector.knows(NodeKey(of: identity))
+        else { return false }
+        let change: NodeNotice.Change
+        switch action {
+        case .pause(let announced):
+            if sink == nil, let end = node.pausedUntil, end >= fleet.civilTime(of: announced.until) { return false }
+            change = .paused(announced.until - now)
+        case .resume where node.pausedUntil != nil: change = .resumed
+        case .forget: change = .forgotten
+        case .resume, .release: return false
+        }
+        fleet.report(change, of: identity, labels: node.labels)
         return true
     }
 

@@ -16,6 +16,8 @@ struct OverviewSurvey: FleetSurvey {
     private typealias Candidate = (score: Double, glance: NodeGlance)
     private let request: OverviewRequest
     private let deliver: @Sendable (OverviewAnswer, FleetCells?) -> Void
+    /// The nodes that incidents call down.
+    var downNodes: Set<NodeKey> = []
     private var cells: FleetCells?
     private var states = StateCounts()
     private var conditions = [Int](repeating: 0, count: NodeCondition.allCases.count)
@@ -42,7 +44,7 @@ struct OverviewSurvey: FleetSurvey {
         let (last, selectsAll) = (first.count < request.limit ? nil : first.last, request.nodes == NodeSelection())
         var found: [Candidate] = []
         for glance in page {
-            let condition = fleet.detector.condition(of: glance)
+            let condition = glance.condition(downNodes: downNodes)
             count(glance, condition)
             cells?.add(glance, condition) { fleet.labels[glance.identity] }
             guard selectsAll || fleet.isSelected(glance.identity, by: request.nodes) else { continue }
@@ -96,7 +98,7 @@ struct OverviewSurvey: FleetSurvey {
             .compactMap { glance in
                 fleet.detector.status(of: glance.key, at: now).map { status in
                     (
-                        glance, fleet.describe(status, at: now), fleet.detector.condition(of: glance),
+                        glance, fleet.describe(status, at: now), glance.condition(downNodes: downNodes),
                         glance.state == .suspected
                             ? fleet.failures.text(of: glance.identity, after: status.lastArrival) : nil
                     )

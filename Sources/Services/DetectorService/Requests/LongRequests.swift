@@ -15,7 +15,11 @@ struct LongRequests {
 
     var count: Int { requests.count }
 
-    mutating func append(_ change: BulkChange) { requests.append(.change(change)) }
+    mutating func append(_ change: BulkChange) {
+        var change = change
+        change.dropped = links.downNodes.dropped
+        requests.append(.change(change))
+    }
     mutating func append(_ survey: PolicySurvey) { requests.append(.survey(survey)) }
     /// For the service's own surveys, which are few.
     mutating func append(_ survey: OverviewSurvey) { requests.append(.fleet(survey)) }

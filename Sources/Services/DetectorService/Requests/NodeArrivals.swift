@@ -13,6 +13,8 @@ package struct NodeArrivals: Sendable {
     package var histogram: GapHistogram
     /// False if the detector has too many nodes to keep its inputs: the gaps then begin with the first request for them.
     package var hasEarlierGaps: Bool
+    /// Whether an incident says that the node is down.
+    package var isDown = false
 }
 
 struct ArrivalsRequest: Sendable {
@@ -51,7 +53,7 @@ extension ArrivalsRequest {
         let arrivals = NodeArrivals(
             explanation: fleet.explain(status, at: now), model: recording.session.detector, gaps: gaps,
             histogram: histogram,
-            hasEarlierGaps: fleet.recorded.recent != nil)
+            hasEarlierGaps: fleet.recorded.recent != nil, isDown: links.downNodes.keys.contains(key))
         links.publisher.put(
             .reading { feed in
                 var arrivals = arrivals

@@ -55,7 +55,9 @@ struct RequestHandler {
     ) -> EventPublisherInput? {
         switch request {
         case .reload(let reload): apply(reload, to: &fleet, at: now)
-        case .overview(let survey): longRequests.append(survey)
+        case .overview(var survey):
+            survey.downNodes = links.downNodes.keys
+            longRequests.append(survey)
         case .arrivals(let request):
             do { try request.answer(&fleet, recording, on: arrivalsThread, links, at: now) } catch {
                 request.deliver(.failure(error))
@@ -74,6 +76,7 @@ struct RequestHandler {
         _ request: DetectorRequest, for sink: ReplySink, _ fleet: inout WatchedFleet<Model>,
         _ intake: borrowing HeartbeatIntake, _ recording: inout LoopRecording, at now: Instant
     ) throws(ControlError) -> EventPublisherInput? {
+        if let reply = try UnwatchedNodeRequest(request, links)?.answer(to: sink, in: &fleet, at: now) { return reply }
         switch request {
         case .status: return .answered(.status(status(fleet, intake), to: sink))
         case .nodes(let cursor, let limit):
@@ -85,9 +88,10 @@ struct RequestHandler {
         case .groups(let offset, let limit):
             try longRequests.begin(GroupSurvey(offset: offset, limit: limit, sink: sink))
         case .overview(let request):
-            let survey = OverviewSurvey(request) { [publisher = links.publisher] overview, _ in
+            var survey = OverviewSurvey(request) { [publisher = links.publisher] overview, _ in
                 publisher.answerInBackground([sink]) { try WireJSON.encode(overview) }
             }
+            survey.downNodes = links.downNodes.keys
             try longRequests.begin(survey)
         case .node(let identity):
             let status = try fleet.status(of: identity, at: now)

@@ -28,7 +28,7 @@ extension ConfigurationKey {
             }, .applied(\.groups) { _, _ in "settings of groups changed" }),
         meaning: """
             Settings by group: `levels`, policies for the group's nodes; `expect`, names of nodes that must send \
-            heartbeats; `min_trusted`, the number of trusted nodes below which an incident opens; and, instead of the \
+            heartbeats; `min_trusted`, the number of trusted or learning nodes below which an incident opens; and, instead of the \
             global values, `retention`, `join_within`, `interval`, `hold`, `on_close`, and \
             `trust_again_after`.
             """, default: "none")

@@ -26,6 +26,14 @@ extension ConfigurationKey {
                 meaning:
                     "Names of the labels that can form a domain, such as `[zone, rack]`. `auto`: all. Groups always can."
             ),
+            .init(
+                "incidents.scope",
+                .automatic(
+                    \.incidents.scope, expected: "a name, or auto",
+                    parse: { try ClusterSettings.validName($0, of: "scope") }, notation: { $0 }),
+                meaning:
+                    "The name of this installation in the keys of its alerts. `auto`: one that no other installation has."
+            ),
         ]).checking { builder, _, _ in builder.finishIncidents() },
         reload: .incidents, meaning: "When [incidents](../explanation/incidents.md) open.")
 }

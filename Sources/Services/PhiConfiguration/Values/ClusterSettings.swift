@@ -15,11 +15,7 @@ package struct ClusterSettings: Hashable, Sendable {
     /// The id that the cluster must have; nil: that in the state folder, or any.
     package var id: String?
 
-    package var detectorName: String {
-        var name = [CChar](repeating: 0, count: 256)
-        gethostname(&name, name.count - 1)
-        return detector ?? String(decoding: name.prefix { $0 != 0 }.map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
-    }
+    package var detectorName: String { detector ?? Machine.name }
 
     package func presenceLevel(among levels: [String]) -> String? { presence == "off" ? nil : presence ?? levels.first }
 

@@ -169,14 +169,13 @@ def rack(run):
 
     for node in nodes:
         node.send_signal(signal.SIGSTOP)
-    assert expect_headline(page, "outage", "✕", "4 of 10 nodes are down or suspected") != calm
+    assert expect_headline(page, "outage", "✕", "4 of 10 nodes are down") != calm
     incident = page.locator("#open-incidents > li", has_text="rack=2")
     expect(incident).to_contain_text(re.compile(r"4 of 4 nodes with rack=2 are down.*for \d+ (s|min)"))
     expect(page.locator("#problems tbody tr")).to_have_count(0)
-    expect(page.locator("#rows .node .state.suspected")).to_have_count(4)
+    expect(page.locator("#rows .node .state.down")).to_have_count(4)
     expect(page.locator("#rows .node .bar .suspected")).to_have_count(4)
     run.output("tune", "evict=timeout=5x", "--control", detector.at["control"])
-    expect(page.locator("#rows .node .state.down")).to_have_count(4)
     incident.locator("summary").click()
     expect(incident.locator(".names a")).to_have_count(4)
     page.select_option("#by", "rack")
@@ -202,7 +201,7 @@ def rack(run):
     page.click("nav [href='#history']")
     incident = page.locator("#past-incidents > li", has_text="rack=2 are back").last
     incident.locator("summary").click()
-    expect(incident.locator(".events")).to_contain_text(re.compile(r"suspected level suspect.*down level evict.*trusted(?! level)"))
+    expect(incident.locator(".events")).to_contain_text(re.compile(r"suspected level suspect.*suspected level evict.*trusted(?! level)"))
     incident.locator(".names a").first.click()
     expect(page.locator("#node-bar .suspected")).to_be_attached()
     expect(page.locator("#outages a").first).to_be_visible()

@@ -184,6 +184,7 @@ extension Detector {
     private mutating func noteRestart(
         _ heartbeat: Heartbeat, _ slot: Int, silence: Int64, at now: Instant, into events: inout [Event]
     ) {
+        let held = heldTime(slot, in: silence)
         nodes.coldStates[slot].restart()
         noteRestartForHolds(slot, at: now.nanoseconds)
         if silence > nodes.models[slot].expectedGap ?? .max, !rules(slot).recovery.isImmediate,
@@ -200,6 +201,7 @@ extension Detector {
         notice.restart = Notice.Restart(
             oldIncarnation: nodes[slot].incarnation, silence: silence, life: nodes.coldStates[slot].life,
             count: nodes.coldStates[slot].restarts)
+        notice.restart?.held = held
         events.append(.notice(notice))
     }
 

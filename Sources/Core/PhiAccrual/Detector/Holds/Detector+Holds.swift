@@ -50,6 +50,16 @@ extension Detector {
         nodes[slot].flags.insert(.held)
     }
 
+    /// For how long a hold has kept the first level from suspecting a node in this silence; nil if none has.
+    func heldTime(_ slot: Int, in silence: Int64) -> Int64? {
+        let node = nodes[slot]
+        guard !node.flags.isDisjoint(with: [.held, .wasHeld]), node.state.isWatched,
+            !node.state.isSuspected(atLevel: 0),
+            let timeout = timeout(slot, 0), silence > timeout
+        else { return nil }
+        return silence - timeout
+    }
+
     /// When the candidate's next heartbeat would arrive, every node with the same interval is either overdue or heard.
     private func undecidedTime(_ slot: Int, under rule: HoldRule) -> Int64 {
         min(nodes.models[slot].expectedGap ?? 0, rule.maxDuration)

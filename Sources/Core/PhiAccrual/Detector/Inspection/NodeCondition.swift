@@ -4,22 +4,19 @@ package enum NodeCondition: Int, CaseIterable, Sendable {
     case up
     /// Heard, but its interval is unknown, so no silence makes it suspected.
     case withoutTimeout
-    /// By a level before the last one.
+    /// A level suspects it, and it has no incident yet.
     case suspected
-    /// The last level suspects it, or it is a job that has failed or missed a run.
+    /// It is suspected, and an incident says that it is down.
     case down
     case held, paused, new, left
 }
 
-extension Detector {
-    /// - Parameter glance: Taken since the last change of the detector.
-    @specialized(where Model == AdaptiveModel)
-    @specialized(where Model == NormalModel)
-    package func condition(of glance: NodeGlance) -> NodeCondition {
-        switch glance.state {
-        case .trusted, .learning: glance.timeout == nil ? .withoutTimeout : .up
-        case .suspected where decisivePolicy(glance.slot, 0).origin.source == .job: .down
-        case .suspected: nodes[glance.slot].state.isSuspected(atLevel: levelCount - 1) ? .down : .suspected
+extension NodeGlance {
+    /// - Parameter downNodes: The nodes that incidents call down.
+    package func condition(downNodes: Set<NodeKey>) -> NodeCondition {
+        switch state {
+        case .trusted, .learning: timeout == nil ? .withoutTimeout : .up
+        case .suspected: downNodes.contains(key) ? .down : .suspected
         case .held: .held
         case .paused: .paused
         case .new: .new

@@ -22,12 +22,12 @@ struct Domains: Sendable {
         fileprivate(set) var watched: Int32 = 0
         /// Trusted or learning. A paused node may be down unnoticed, and counts only if it came back in its pause.
         fileprivate(set) var up: Int32 = 0
-        fileprivate(set) var down: Set<Fleet.Slot> = []
+        fileprivate(set) var down: Int32 = 0
+        /// When a node last came back from an incident of this domain.
+        fileprivate(set) var repairedAt: Instant?
         fileprivate var references: Int32 = 0
         fileprivate var relabelled: Int32 = 0
         fileprivate var relabelledUntil = Instant(nanoseconds: .min)
-
-        var isMostlyDown: Bool { down.count > up }
 
         /// Nodes that speak against a common cause. These include nodes that now have another value: in the last step of a rolling
         /// deploy, all that remain with the old version are down.
@@ -42,13 +42,14 @@ struct Domains: Sendable {
 
     subscript(id: ID) -> Domain { domains[Int(id)] }
 
-    var count: Int { ids.count }
+    /// Nil if no node is in it.
+    func id(of key: Key) -> ID? { ids[key] }
 
     /// The number of values of a label.
     func values(of name: String) -> Int { valueCounts[name] ?? 0 }
 
     /// Keeps a domain until it is released.
-    mutating func retain(_ key: Key) -> ID {
+    private mutating func retain(_ key: Key) -> ID {
         let id = ids[key] ?? add(key)
         domains[Int(id)].references += 1
         return id
@@ -59,7 +60,8 @@ struct Domains: Sendable {
     /// - Parameter names: The labels that may form a domain; nil: all.
     mutating func retain(group: String, labels: [String: String], names: [String]?) -> [ID] {
         var retained = [retain(.fleet), retain(.group(group))]
-        let allowed = labels.filter { names?.contains($0.key) ?? true }.sorted { $0.key < $1.key }
+        let allowed = labels.filter { names?.contains($0.key) ?? true && Outage.Cause.isDistinct(labelName: $0.key) }
+            .sorted { $0.key < $1.key }
         for (name, value) in allowed.prefix(Self.maxLabelsPerNode) {
             let key = Key.label(name: name, value: value)
             if labelValues < Self.maxLabelValues || ids[key] != nil { retained.append(retain(key)) }
@@ -80,18 +82,19 @@ struct Domains: Sendable {
     }
 
     /// - Parameter sign: 1 adds the node to the counts of its domains, and -1 removes it.
-    mutating func count(_ node: Fleet.Node, in slot: Fleet.Slot, sign: Int32) {
+    mutating func count(_ node: Fleet.Node, sign: Int32) {
         for index in node.domains.lazy.map(Int.init) where node.verdict != .left {
             domains[index].watched += sign
-            if !node.isDown {
-                if !node.isPaused || node.isBackInPause { domains[index].up += sign }
-            } else if sign > 0 {
-                domains[index].down.insert(slot)
-            } else {
-                domains[index].down.remove(slot)
-                if domains[index].down.isEmpty { domains[index].down = [] }  // returns the memory
+            if node.isDown {
+                domains[index].down += sign
+            } else if !node.isPaused || node.isBackInPause {
+                domains[index].up += sign
             }
         }
+    }
+
+    mutating func noteRepair(of key: Key, at now: Instant) {
+        if let id = ids[key] { domains[Int(id)].repairedAt = now }
     }
 
     mutating func noteRelabelling(from old: [ID], to new: [ID], at now: Instant) {
@@ -137,9 +140,9 @@ extension Domains.Key {
         }
     }
 
-    /// The domain that an incident is about.
-    init(of incident: Incident) {
-        let labels = incident.labels.map { Self.label(name: $0.key, value: $0.value) }
-        self = incident.group.map(Self.group) ?? labels.first { $0.subject == incident.subject } ?? .fleet
-    }
+    /// The name of its label; nil for a group and for the fleet.
+    var labelName: String? { if case .label(let name, _) = self { name } else { nil } }
+
+    /// How a sentence names it.
+    var name: String { if case .group(let name) = self { "group \(name)" } else { subject } }
 }

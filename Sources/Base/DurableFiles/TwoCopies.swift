@@ -3,12 +3,12 @@ import BinaryCoding
 import Platform
 import Synchronization
 
-/// Contents that can be replaced on a full disk, and of which a crash leaves the old version or the new one.
+/// The layout `twoCopies` of a `DurableFile`.
 ///
-/// Versions go in turn to `PATH.0` and `PATH.1`, and overwrite room that was taken beforehand. Each has a checksum, a number, its size,
-/// and its bytes. The intact one with the higher number counts.
-package final class StateFile: Sendable {
-    package let path: String
+/// Versions go in turn to `PATH.0` and `PATH.1`, and overwrite disk space that was reserved beforehand. Each has a checksum, a
+/// number, its size, and its bytes. The intact one with the higher number counts.
+final class TwoCopies: Sendable {
+    private let path: String
     /// That of the next version; nil until the files are read.
     private let nextNumber = Mutex<UInt64?>(nil)
 
@@ -18,29 +18,26 @@ package final class StateFile: Sendable {
     /// Some hundreds of incidents fit in.
     private static let spareRoom = 256 << 10
 
-    package struct Unwritable: Error, CustomStringConvertible { package let description: String }
-
     private enum Copy {
         case unused, damaged
         case intact(number: UInt64, contents: [UInt8])
     }
 
     /// Takes its room, if there is any.
-    package init(path: String) {
+    init(path: String) {
         self.path = path
         reserve(for: 0)
     }
 
-    /// Nil if nothing was written. If no version can be read, it gives no bytes, which is a damaged state.
-    package func read() -> [UInt8]? {
-        let (contents, next) = newest()
+    func read() throws(FileError) -> [UInt8]? {
+        let (contents, next, isDamaged) = newest()
         nextNumber.withLock { $0 = next }
+        if contents == nil, isDamaged { throw FileError("it is damaged") }
         return contents
     }
 
-    /// Returns when the contents are on the disk.
-    package func write(_ contents: [UInt8]) throws(Unwritable) {
-        try nextNumber.withLock { next throws(Unwritable) in
+    func write(_ contents: [UInt8]) throws(FileError) {
+        try nextNumber.withLock { next throws(FileError) in
             let number = next ?? newest().next
             var writer = BinaryWriter()
             writer.write(number)
@@ -50,7 +47,7 @@ package final class StateFile: Sendable {
             defer { if file >= 0 { close(file) } }
             guard file >= 0, writeAll(fingerprint(bytes: body).utf8 + body, to: file) == nil,
                 fsync(file) == 0 || errno == EINVAL
-            else { throw Unwritable(description: "cannot write \(name(number).escapingControls): \(lastErrorText)") }
+            else { throw FileError(cannotWrite: name(number)) }
             next = number &+ 1
             let room = Self.room(for: contents.count)
             if lseek(file, 0, SEEK_END) > room * 4 { _ = ftruncate(file, off_t(room)) }
@@ -79,7 +76,7 @@ package final class StateFile: Sendable {
         }
     }
 
-    private func newest() -> (contents: [UInt8]?, next: UInt64) {
+    private func newest() -> (contents: [UInt8]?, next: UInt64, isDamaged: Bool) {
         var (best, isDamaged): ((number: UInt64, contents: [UInt8])?, Bool) = (nil, false)
         for place: UInt64 in 0...1 {
             switch copy(at: place) {
@@ -88,8 +85,8 @@ package final class StateFile: Sendable {
             case .intact(let number, let contents): if number >= best?.number ?? 0 { best = (number, contents) }
             }
         }
-        guard let best else { return (isDamaged ? [] : nil, 0) }
-        return (best.contents, best.number &+ 1)
+        guard let best else { return (nil, 0, isDamaged) }
+        return (best.contents, best.number &+ 1, isDamaged)
     }
 
     private func copy(at place: UInt64) -> Copy {

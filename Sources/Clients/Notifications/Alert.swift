@@ -1,0 +1,276 @@
+import Incidents
+import PhiAccrual
+
+/// One incident at one receiver: what the receiver should know, beside what it has acknowledged.
+struct Alert: Sendable {
+    enum Phase: String, Codable, Sendable {
+        case firing, silenced, ended
+
+        init(of incident: Incident) {
+            if incident.ended != nil {
+                self = .ended
+            } else {
+                self = incident.isSilenced ? .silenced : .firing
+            }
+        }
+    }
+    struct ID: Hashable, Sendable {
+        let incident: String
+        /// The group of its nodes, if the receiver gets one alert for each group.
+        let group: String?
+        /// Whether version 0.3 sent it, under a key without a scope.
+        var lacksScope = false
+    }
+    /// What a message has told, or is about to tell.
+    private struct Knowledge {
+        var nodes: Set<NodeKey>
+        var severity: Int
+
+        func includes(_ other: Knowledge) -> Bool { other.severity <= severity && other.nodes.isSubset(of: nodes) }
+    }
+
+    private(set) var record: AlertRecord
+    /// Its place in the queue.
+    let number: Int
+    /// All its nodes. Nil after a restart, until the incident is described again.
+    private var nodes: Set<NodeKey>?
+    /// Those of its nodes that need a person.
+    private(set) var unpausedNodes: Set<NodeKey>?
+    /// What the last acknowledged message said; nil unless that was firing.
+    private var told: Knowledge?
+    /// What the last attempt said, which may have arrived.
+    private var offered: Knowledge?
+    /// The version with the most nodes. The end repeats these nodes, and not only the one that came back last.
+    private var largest: Incident
+    private var phaseSince: Instant
+    /// When it first differed from the acknowledged version.
+    private var changedAt: Instant?
+    /// When it got news for people: a node that they were not told of, or a worse state.
+    private var newsAt: Instant?
+    /// Nil also after a restart.
+    private var acknowledgedAt: Instant?
+    var rejections = 0
+    var notBefore: Instant?
+
+    /// Alertmanager keeps nothing over a restart, so it gets an end again for this long.
+    private static let endRepeats = Duration.seconds(300)
+
+    init(_ record: AlertRecord, number: Int, at now: Instant) {
+        self.record = record
+        self.number = number
+        largest = record.incident
+        phaseSince = now
+        changedAt = now
+        nodes = record.takenOverNodes.map { Set($0.map(NodeKey.init)) }
+        unpausedNodes = nodes
+    }
+
+    var id: ID { record.id }
+
+    /// Whether a wider incident has taken its nodes, and it goes on firing beside that incident's alert.
+    var isTakenOver: Bool { record.takenOverNodes != nil }
+
+    /// The nodes that need a person, and of which the receiver has not been told. Nil if there are some, or may be, that are not known.
+    var untoldNodes: Set<NodeKey>? {
+        guard record.phase == .firing, !isTakenOver, record.isPending || record.hasNews else { return [] }
+        guard let unpausedNodes, !unpausedNodes.isEmpty else { return nil }
+        return record.isPending ? unpausedNodes : unpausedNodes.subtracting(told?.nodes ?? [])
+    }
+
+    /// Whether it may have told of one of these nodes.
+    func mayCover(anyOf others: Set<NodeKey>) -> Bool {
+        guard let nodes, !nodes.isEmpty else { return true }
+        return [nodes, told?.nodes, offered?.nodes].contains { $0?.isDisjoint(with: others) == false }
+    }
+
+    // MARK: What the receiver should know
+
+    mutating func follow(_ view: AlertView, departures: [NodeKey: Incident.EndReason], at now: Instant) {
+        let phase = record.phase
+        var incident = view.incident
+        incident.revision = record.incident.revision
+        // The sentence of a part also counts the nodes of other receivers, and those are no change for this one.
+        let keepsItsNodes = view.nodes == nodes && incident.labels == record.incident.labels
+        let isSame = view.isWhole ? incident == record.incident : keepsItsNodes && Phase(of: incident) == phase
+        if let nodes, !departures.isEmpty {
+            for node in nodes where !view.nodes.contains(node) { record.noteLoss(departures[node]) }
+        }
+        if nodes == nil { recallKnowledge(from: view) }
+        if !isSame || view.severity != record.severity {
+            if record.wasSent { incident.advanceRevision() }
+            changedAt = changedAt ?? now
+        }
+        record.incident = incident
+        record.end = nil
+        record.takenOverNodes = nil
+        record.severity = view.severity
+        record.digest = view.digest
+        nodes = view.nodes
+        unpausedNodes = view.unpausedNodes
+        if incident.count >= largest.count { largest = incident }
+        if record.phase != phase { phaseSince = now }
+        noteNews(at: now)
+    }
+
+    /// A record does not list its nodes. If they are still the same, it says whether the receiver was told of all of them.
+    private mutating func recallKnowledge(from view: AlertView) {
+        guard record.wasSent else { return }
+        let isSame = record.digest.map { $0 == view.digest } ?? (view.incident.count <= record.acknowledged?.count ?? 0)
+        let isTold = isSame && !record.hasNews && record.acknowledged?.phase == .firing
+        // Version 0.3 did not keep the severity.
+        let severity = record.digest == nil ? view.severity : record.severity
+        told = Knowledge(nodes: isTold ? view.unpausedNodes : [], severity: isTold ? severity : -1)
+        offered = record.acknowledged?.phase == .silenced ? nil : told
+    }
+
+    private var present: Knowledge? { unpausedNodes.map { Knowledge(nodes: $0, severity: record.severity) } }
+
+    private mutating func noteNews(at now: Instant) {
+        guard let present else { return }
+        record.hasNews = told?.includes(present) != true
+        newsAt = record.hasNews ? newsAt ?? now : nil
+    }
+
+    /// Whether all its nodes have just gone to a wider incident.
+    func isBeingTakenOver(in state: IncidentState, departures: [NodeKey: Incident.EndReason]) -> Bool {
+        guard record.wasSent, record.phase == .firing, !state.wasRepaired, let nodes, !nodes.isEmpty else {
+            return false
+        }
+        return nodes.allSatisfy { departures[$0] == .merged }
+    }
+
+    /// Lets it go on firing without its incident.
+    mutating func noteTakeover() {
+        record.takenOverNodes = unpausedNodes?.map(\.rawValue).sorted()
+        record.loss = nil
+        record.hasNews = false
+        newsAt = nil
+    }
+
+    /// Ends it, because its incident has ended, or has no node left that the receiver selects.
+    ///
+    /// - Parameters:
+    ///   - incident: The present version of the whole incident; nil if that ended long ago.
+    ///   - isUnfiltered: Whether the receiver sees whole incidents.
+    mutating func end(
+        with incident: Incident?, departures: [NodeKey: Incident.EndReason], isUnfiltered: Bool, at now: Instant,
+        time: Timestamp
+    ) {
+        let reasonOfRest = incident.map { $0.endReason ?? .reconfigured } ?? .merged
+        for node in nodes ?? [] { record.noteLoss(departures[node] ?? reasonOfRest) }
+        if nodes?.isEmpty != false { record.noteLoss(reasonOfRest) }
+        let reason = record.loss ?? reasonOfRest
+        if let incident, let ended = incident.ended, let endReason = incident.endReason,
+            isUnfiltered || reason == endReason
+        {
+            end(endReason, incident.summary, at: now, time: ended)
+        } else {
+            end(reason, summaryOfEnd(reason), at: now, time: time)
+        }
+    }
+
+    mutating func end(_ reason: Incident.EndReason, _ summary: String, at now: Instant, time: Timestamp) {
+        var last = largest
+        last.revision = record.incident.revision
+        last.isSilenced = record.incident.isSilenced
+        var end = last
+        end.advanceRevision()
+        end.ended = max(time, end.began)
+        end.endReason = reason
+        end.summary = summary
+        record.incident = last
+        record.end = end
+        record.takenOverNodes = nil
+        if reason == .merged { record.noteLoss(.merged) }
+        phaseSince = now
+    }
+
+    private func summaryOfEnd(_ reason: Incident.EndReason) -> String {
+        let subject = largest.subject.escapingControls
+        guard largest.kind != .group, largest.count > 0 else { return "\(subject) no longer concerns this receiver" }
+        let nodes = largest.count == 1 ? largest.nodes.first ?? "1 node" : counted(largest.count, "node")
+        let verb = largest.count == 1 ? "concerns" : "concern"
+        let predicate =
+            reason == .reconfigured ? "no longer \(verb) this receiver" : reason.predicate(of: largest.count)
+        return "\(nodes) \(predicate)" + (nodes == subject ? "" : " (incident about \(subject))")
+    }
+
+    /// Treats it as known to the receiver, so that only its end is sent.
+    mutating func assumeKnown() {
+        record.acknowledged = record.acknowledged ?? .init(phase: nil, revision: 0, count: 0)
+    }
+
+    // MARK: Messages
+
+    /// When it needs a message; nil if it needs none.
+    ///
+    /// - Parameter every: The time between repeats, for a receiver that needs them.
+    func dueTime(_ traits: Receiver.Traits, every: Duration) -> Instant? {
+        if record.isPending { return phaseSince }
+        guard record.acknowledged != nil else { return nil }
+        return [updateTime(traits), traits.needsRepeats ? repeatTime(every: every) : nil].compactMap(\.self).min()
+    }
+
+    private func updateTime(_ traits: Receiver.Traits) -> Instant? {
+        let hasChanged = record.incident.revision != record.acknowledged?.revision
+        let since = traits.getsEachChange && hasChanged ? changedAt : record.phase == .firing ? newsAt : nil
+        return record.phase == .ended ? nil : since.map { $0 + IncidentTiming.changeDelay }
+    }
+
+    private func repeatTime(every: Duration) -> Instant? {
+        guard let last = acknowledgedAt else { return phaseSince }
+        guard record.phase == .firing || last - phaseSince < Self.endRepeats else { return nil }
+        // At whole multiples, so that all repeats share their requests.
+        let step = max(1, every.nanoseconds)
+        return Instant(nanoseconds: last.nanoseconds - last.nanoseconds % step) + every
+    }
+
+    /// Its next message, which counts as sent from now on.
+    ///
+    /// - Parameter key: Makes its key, if the receiver keeps alerts and it has none yet.
+    mutating func nextMessage(_ traits: Receiver.Traits, key: () -> AlertKey?, at now: Instant) -> Message {
+        let isRepeat = !record.isPending && updateTime(traits).map { $0 > now } ?? true
+        let isFirst = record.key == nil
+        if isFirst { record.key = key() }
+        if !isRepeat, record.phase == .firing, let present {
+            if traits.ignoresUpdates, !isFirst, offered?.includes(present) == false { record.key?.lastNumber += 1 }
+            offered = present
+        }
+        record.noteAttempt()
+        var message = Message(record.acknowledged == nil ? .opened : .changed, record.incident)
+        if let end = record.end, record.acknowledged != nil || !traits.needsOpeningBeforeEnd {
+            message = Message(.closed, end)
+        }
+        message.group = record.group
+        message.key = record.key
+        message.isRepeat = isRepeat
+        return message
+    }
+
+    mutating func acknowledge(_ message: Message, at now: Instant) {
+        let incident = message.incident
+        acknowledgedAt = now
+        rejections = 0
+        notBefore = nil
+        guard !message.isRepeat else { return }
+        record.acknowledged = .init(phase: message.phase, revision: incident.revision, count: incident.count)
+        changedAt = incident.revision == record.incident.revision ? nil : now
+        if message.phase != .firing { offered = nil }
+        // Its further alerts at Alertmanager have ended with a silence, and one is enough afterwards.
+        if message.phase == .silenced, let key = record.key { record.key?.lastNumber = key.firstNumber }
+        told = offered
+        record.hasNews = false
+        newsAt = nil
+        if !isTakenOver { noteNews(at: now) }
+    }
+
+    /// Whether the receiver needs nothing more about it.
+    func isDone(_ traits: Receiver.Traits, at now: Instant) -> Bool {
+        guard record.phase == .ended else { return false }
+        guard record.wasSent else {
+            // What ended before its first message wakes no one. A chat or a program still learns of an outage that it missed.
+            return traits.keepsAlerts || record.incident.isSilenced || record.end?.endReason == .merged
+        }
+        return !record.isPending && (!traits.needsRepeats || now - phaseSince >= Self.endRepeats)
+    }
+}

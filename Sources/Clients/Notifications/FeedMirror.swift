@@ -1,0 +1,114 @@
+import Incidents
+import PhiAccrual
+
+/// A subscriber's copy of the verdicts in a feed: that of a detector, a quorum, or a cluster. It turns the feed into the inputs of an
+/// `IncidentTracker`. Pure.
+///
+/// The tracker needs complete snapshots. A feed delivers its state as single events, and its levels are learned separately.
+package struct FeedMirror: Sendable {
+    package typealias Input = IncidentTracker.Input
+
+    /// For so long after the start, a source that is not read yet is no trouble. A quorum waits 5 s for a missing detector.
+    package static let timeToConnect = Duration.seconds(8)
+
+    /// What is read, such as an address. It is the subject of the blind incident.
+    private let source: String
+    private let connectsBy: Instant
+    /// The setting `incidents.level`.
+    private var wantedLevel: String?
+    /// Nil until the source has named them.
+    private var levels: [String]?
+    /// By level.
+    private var verdicts: [String: [NodeIdentity: NodeVerdict]] = [:]
+    /// The notices of forgotten nodes that came with the state.
+    private var amendments: [EventMessage] = []
+    /// False while the feed delivers its state.
+    private var isLive = false
+    /// Whether the tracker has a snapshot, and gets each event.
+    private var isTracking = false
+    private var trouble: String?
+
+    package init(source: String, level: String?, at now: Instant) {
+        self.source = source
+        wantedLevel = level
+        connectsBy = now + Self.timeToConnect
+    }
+
+    /// Why a node that fails now would open no incident; nil if it would.
+    package var blindness: String? {
+        if let trouble { return trouble }
+        if let levels, let wantedLevel, !levels.contains(wantedLevel) {
+            return "\(source) has no level \(wantedLevel), only \(levels.joined(separator: ", ")): set incidents.level"
+        }
+        if isTracking { return nil }
+        return isLive ? "\(source) does not name its levels: set incidents.level" : "no verdicts from \(source)"
+    }
+
+    /// Call it about once a second.
+    package func checkSource(at now: Instant) -> [Input] {
+        let blindness = blindness
+        return blindness == nil || now >= connectsBy ? [.blindness(.source(source), blindness)] : []
+    }
+
+    package mutating func receive(_ message: EventMessage) -> [Input] {
+        switch message {
+        case .transition(let transition):
+            guard let verdict = NodeVerdict(transition) else { break }
+            verdicts[transition.level, default: [:]][verdict.node] = transition.to == .forgotten ? nil : verdict
+        case .notice(let notice) where notice.code == NodeNotice.relabelledCode:
+            guard let node = message.node else { break }
+            for index in verdicts.values.indices { verdicts.values[index][node]?.labels = notice.labels }
+        case .notice: break
+        }
+        let endsNode = message.amendsVerdicts || message.isForgetting
+        if !isTracking, endsNode, amendments.count < IncidentTracker.maxDroppedNodes { amendments.append(message) }
+        return isTracking ? [.events([message])] : []
+    }
+
+    /// Events were lost. The whole state follows.
+    package mutating func noteGap() {
+        verdicts = [:]
+        isLive = false
+        isTracking = false
+    }
+
+    /// The feed has delivered its state, or has caught up.
+    package mutating func noteLive() -> [Input] {
+        isLive = true
+        return track()
+    }
+
+    /// - Parameter levels: In the order of the detectors.
+    package mutating func note(levels: [String]) -> [Input] {
+        guard levels != self.levels, !levels.isEmpty else { return [] }
+        self.levels = levels
+        isTracking = false
+        return track()
+    }
+
+    /// - Parameter trouble: Why the source cannot judge, or cannot be read; nil if all is well.
+    package mutating func note(trouble: String?) { self.trouble = trouble }
+
+    package mutating func change(_ settings: IncidentSettings) -> [Input] {
+        if settings.level != wantedLevel { isTracking = false }
+        wantedLevel = settings.level
+        return [.settings(settings)] + track()
+    }
+
+    /// Gives the tracker its snapshot, once the state and the level are known.
+    private mutating func track() -> [Input] {
+        guard !isTracking, isLive, let firstLevel = levels?.first ?? wantedLevel,
+            levels?.contains(wantedLevel ?? firstLevel) ?? true
+        else { return [] }
+        isTracking = true
+        let snapshot = VerdictSnapshot(firstLevel: firstLevel) { [verdicts] in AnySequence((verdicts[$0] ?? [:]).values)
+        }
+        return [.snapshot(snapshot), .missedEvents(exchange(&amendments, with: []))]
+    }
+}
+
+extension EventMessage {
+    fileprivate var isForgetting: Bool {
+        if case .transition(let transition) = self { transition.to == .forgotten } else { false }
+    }
+}

@@ -1,0 +1,40 @@
+import HeartbeatProtocol
+
+/// What a receiver is told about one alert.
+struct Message: Hashable, Sendable {
+    let step: IncidentChange.Step
+    /// With only the nodes that the receiver selects.
+    let incident: Incident
+    /// The group of its nodes, if the receiver gets one alert for each group.
+    var group: String?
+    /// Nil for a receiver that keeps no alerts.
+    var key: AlertKey?
+    /// Whether it only keeps the alert alive at Alertmanager, and tells its people nothing.
+    var isRepeat = false
+
+    init(_ step: IncidentChange.Step, _ incident: Incident) {
+        self.step = step
+        self.incident = incident
+    }
+
+    var phase: Alert.Phase { Alert.Phase(of: incident) }
+}
+
+/// What PagerDuty and Alertmanager know an alert by, beside the kind and the subject of its incident.
+///
+/// The id of the incident is no part of it, so that redundant subscribers, which give an incident different ids, share one alert.
+/// An alert keeps the key under which it was first sent.
+struct AlertKey: Codable, Hashable, Sendable {
+    /// The installation that sends it; nil if version 0.3 sent it, which had no scopes.
+    let scope: String?
+    /// Usually 1. It is higher if an earlier alert about the same subject was still open.
+    let firstNumber: Int
+    /// Alertmanager tells no one that an alert has changed, so each piece of news is one more alert, with the next number.
+    var lastNumber: Int
+
+    init(scope: String?, number: Int = 1) {
+        self.scope = scope
+        firstNumber = number
+        lastNumber = number
+    }
+}

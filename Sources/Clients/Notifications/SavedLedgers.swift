@@ -1,0 +1,101 @@
+import HeartbeatProtocol
+
+/// The part of an `Alert` that outlasts a restart.
+struct AlertRecord: Hashable, Sendable {
+    struct Acknowledgement: Codable, Hashable, Sendable {
+        /// Nil after an attempt to send another phase, which may have arrived.
+        var phase: Alert.Phase?
+        var revision: Int
+        var count: Int
+    }
+    /// The last open version, as the receiver sees it.
+    var incident: Incident
+    var end: Incident?
+    /// Whether anything was sent. It may have arrived without an acknowledgement.
+    var wasSent = false
+    var acknowledged: Acknowledgement?
+    /// The group of its nodes, if the receiver gets one alert for each group.
+    var group: String?
+    /// Nil before its first message, and for a receiver that keeps no alerts.
+    var key: AlertKey?
+    /// That of its `AlertView`; nil in a record of version 1.
+    var digest: UInt64?
+    var severity = 0
+    /// Whether it has a node, or a severity, that the receiver has not acknowledged.
+    var hasNews = false
+    /// The gravest reason for which a node has left it.
+    var loss: Incident.EndReason?
+    /// The keys of its nodes, while it goes on firing after a wider incident has taken them.
+    var takenOverNodes: [UInt64]?
+
+    var id: Alert.ID { Alert.ID(incident: incident.id, group: group, lacksScope: key != nil && key?.scope == nil) }
+    var phase: Alert.Phase { end == nil ? Alert.Phase(of: incident) : .ended }
+    /// Whether the receiver lacks its phase. A silenced incident is news only to a receiver that may know it.
+    var isPending: Bool { acknowledged?.phase != phase && (wasSent || phase != .silenced) }
+
+    mutating func noteAttempt() {
+        wasSent = true
+        if isPending { acknowledged?.phase = nil }
+    }
+
+    mutating func noteLoss(_ reason: Incident.EndReason?) {
+        // One node that is still dead forbids to claim a recovery.
+        let gravestFirst: [Incident.EndReason] = [.merged, .forgotten, .reconfigured, .recovered, .left]
+        loss = gravestFirst.first { $0 == reason || $0 == loss }
+    }
+}
+
+extension AlertRecord: Codable {
+    private enum CodingKeys: String, CodingKey {
+        case incident, end, wasSent, acknowledged, group, key, digest, severity, hasNews, loss, takenOverNodes
+    }
+
+    /// Version 1 has only the first four keys.
+    init(from decoder: any Decoder) throws {
+        let object = try decoder.container(keyedBy: CodingKeys.self)
+        incident = try object.decode(Incident.self, forKey: .incident)
+        end = try object.decodeIfPresent(Incident.self, forKey: .end)
+        wasSent = try object.decode(Bool.self, forKey: .wasSent)
+        acknowledged = try object.decodeIfPresent(Acknowledgement.self, forKey: .acknowledged)
+        group = try object.decodeIfPresent(String.self, forKey: .group)
+        key = try object.decodeIfPresent(AlertKey.self, forKey: .key)
+        digest = try object.decodeIfPresent(UInt64.self, forKey: .digest)
+        severity = try object.decodeIfPresent(Int.self, forKey: .severity) ?? 0
+        hasNews = try object.decodeIfPresent(Bool.self, forKey: .hasNews) ?? false
+        loss = try object.decodeIfPresent(Incident.EndReason.self, forKey: .loss)
+        takenOverNodes = try object.decodeIfPresent([UInt64].self, forKey: .takenOverNodes)
+        guard key.map({ 0 < $0.firstNumber && $0.firstNumber <= $0.lastNumber && $0.lastNumber < .max / 2 }) ?? true
+        else {
+            throw DecodingError.dataCorruptedError(forKey: .key, in: object, debugDescription: "invalid numbers")
+        }
+    }
+}
+
+/// What all receivers have acknowledged, as it outlasts a restart. It reads the versions 1 and 2, and writes version 2.
+struct SavedLedgers: Codable, Sendable {
+    private static let currentVersion = 2
+    private var version = Self.currentVersion
+    /// By the keys of the receivers.
+    var receivers: [String: [AlertRecord]] = [:]
+    var roles: [String: String] = [:]
+
+    struct Unreadable: Error, CustomStringConvertible { let description: String }
+    private struct Head: Decodable { let version: Int }
+
+    init(receivers: [String: [AlertRecord]] = [:], roles: [String: String] = [:]) {
+        self.receivers = receivers
+        self.roles = roles
+    }
+
+    init(_ bytes: [UInt8]) throws(Unreadable) {
+        if let head = try? WireJSON.decode(Head.self, from: bytes), head.version > Self.currentVersion {
+            throw Unreadable(description: "a newer version of Phi wrote it")
+        }
+        guard let saved = try? WireJSON.decode(Self.self, from: bytes) else {
+            throw Unreadable(description: "it is damaged")
+        }
+        self.init(receivers: saved.receivers, roles: saved.roles)
+    }
+
+    var bytes: [UInt8] { (try? WireJSON.encode(self)) ?? [] }
+}

@@ -1,0 +1,60 @@
+import Incidents
+
+/// Which nodes a receiver follows. Each node is matched by its own present labels.
+struct Selection: Hashable, Sendable {
+    struct Filter: Hashable, Sendable {
+        var group: String?
+        var labels: [String: String] = [:]
+
+        /// - Parameter labels: Nil for a node that was never heard. It may have any labels.
+        func matches(group: String?, labels: [String: String]?) -> Bool {
+            if let wanted = self.group, let group, wanted != group { return false }
+            guard let labels else { return true }
+            return self.labels.allSatisfy { labels[$0.key] == $0.value }
+        }
+    }
+    /// A node must match one of them.
+    var filters: [Filter]
+    /// Whether the nodes of each group get their own alert.
+    var splitsByGroup = false
+
+    /// What the receiver sees of an incident: nothing, one view, or one for each group.
+    func views(of open: OpenIncident) -> [AlertView] {
+        let state = open.state
+        let group = state.incident.group
+        let selectsAll = filters.contains(Filter())
+        var views: [AlertView]
+        switch state.incident.kind {
+        case .blind: views = matches(group: group, labels: nil) ? [open.whole] : []
+        case .group where selectsAll: views = [open.whole]
+        case .group:
+            let missing = selected(state.members)
+            let others = state.labelsOfOthers.filter { matches(group: group, labels: $0) }
+            let wasNeverHeard = state.members.isEmpty && state.labelsOfOthers.isEmpty
+            let isSelected = !missing.isEmpty || !others.isEmpty || wasNeverHeard && matches(group: group, labels: nil)
+            views = isSelected ? [AlertView(state, only: missing, labelsOfOthers: others)] : []
+        case .node, .domain, .unstable:
+            let members = selectsAll ? state.members : selected(state.members)
+            if splitsByGroup { return viewsByGroup(of: members, in: state) }
+            views = members.isEmpty ? [] : [selectsAll ? open.whole : AlertView(state, only: members)]
+        }
+        for index in views.indices where splitsByGroup { views[index].group = group }
+        return views
+    }
+
+    private func viewsByGroup(of members: [IncidentState.Member], in state: IncidentState) -> [AlertView] {
+        Dictionary(grouping: members, by: \.identity.group).sorted { $0.key < $1.key }.map { group, members in
+            var view = AlertView(state, only: members)
+            view.group = group
+            return view
+        }
+    }
+
+    private func selected(_ members: [IncidentState.Member]) -> [IncidentState.Member] {
+        members.filter { matches(group: $0.identity.group, labels: $0.labels) }
+    }
+
+    private func matches(group: String?, labels: [String: String]?) -> Bool {
+        filters.contains { $0.matches(group: group, labels: labels) }
+    }
+}

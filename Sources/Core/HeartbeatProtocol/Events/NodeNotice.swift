@@ -1,0 +1,65 @@
+import PhiAccrual
+
+/// A notice about a node that the service has for incidents, and that changes no verdict.
+package struct NodeNotice: Hashable, Sendable {
+    package enum Change: Hashable, Sendable {
+        /// A suspected node has announced other labels.
+        case relabelled
+        /// An operator has forgotten a node that the detector does not watch. A subscriber may still count it as down.
+        case forgotten
+        /// An operator has paused a `DroppedNode` for this time.
+        case paused(Duration)
+        case resumed
+    }
+    package static let relabelledCode = "relabelled"
+    package static let forgottenCode = "forgotten"
+
+    package let change: Change
+    package let node: NodeIdentity
+    package let labels: [String: String]
+
+    package init(_ change: Change, _ node: NodeIdentity, labels: [String: String] = [:]) {
+        self.change = change
+        self.node = node
+        self.labels = labels
+    }
+}
+
+extension NoticeMessage {
+    package init(_ notice: NodeNotice, at place: EventPosition) {
+        self.init(code: "", about: notice.node, at: place)
+        labels = notice.labels
+        switch notice.change {
+        case .relabelled:
+            code = NodeNotice.relabelledCode
+            explanation = "The node has other labels now. It is still suspected."
+        case .forgotten:
+            code = NodeNotice.forgottenCode
+            explanation = "An operator has forgotten the node, so it no longer counts as down."
+        case .paused(let time):
+            code = Notice.Code.paused.rawValue
+            numbers["seconds"] = time.nanoseconds.seconds
+            explanation =
+                "The node is paused for \(Explanation.formatted(time.nanoseconds)). It is down, and no longer watched."
+        case .resumed:
+            code = Notice.Code.resumed.rawValue
+            explanation = "The pause has ended. The node is still down, and no longer watched."
+        }
+    }
+}
+
+extension EventMessage {
+    /// The node that it is about; nil if it is about none, or the name is invalid.
+    package var node: NodeIdentity? {
+        switch self {
+        case .transition(let transition): try? NodeIdentity(group: transition.group, name: transition.node)
+        case .notice(let notice): notice.node.flatMap { try? NodeIdentity(group: notice.group ?? "", name: $0) }
+        }
+    }
+
+    /// Whether it is a notice that a subscriber needs beside the last verdicts: of other labels, or of a forgotten node.
+    package var amendsVerdicts: Bool {
+        guard case .notice(let notice) = self else { return false }
+        return notice.code == NodeNotice.relabelledCode || notice.code == NodeNotice.forgottenCode
+    }
+}

@@ -1,0 +1,66 @@
+import PhiAccrual
+
+/// The one definition of flapping: something fails five times, each time within five minutes of its last recovery.
+///
+/// It applies to each node, and to the subject of each incident. What flaps keeps its incident until it is steady again, so it
+/// pages at most five times. If it then fails within those five minutes, it is still flapping and must be steady for three times
+/// as long, so it can page only a few times more.
+struct Flapping: Hashable, Sendable {
+    static let minFailures = 5
+    /// The bounds of `steadyTime`. A recovery that outlasts the upper bound ends the series of failures.
+    static let steadyTimes = Duration.seconds(60)...Duration.seconds(300)
+
+    private(set) var failures = 0
+    /// The longest time for which it was up or down during the series.
+    private(set) var longestPhase = Duration.zero
+    private(set) var firstFailure: Instant
+    private(set) var lastChange: Instant
+    private(set) var isFailing = false
+
+    init(at now: Instant) {
+        firstFailure = now
+        lastChange = now
+    }
+
+    /// Continues the series of an earlier run.
+    init(failures: Int, longestPhase: Duration, isFailing: Bool, at now: Instant) {
+        self.init(at: now)
+        self.failures = failures
+        self.longestPhase = min(longestPhase, Self.steadyTimes.upperBound)
+        self.isFailing = isFailing
+    }
+
+    /// How long it must stay up, or stay down, until it no longer counts as flapping.
+    var steadyTime: Duration { min(max(longestPhase * 3, Self.steadyTimes.lowerBound), Self.steadyTimes.upperBound) }
+
+    /// When it stops flapping unless it changes again; nil if it has failed too rarely.
+    var steadyAt: Instant? { failures >= Self.minFailures ? lastChange + steadyTime : nil }
+
+    func isFlapping(at now: Instant) -> Bool { steadyAt.map { now < $0 } ?? false }
+
+    /// Whether the next failure begins a new series.
+    func isOver(at now: Instant) -> Bool { !isFailing && now - lastChange >= Self.steadyTimes.upperBound }
+
+    mutating func fail(at now: Instant) {
+        guard !isFailing else { return }
+        if isOver(at: now) { self = Flapping(at: now) }
+        failures += 1
+        change(toFailing: true, at: now)
+    }
+
+    mutating func recover(at now: Instant) { if isFailing { change(toFailing: false, at: now) } }
+
+    /// The detector's `damping` has found that the node flaps. The detector now suspects it even while its heartbeats arrive, so
+    /// the node gets the longest time to become steady.
+    mutating func noteDamping() {
+        failures = max(failures, Self.minFailures)
+        longestPhase = Self.steadyTimes.upperBound
+    }
+
+    private mutating func change(toFailing isFailing: Bool, at now: Instant) {
+        // The series may begin with a long outage, which says nothing about the pace of the flapping.
+        if failures > 1 { longestPhase = max(longestPhase, min(now - lastChange, Self.steadyTimes.upperBound)) }
+        lastChange = now
+        self.isFailing = isFailing
+    }
+}

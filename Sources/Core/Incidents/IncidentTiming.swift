@@ -1,0 +1,15 @@
+/// The fixed times of incidents. `docs/explanation/incidents.md` shows each of them on a timeline.
+package enum IncidentTiming {
+    /// A change of an open incident is sent this long after it happened, together with all changes that followed it.
+    package static let changeDelay = Duration.seconds(30)
+
+    /// How long nodes may need to follow each other down or up, and to connect to a detector that has just started.
+    static let grace = Duration.seconds(10)
+
+    /// A domain counts as still failing until none of its nodes has failed for this long.
+    static let settling = Duration.seconds(3)
+
+    /// For how long after its own incident opened a node can become part of a wider one. A node's long timeout extends
+    /// this time, because its neighbours may be suspected that much later.
+    static let together = Duration.seconds(20)...Duration.seconds(600)
+}

@@ -1,0 +1,271 @@
+import PhiAccrual
+
+/// Follows each node from verdict to verdict, and tells the kinds of incident what that means for them.
+///
+/// Only evidence ends a node's trouble: a heartbeat, a goodbye, or an operator who forgets the node. If a detector merely drops a
+/// node that is down, at the end of its retention or with its state, the node stays down here.
+struct NodeTroubles: Sendable {
+    typealias Slot = Fleet.Slot
+
+    /// Beyond so many dropped nodes, the one that was dropped first is forgotten.
+    static let maxDropped = 10_000
+
+    var fleet: Fleet
+    var outages: Outages
+    var unstable = UnstableNodes()
+    var shortages: Shortages
+    private var after: Duration
+    /// The end of each pause. A node may be paused before its first verdict.
+    private(set) var pauses = Timers<NodeIdentity>()
+    /// When the detector dropped each node that is still in trouble.
+    private(set) var dropped = Timers<NodeIdentity>()
+    /// Rises whenever the dropped nodes, or their pauses, change.
+    private(set) var droppedRevision = 0
+    /// When nodes that flap will be steady.
+    private var steadyTimers = Timers<Slot>()
+    /// Trust that a new level only assumes, and when each of those nodes would have been suspected if it were dead.
+    private var assumed: [NodeIdentity: NodeVerdict] = [:]
+    private var assumptionTimers = Timers<NodeIdentity>()
+
+    init(_ settings: IncidentSettings) {
+        fleet = Fleet(domainNames: settings.domains)
+        outages = Outages(after: settings.after)
+        shortages = Shortages(settings)
+        after = settings.after
+    }
+
+    var nextDeadline: Instant? {
+        earliest(
+            pauses.next, steadyTimers.next, assumptionTimers.next, outages.nextDeadline, unstable.nextDeadline,
+            shortages.nextDeadline)
+    }
+
+    subscript(identity: NodeIdentity) -> Fleet.Node? { fleet.slots[identity].map { fleet[$0] } }
+
+    mutating func change(_ settings: IncidentSettings) {
+        after = settings.after
+        fleet.change(domainNames: settings.domains)
+        outages.change(after: settings.after)
+        outages.table.changed.formUnion(outages.table.outages.keys)
+        shortages.change(settings)
+    }
+
+    mutating func advance(to now: Instant) {
+        while let node = pauses.popDue(at: now) { setPause(of: node, until: nil, at: now) }
+        while let node = assumptionTimers.popDue(at: now) {
+            guard var verdict = assumed[node] else { continue }
+            verdict.cause = nil
+            set(verdict, followsFirstLevel: false, endReason: .reconfigured, at: now)
+        }
+        while let slot = steadyTimers.popDue(at: now) { noteSteadiness(of: slot, at: now) }
+        for slot in outages.advance(to: now, in: fleet) { unstable.remove(slot, .merged, in: fleet) }
+        unstable.advance(to: now, in: fleet)
+        shortages.advance(to: now)
+    }
+
+    // MARK: Verdicts
+
+    /// - Parameter endReason: Why the node leaves its incident if this verdict trusts it.
+    mutating func set(
+        _ verdict: NodeVerdict, followsFirstLevel: Bool, endReason: Incident.EndReason = .recovered, at now: Instant
+    ) {
+        let identity = verdict.node
+        guard verdict.verdict != .new, !deferAssumption(verdict, at: now) else { return }
+        guard verdict.verdict != .forgotten else {
+            // Only an operator forgets a node without a cause.
+            return verdict.cause == nil ? forget(identity, at: now) : drop(identity, at: now)
+        }
+        noteWatched(identity)
+        let slot = fleet.slot(for: identity)
+        let before = fleet[slot]
+        let isSuspected = verdict.verdict == .suspected
+        let isPaused = pauses[identity] != nil
+        if isSuspected, !before.isSuspected, !isPaused {
+            fleet.flapping[slot, default: Flapping(at: now)].fail(at: now)
+        }
+        if !isSuspected, before.isSuspected { fleet.flapping[slot]?.recover(at: now) }
+
+        let isBackAndFlapping =
+            before.isDown && !isSuspected && verdict.verdict != .left && fleet.isFlapping(slot, at: now)
+        let awaitsSteadiness = isBackAndFlapping && outages.contains(slot) && !isPaused
+        if before.isDown, !isSuspected, !awaitsSteadiness {
+            outages.clear(slot, verdict.verdict == .left ? .left : endReason, in: &fleet, at: now)
+        }
+        fleet.change(slot, at: now) { node in
+            node.adopt(verdict, awaitsSteadiness: awaitsSteadiness)
+            node.followsFirstLevel = followsFirstLevel
+            node.isPaused = isPaused
+            node.isBackInPause = isPaused && (before.isDown || before.isBackInPause)
+        }
+        if isSuspected, !before.isDown {
+            // The incident of an unstable node covers its next suspicion too, until that is more than another flap.
+            let minDelay = unstable.contains(slot) ? fleet.flapping[slot]?.steadyTime : nil
+            outages.suspect(slot, verdict, minDelay: minDelay ?? .zero, at: now)
+        }
+        if isBackAndFlapping, !awaitsSteadiness, !isPaused { unstable.insert(slot, after: after, in: fleet, at: now) }
+        if verdict.verdict == .left { unstable.remove(slot, .left, in: fleet) }
+        noteChange(of: slot)
+    }
+
+    /// A new level begins by trusting a restored node that the old level suspected. That is no sign of life, and the level will
+    /// say nothing if the node is heard. So the trust counts only when the level would have suspected a dead node long ago.
+    ///
+    /// - Returns: Whether the verdict is such an assumption.
+    private mutating func deferAssumption(_ verdict: NodeVerdict, at now: Instant) -> Bool {
+        let isTrust = verdict.verdict == .trusted || verdict.verdict == .learning
+        guard isTrust, verdict.cause == Evidence.Cause.restored.rawValue, self[verdict.node]?.isSuspected == true else {
+            return false
+        }
+        let due = assumptionTimers[verdict.node] ?? now + verdict.timeout + IncidentTiming.together.upperBound
+        noteWatched(verdict.node)
+        assumed[verdict.node] = verdict
+        assumptionTimers[verdict.node] = due
+        return true
+    }
+
+    private mutating func noteWatched(_ identity: NodeIdentity) {
+        guard dropped.count > 0 || !assumed.isEmpty else { return }
+        if dropped[identity] != nil { droppedRevision += 1 }
+        dropped[identity] = nil
+        assumed[identity] = nil
+        assumptionTimers[identity] = nil
+    }
+
+    private mutating func noteChange(of slot: Slot) {
+        if let series = fleet.flapping[slot] { steadyTimers[slot] = series.steadyAt }
+        outages.noteChange(of: slot)
+        unstable.noteChange(of: slot)
+        shortages.noteChange(in: fleet[slot].identity.group)
+    }
+
+    /// The detector no longer watches a node, and no operator asked for that.
+    mutating func drop(_ identity: NodeIdentity, at now: Instant) {
+        guard let slot = fleet.slots[identity], fleet[slot].isDown || unstable.contains(slot) else {
+            return forget(identity, at: now)
+        }
+        guard dropped[identity] == nil else { return }
+        noteWatched(identity)
+        dropped[identity] = now
+        droppedRevision += 1
+        if dropped.count > Self.maxDropped, let oldest = dropped.popDue(at: now) { forget(oldest, at: now) }
+    }
+
+    mutating func forget(_ identity: NodeIdentity, _ reason: Incident.EndReason = .forgotten, at now: Instant) {
+        noteWatched(identity)
+        pauses[identity] = nil
+        guard let slot = fleet.slots[identity] else { return }
+        outages.clear(slot, reason, in: &fleet, at: now)
+        unstable.remove(slot, reason, in: fleet)
+        shortages.noteChange(in: identity.group)
+        steadyTimers[slot] = nil
+        fleet.remove(slot)
+    }
+
+    // MARK: Flapping
+
+    /// A node that is back before its timeout has failed too, unless its restart was planned.
+    mutating func noteRestart(of identity: NodeIdentity, labels: [String: String], at now: Instant) {
+        guard let slot = fleet.slots[identity] else { return }
+        if let trust = assumed[identity] {
+            set(
+                NodeVerdict(identity, trust.verdict, since: trust.since, labels: labels), followsFirstLevel: false,
+                at: now)
+        }
+        let node = fleet[slot]
+        if node.isHeard { relabel(identity, labels, at: now) }
+        guard node.verdict != .left, node.cause != .notBack, !node.isPaused else { return }
+        // A suspicion has been counted already.
+        if node.isHeard {
+            fleet.flapping[slot, default: Flapping(at: now)].fail(at: now)
+            fleet.flapping[slot]?.recover(at: now)
+        }
+        guard fleet.isFlapping(slot, at: now) else { return }
+        unstable.noteRestart(of: slot)
+        if !node.isDown { unstable.insert(slot, after: after, in: fleet, at: now) }
+        steadyTimers[slot] = fleet.flapping[slot]?.steadyAt
+    }
+
+    /// The detector's `damping` will not trust the node for a while. The notice may come before or after its suspicion.
+    mutating func noteDamping(of identity: NodeIdentity, at now: Instant) {
+        guard let slot = fleet.slots[identity] else { return }
+        if fleet.flapping[slot]?.isOver(at: now) ?? true { fleet.flapping[slot] = Flapping(at: now) }
+        fleet.flapping[slot]?.noteDamping()
+        if !outages.contains(slot) { unstable.insert(slot, after: after, in: fleet, at: now) }
+        outages.delay(slot, by: Flapping.steadyTimes.upperBound)
+        noteChange(of: slot)
+    }
+
+    /// A node that flapped has stayed up, or has stayed down.
+    private mutating func noteSteadiness(of slot: Slot, at now: Instant) {
+        guard !fleet[slot].isSuspected else { return outages.noteChange(of: slot) }
+        unstable.remove(slot, .recovered, in: fleet)
+        if fleet[slot].isAwaitingSteadiness {
+            outages.clear(slot, .recovered, in: &fleet, at: now)
+            fleet.change(slot, at: now) { $0.isAwaitingSteadiness = false }
+        }
+        if dropped[fleet[slot].identity] != nil { forget(fleet[slot].identity, at: now) }
+    }
+
+    // MARK: Labels and pauses
+
+    mutating func relabel(_ identity: NodeIdentity, _ labels: [String: String], at now: Instant) {
+        guard let slot = fleet.slots[identity], fleet[slot].labels != labels else { return }
+        fleet.change(slot, at: now) { $0.labels = labels }
+        noteChange(of: slot)
+    }
+
+    mutating func setPause(of identity: NodeIdentity, until end: Instant?, at now: Instant) {
+        pauses[identity] = end
+        if dropped[identity] != nil { droppedRevision += 1 }
+        guard let slot = fleet.slots[identity], fleet[slot].isPaused != (end != nil) else { return }
+        fleet.change(slot, at: now) { node in
+            node.isPaused = end != nil
+            node.isBackInPause = false
+        }
+        noteChange(of: slot)
+    }
+
+    /// Replaces the pauses of all nodes that the detector watches.
+    ///
+    /// - Parameter left: The time that is left of each pause.
+    mutating func replacePauses(_ left: [NodeIdentity: Duration], at now: Instant) {
+        for node in Array(pauses.keys) where left[node] == nil && dropped[node] == nil {
+            setPause(of: node, until: nil, at: now)
+        }
+        for (node, time) in left { setPause(of: node, until: now + time, at: now) }
+    }
+
+    // MARK: An earlier run
+
+    /// Adds a node of an open incident. The first snapshot says what has become of it.
+    mutating func restore(_ saved: SavedIncidents.Node, isDown: Bool, at moment: Moment) -> Slot {
+        let slot = fleet.slot(for: saved.verdict.node)
+        guard isDown || !fleet[slot].isDown else { return slot }
+        var verdict = saved.verdict
+        verdict.verdict = isDown ? .suspected : .learning
+        fleet.change(slot, at: moment.now) { $0.adopt(verdict, awaitsSteadiness: false) }
+        fleet.flapping[slot] = Flapping(
+            failures: saved.failures, longestPhase: saved.longestPhase, isFailing: isDown, at: moment.now)
+        steadyTimers[slot] = fleet.flapping[slot]?.steadyAt
+        let left = saved.pausedUntil?.unixNanoseconds.subtractingSaturated(moment.time.unixNanoseconds)
+        setPause(of: verdict.node, until: left.map { moment.now + .nanoseconds($0) }, at: moment.now)
+        return slot
+    }
+}
+
+extension Fleet.Node {
+    /// A node that stays down keeps the beginning of its trouble.
+    fileprivate mutating func adopt(_ new: NodeVerdict, awaitsSteadiness: Bool) {
+        let staysSuspected = isSuspected && new.verdict == .suspected
+        let staysDown = isDown && (new.verdict == .suspected || awaitsSteadiness)
+        if !staysDown { since = new.since }
+        if !staysSuspected { cause = new.cause.flatMap(Evidence.Cause.init) }
+        failure = staysSuspected ? failure ?? new.failure : new.failure
+        // A repeated suspicion has the labels of its own time, or none if its detector never heard the node.
+        let hasOlderLabels = staysSuspected && (new.since <= since || new.labels.isEmpty)
+        if !hasOlderLabels { labels = new.labels }
+        if new.timeout > .zero { timeout = new.timeout.nanoseconds }
+        verdict = new.verdict
+        isAwaitingSteadiness = awaitsSteadiness
+    }
+}

@@ -1,0 +1,99 @@
+import PhiAccrual
+
+/// Nodes that are down for one cause: an incident of the kind `node` or `domain`.
+struct Outage: Sendable {
+    enum Cause: Hashable {
+        case node(NodeIdentity)
+        case domain(Domains.Key)
+        /// Nodes that are too many for an incident each: those that stayed down after the repair of this subject, or, without a
+        /// subject, those beyond the limit of open incidents.
+        case rest(of: String?)
+    }
+    let cause: Cause
+    var members: Set<Fleet.Slot> = []
+    /// How many members it has lost for each reason.
+    var losses: [Incident.EndReason: Int] = [:]
+    /// Why it lost the node that it is about.
+    var endOfNode: Incident.EndReason?
+    /// When a member was last heard again.
+    var lastReturn: Instant?
+    /// When it lost its cause, or last lost a member for good. The remaining members have their own timeout from then on.
+    var lastProgress: Instant
+    /// Whether a member came from another incident since the last finding.
+    var hasTakenOver = false
+    /// Whether its cause has failed again since the last finding.
+    var isRelapse = false
+    /// Whether its cause was gone at some time.
+    var hasLostCause = false
+
+    init(_ cause: Cause, at now: Instant) {
+        self.cause = cause
+        lastProgress = now
+    }
+
+    /// Whether there is evidence of a repair. Nodes that fail together after a repair are a new outage.
+    var wasRepaired: Bool {
+        if hasLostCause { return true }
+        guard case .domain = cause else { return false }
+        return losses[.recovered] ?? 0 >= DomainSearch.minNodes
+    }
+
+    /// The node that it is about, if that is a member.
+    func root(in fleet: Fleet) -> Fleet.Slot? {
+        guard case .node(let identity) = cause, let slot = fleet.slots[identity] else { return nil }
+        return members.contains(slot) ? slot : nil
+    }
+
+    func domain(in fleet: Fleet) -> Domains.ID? {
+        guard case .domain(let key) = cause else { return nil }
+        return fleet.domains.id(of: key)
+    }
+
+    /// Whether its node is still down, or most of its domain. Nodes that died before, and have their own incidents, do not count.
+    func hasCause(in fleet: Fleet) -> Bool {
+        switch cause {
+        case .node: return root(in: fleet) != nil
+        case .rest: return true
+        case .domain:
+            guard let id = domain(in: fleet) else { return false }
+            return min(members.count, Int(fleet.domains[id].down)) > fleet.domains[id].up
+        }
+    }
+}
+
+extension Outage.Cause {
+    private static let restPrefix = "rest of "
+    private static let surplusName = "others"
+
+    var subject: Subject {
+        switch self {
+        case .node(let identity): Subject(.node, node: identity)
+        case .domain(.group(let name)): Subject(.domain, name, group: name)
+        case .domain(let key): Subject(.domain, key.subject)
+        case .rest(let name): Subject(.domain, name.map { Self.restPrefix + $0 } ?? Self.surplusName)
+        }
+    }
+
+    /// Whether the subject of a domain with this label can be told from all other subjects.
+    static func isDistinct(labelName name: String) -> Bool {
+        !name.utf8.contains(UInt8(ascii: "=")) && !name.utf8.starts(with: restPrefix.utf8)
+    }
+
+    /// The inverse of `subject`; nil if no cause has this subject.
+    init?(_ subject: Subject) {
+        if let node = subject.node {
+            self = .node(node)
+        } else if let group = subject.group {
+            self = .domain(.group(group))
+        } else if subject.name.hasPrefix(Self.restPrefix) {
+            self = .rest(of: String(subject.name.dropFirst(Self.restPrefix.count)))
+        } else if let separator = subject.name.utf8.firstIndex(of: UInt8(ascii: "=")) {
+            let name = String(decoding: subject.name.utf8[..<separator], as: UTF8.self)
+            let value = String(decoding: subject.name.utf8[separator...].dropFirst(), as: UTF8.self)
+            self = .domain(.label(name: name, value: value))
+        } else {
+            self = subject.name == Self.surplusName ? .rest(of: nil) : .domain(.fleet)
+        }
+        guard self.subject == subject else { return nil }
+    }
+}

@@ -1,0 +1,97 @@
+import PhiAccrual
+
+/// Puts an outage into words.
+struct OutageReport {
+    let outage: Outage
+    let fleet: Fleet
+    let moment: Moment
+
+    /// - Precondition: The outage has members.
+    var trouble: Finding.Trouble {
+        let ordered = fleet.chronological(outage.members)
+        let root = outage.root(in: fleet)
+        let domain = outage.domain(in: fleet)
+        func isOfCause(_ slot: Fleet.Slot) -> Bool {
+            if case .node = outage.cause { return slot == root }
+            return domain.map(fleet[slot].domains.contains) ?? true
+        }
+        let core = ordered.filter(isOfCause)
+        let dependents = ordered.filter { !isOfCause($0) }
+        let isFlapping = 2 * core.count { fleet.isFlapping($0, at: moment.now) } > core.count
+        var summary = summary(of: core, isFlapping: isFlapping)
+        if !dependents.isEmpty {
+            summary += "; \(counted(dependents.count, "dependent node")) \(isOrAre(dependents.count)) down"
+        }
+        // The earliest node, and of equals the first by name, is the same for all observers.
+        let began = fleet[ordered[0]].since
+        let firstName = ordered.prefix { fleet[$0].since == began }.map { fleet[$0].identity.description }.min() ?? ""
+        // A node that has had another incident has given that one its id.
+        let origin = (firstName, outage.hasTakenOver || outage.isRelapse ? moment.time : began)
+        var trouble = Finding.Trouble(summary: summary, began: began, origin: origin)
+        trouble.members = (core + dependents).map { fleet[$0].member }
+        trouble.isSilenced = trouble.members.allSatisfy(\.isPaused)
+        trouble.severity = isFlapping || core.isEmpty ? 0 : 1
+        trouble.wasRepaired = outage.wasRepaired
+        trouble.isRelapse = outage.isRelapse
+        trouble.hasTakenOver = outage.hasTakenOver
+        return trouble
+    }
+
+    private func summary(of core: [Fleet.Slot], isFlapping: Bool) -> String {
+        switch outage.cause {
+        case .node(let identity):
+            guard let root = core.first else { return "\(identity) is no longer down" }
+            if isFlapping { return "\(identity) is flapping: it keeps failing and coming back" }
+            return "\(identity) is down: \(fleet[root].failure ?? Self.explanation(of: fleet[root].cause))"
+        case .domain(let key):
+            let state = isFlapping ? "flapping" : "down"
+            guard let id = outage.domain(in: fleet) else {
+                return "\(counted(core.count, "node"))\(key.phrase) \(isOrAre(core.count)) \(state)"
+            }
+            let domain = fleet.domains[id]
+            let remark = outage.wasRepaired ? "" : DomainFit(of: core, in: id, fleet).remark
+            let share = "\(domain.down) of \(counted(domain.watched, "node"))\(key.phrase)"
+            return "\(share) \(isOrAre(Int(domain.down))) \(state)\(remark)"
+        case .rest(let subject?):
+            return "\(counted(core.count, "node")) did not come back after the outage of \(subject)"
+        case .rest(nil): return "\(counted(core.count, "further node")) \(isOrAre(core.count)) down"
+        }
+    }
+
+    private static func explanation(of cause: Evidence.Cause?) -> String {
+        switch cause {
+        case .connectionClosed: "its connection closed"
+        case .failureReported: "its failure was reported"
+        case .joinTimeout: "it was not heard in time"
+        case .notBack: "it said goodbye, and did not come back"
+        default: "its heartbeats stopped"
+        }
+    }
+
+    /// How the outage ended, once it has no members.
+    func end(since began: Timestamp) -> Finding.End {
+        let losses = outage.losses
+        // At a tie the later reason wins, so that a recovery is never claimed lightly.
+        let mostFrequent = Incident.EndReason.allCases.reversed().max { losses[$0] ?? 0 < losses[$1] ?? 0 }
+        let reason = outage.endOfNode ?? mostFrequent ?? .recovered
+        // A single node that is still dead forbids to claim a recovery.
+        let objection =
+            reason == .recovered ? [Incident.EndReason.merged, .forgotten].first { losses[$0] != nil } : nil
+        var summary: String
+        var others = "node"
+        switch outage.cause {
+        case .node(let identity):
+            summary = "\(identity) \(reason.predicate(of: 1))"
+            others = "dependent node"
+        case .domain(let key):
+            summary = "\(objection == nil ? "The" : "Some") nodes\(key.phrase) \(reason.predicate(of: 2))"
+        case .rest: summary = "\(objection == nil ? "The" : "Some") remaining nodes \(reason.predicate(of: 2))"
+        }
+        if reason == .recovered || reason == .left { summary += " after \(moment.elapsed(since: began))" }
+        for other in [Incident.EndReason.left, .forgotten, .merged] where other != reason {
+            if let count = losses[other] { summary += "; \(counted(count, others)) \(other.predicate(of: count))" }
+        }
+        return Finding.End(
+            reason: objection ?? reason, summary: summary, at: outage.lastReturn, wasRepaired: outage.wasRepaired)
+    }
+}

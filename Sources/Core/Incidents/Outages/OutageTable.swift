@@ -1,0 +1,111 @@
+import PhiAccrual
+
+/// Which outage each node belongs to. A node belongs to at most one.
+struct OutageTable: Sendable {
+    typealias Slot = Fleet.Slot
+    typealias Cause = Outage.Cause
+
+    private(set) var outages: [Cause: Outage] = [:]
+    private(set) var causes: [Slot: Cause] = [:]
+    /// The outages that have changed since their last finding.
+    var changed: Set<Cause> = []
+    /// Why nodes have left their outages since this was last emptied.
+    var departures: [NodeKey: Incident.EndReason] = [:]
+
+    /// Adds an outage, unless the cause has one. A cause that had been repaired begins anew, with the members that were left.
+    mutating func begin(_ cause: Cause, at now: Instant) {
+        let earlier = outages[cause]
+        guard earlier?.wasRepaired ?? true else { return }
+        var outage = Outage(cause, at: now)
+        outage.members = earlier?.members ?? []
+        outage.isRelapse = earlier != nil
+        outages[cause] = outage
+    }
+
+    /// Moves nodes into an outage, together with the nodes that are down because of them.
+    ///
+    /// - Returns: All nodes that it has moved.
+    mutating func add(_ nodes: [Slot], to cause: Cause, in fleet: Fleet, at now: Instant) -> [Slot] {
+        guard var outage = outages.removeValue(forKey: cause) else { return [] }
+        var queue = nodes
+        var moved: [Slot] = []
+        while let slot = queue.popLast() {
+            guard outage.members.insert(slot).inserted else { continue }
+            if causes[slot] != nil { outage.hasTakenOver = true }
+            remove(slot, .merged, in: fleet, at: now)
+            causes[slot] = cause
+            moved.append(slot)
+            // A child that failed much earlier than its parent has another cause.
+            let limit = fleet[slot].since.unixNanoseconds.subtractingSaturated(
+                IncidentTiming.together.upperBound.nanoseconds)
+            let children = fleet.downChildren(of: slot).filter { fleet[$0].since.unixNanoseconds >= limit }
+            guard !children.isEmpty else { continue }
+            queue += children.filter { !isInDomainOutage($0) }
+            let childSet = Set(children)
+            queue += membersOfDomainOutages(
+                Set(children.compactMap { causes[$0] }), in: fleet, within: childSet.contains)
+        }
+        outages[cause] = outage
+        changed.insert(cause)
+        return moved
+    }
+
+    private func isInDomainOutage(_ slot: Slot) -> Bool { if case .domain? = causes[slot] { true } else { false } }
+
+    /// The members of those outages of domains that lie wholly within a wider cause. The wider cause replaces them.
+    func membersOfDomainOutages(_ candidates: some Sequence<Cause>, in fleet: Fleet, within isInside: (Slot) -> Bool)
+        -> [Slot]
+    {
+        candidates.flatMap { cause -> [Slot] in
+            guard case .domain = cause, let outage = outages[cause], outage.hasCause(in: fleet) else { return [] }
+            let members = outage.members
+            let isWhole = members.allSatisfy { isInside($0) || fleet.downParent(of: $0).map(members.contains) == true }
+            return isWhole ? Array(members) : []
+        }.sorted()
+    }
+
+    /// - Parameter heardAt: When the node was heard again, if that is the reason and was earlier.
+    mutating func remove(
+        _ slot: Slot, _ reason: Incident.EndReason, heardAt: Instant? = nil, in fleet: Fleet, at now: Instant
+    ) {
+        guard let cause = causes.removeValue(forKey: slot), var outage = outages.removeValue(forKey: cause) else {
+            return
+        }
+        outage.members.remove(slot)
+        outage.losses[reason, default: 0] += 1
+        if reason != .merged { outage.lastProgress = now }
+        if reason == .recovered { outage.lastReturn = max(outage.lastReturn ?? heardAt ?? now, heardAt ?? now) }
+        if cause == .node(fleet[slot].identity) {
+            outage.endOfNode = reason
+            if reason != .merged { outage.hasLostCause = true }
+        }
+        outages[cause] = outage
+        departures[fleet[slot].member.key] = reason
+        changed.insert(cause)
+    }
+
+    mutating func noteLossOfCause(_ cause: Cause, at now: Instant) {
+        guard outages[cause]?.hasLostCause == false else { return }
+        outages[cause]?.hasLostCause = true
+        outages[cause]?.lastProgress = now
+    }
+
+    mutating func noteTakeover(by cause: Cause) { outages[cause]?.hasTakenOver = true }
+
+    /// Returns an outage for its finding. An outage without members is over then.
+    mutating func report(_ cause: Cause) -> Outage? {
+        guard let outage = outages[cause] else { return nil }
+        outages[cause]?.hasTakenOver = false
+        outages[cause]?.isRelapse = false
+        if outage.members.isEmpty { outages[cause] = nil }
+        return outage
+    }
+
+    /// - Returns: False if one of the nodes is in another outage.
+    mutating func restore(_ outage: Outage) -> Bool {
+        guard outage.members.allSatisfy({ causes[$0] == nil }) else { return false }
+        outages[outage.cause] = outage
+        for slot in outage.members { causes[slot] = outage.cause }
+        return true
+    }
+}

@@ -1,0 +1,295 @@
+import PhiAccrual
+
+/// Gives each node that is down the incident of its cause.
+///
+/// The problem: a rack's failure arrives as forty suspicions, spread over seconds, and perhaps mixed with an unrelated crash. A
+/// person should get one page for the rack and one for the crash. After the repair the nodes return one by one, some only with
+/// their next slow heartbeat, and some never. None of them may be without an incident meanwhile.
+///
+/// The rules:
+///
+/// 1. A suspected node waits for `incidents.after`. Most false suspicions end in that time, and the node's neighbours fail too.
+/// 2. Then the node joins an open outage that explains it: that of its parent, or of a domain that is mostly down.
+/// 3. Otherwise `DomainSearch` looks for a domain among all nodes that failed recently. While a domain is still failing, its nodes
+///    wait a little longer. A node that nothing explains gets its own outage.
+/// 4. Silence is no evidence against a node while its cause is down. So after a repair each node gets its own timeout again.
+///    Only then does it need a cause of its own, by the rules 2 and 3.
+/// 5. A cause that fails again after its repair is a new incident, even if the old one still waits for its last nodes.
+///
+/// The alternative, to regroup all nodes that are down at each change, needs less state. But then an incident would change its
+/// subject while nodes return, and each new subject would page someone.
+struct Outages: Sendable {
+    typealias Slot = Fleet.Slot
+    typealias Cause = Outage.Cause
+
+    /// More nodes than these that stay down after a repair share one incident.
+    private static let maxStragglers = 10
+    /// How soon nodes that wait for their domain are examined again.
+    private static let retryInterval = Duration.milliseconds(250)
+
+    /// A suspicion that has no outage yet, or that can still become part of a wider one.
+    private struct Recent {
+        let suspectedAt: Instant
+        /// When the first missing heartbeat was expected; nil if a repair cannot excuse the silence.
+        var expectedAt: Instant?
+        var due: Instant
+        /// For how long after `due` it can become part of a wider outage.
+        let together: Duration
+    }
+
+    var table = OutageTable()
+    private var recent: [Slot: Recent] = [:]
+    private var dueTimers = Timers<Slot>()
+    private var due: [Slot] = []
+    /// When the remaining members of outages whose cause is gone have had their time.
+    private var repairTimers = Timers<Cause>()
+    /// Searches among many nodes keep a distance, so that they take a bounded share of the time.
+    private var nextSearch = Instant(nanoseconds: .min)
+    private var after: Duration
+    private var newMembers: [Slot] = []
+
+    init(after: Duration) { self.after = after }
+
+    var nextDeadline: Instant? { earliest(dueTimers.next, repairTimers.next, due.isEmpty ? nil : nextSearch) }
+
+    func contains(_ slot: Slot) -> Bool { table.causes[slot] != nil }
+
+    // MARK: Inputs
+
+    /// - Parameter minDelay: The least time before the node needs an outage, if that is more than `incidents.after`.
+    mutating func suspect(_ slot: Slot, _ verdict: NodeVerdict, minDelay: Duration, at now: Instant) {
+        let isSilence = verdict.cause != Evidence.Cause.failureReported.rawValue
+        let together = min(max(verdict.silence, IncidentTiming.together.lowerBound), IncidentTiming.together.upperBound)
+        let due = now + max(after, minDelay)
+        recent[slot] = Recent(
+            suspectedAt: now, expectedAt: isSilence ? now - verdict.silence + verdict.interval : nil, due: due,
+            together: together)
+        dueTimers[slot] = due
+    }
+
+    /// Gives a suspected node that has no outage yet at least this time since its suspicion.
+    mutating func delay(_ slot: Slot, by time: Duration) {
+        guard !contains(slot), let suspicion = recent[slot] else { return }
+        setDue(slot, max(suspicion.due, suspicion.suspectedAt + time))
+    }
+
+    /// The node is no longer down.
+    mutating func clear(_ slot: Slot, _ reason: Incident.EndReason, in fleet: inout Fleet, at now: Instant) {
+        if reason == .recovered, let cause = table.causes[slot] {
+            let heardAt = fleet[slot].isAwaitingSteadiness ? fleet.flapping[slot]?.lastChange ?? now : now
+            fleet.change(slot, at: now) { $0.repairedAt = heardAt }
+            if case .domain(let key) = cause { fleet.domains.noteRepair(of: key, at: heardAt) }
+            table.remove(slot, reason, heardAt: heardAt, in: fleet, at: now)
+        } else {
+            table.remove(slot, reason, in: fleet, at: now)
+        }
+        recent[slot] = nil
+        dueTimers[slot] = nil
+    }
+
+    /// Call it when the labels, the pause, or the flapping of a node have changed.
+    mutating func noteChange(of slot: Slot) { if let cause = table.causes[slot] { table.changed.insert(cause) } }
+
+    mutating func change(after: Duration) {
+        guard after != self.after else { return }
+        self.after = after
+        for (slot, suspicion) in recent.sorted(by: { $0.key < $1.key }) where !contains(slot) {
+            setDue(slot, suspicion.suspectedAt + after)
+        }
+    }
+
+    private mutating func setDue(_ slot: Slot, _ instant: Instant) {
+        recent[slot]?.due = instant
+        dueTimers[slot] = instant
+    }
+
+    // MARK: Time
+
+    /// - Returns: The nodes that have joined an outage.
+    mutating func advance(to now: Instant, in fleet: Fleet) -> [Slot] {
+        while let slot = dueTimers.popDue(at: now) { due.append(slot) }
+        if !due.isEmpty, now >= nextSearch { placeDueNodes(in: fleet, at: now) }
+        while let cause = repairTimers.popDue(at: now) { releaseStragglers(of: cause, in: fleet, at: now) }
+        return exchange(&newMembers, with: [])
+    }
+
+    /// What there is to say about an outage; nil if the cause has none.
+    mutating func finding(about cause: Cause, since began: Timestamp?, in fleet: Fleet, at moment: Moment) -> Finding? {
+        scheduleRelease(of: cause, in: fleet, at: moment.now)
+        guard let outage = table.report(cause) else { return nil }
+        let report = OutageReport(outage: outage, fleet: fleet, moment: moment)
+        return outage.members.isEmpty ? .end(report.end(since: began ?? moment.time)) : .trouble(report.trouble)
+    }
+
+    // MARK: Finding causes
+
+    private mutating func placeDueNodes(in fleet: Fleet, at now: Instant) {
+        let dueNodes = exchange(&due, with: []).filter { !contains($0) && recent[$0].map { $0.due <= now } == true }
+        guard !dueNodes.isEmpty else { return }
+        recent = recent.filter { !contains($0.key) || now < $0.value.due + $0.value.together }
+        if recent.count > 256 { nextSearch = now + .microseconds(20 * recent.count) }
+        let failing = failingDomains(in: fleet, includingRepaired: false)
+        var waiting: [Slot] = []
+        for slot in dueNodes where !contains(slot) {
+            if let cause = explanation(of: slot, among: failing, in: fleet) {
+                add([slot], to: cause, in: fleet, at: now)
+            } else if !excuseSilence(of: slot, in: fleet, at: now) {
+                waiting.append(slot)
+            }
+        }
+        let roots = roots(of: waiting, in: fleet)
+        let postponed = openDomains(for: roots, besides: failing, in: fleet, at: now)
+        place(roots.map(\.root).filter { !postponed.contains($0) }, in: fleet, at: now)
+        for slot in waiting where !contains(slot) { dueTimers[slot] = now + Self.retryInterval }
+    }
+
+    /// If a heartbeat was due while the node's parent or domain was down, the node gets its own timeout from the repair. This
+    /// happens once in a silence, so that a rack that fails again and again cannot hide a dead node.
+    private mutating func excuseSilence(of slot: Slot, in fleet: Fleet, at now: Instant) -> Bool {
+        guard let expectedAt = recent[slot]?.expectedAt else { return false }
+        recent[slot]?.expectedAt = nil
+        let ofParent = fleet.parent(of: slot).flatMap { fleet[$0].repairedAt }
+        let repairs = fleet[slot].domains.map { fleet.domains[$0].repairedAt } + [ofParent]
+        guard let repair = repairs.compactMap(\.self).max(), repair > expectedAt else { return false }
+        let due = repair + timeToReturn(of: slot, in: fleet)
+        if due > now { setDue(slot, due) }
+        return due > now
+    }
+
+    /// Opens an outage for each domain that explains a due node and has stopped failing.
+    ///
+    /// - Returns: The nodes of domains that are still failing.
+    private mutating func openDomains(
+        for roots: [(root: Slot, due: Instant)], besides failing: [Domains.ID: Cause], in fleet: Fleet, at now: Instant
+    ) -> Set<Slot> {
+        guard !roots.isEmpty else { return [] }
+        let dueSince = Dictionary(roots.map { ($0.root, $0.due) }, uniquingKeysWith: min)
+        let candidates = recent.keys.filter {
+            fleet.downParent(of: $0) == nil && explanation(of: $0, among: failing, in: fleet) == nil
+        }
+        var postponed: Set<Slot> = []
+        for match in DomainSearch.matches(among: candidates.sorted(), in: fleet, at: now) {
+            guard let firstDue = match.nodes.compactMap({ dueSince[$0] }).min() else { continue }
+            let lastFailure = match.nodes.compactMap { recent[$0]?.suspectedAt }.max() ?? now
+            if now < min(lastFailure + min(IncidentTiming.settling, after), firstDue + IncidentTiming.grace) {
+                postponed.formUnion(match.nodes)
+            } else if match.isConclusive {
+                open(match, in: fleet, at: now)
+            }
+        }
+        return postponed
+    }
+
+    private mutating func open(_ match: DomainSearch.Match, in fleet: Fleet, at now: Instant) {
+        let cause = Cause.domain(fleet.domains[match.domain].key)
+        open(cause, with: match.nodes, in: fleet, at: now)
+        let others = table.outages.keys.filter { $0 != cause }
+        let narrower = table.membersOfDomainOutages(others, in: fleet) { fleet[$0].domains.contains(match.domain) }
+        if table.outages[cause] != nil { add(narrower, to: cause, in: fleet, at: now) }
+    }
+
+    /// Gives each of these nodes an outage that explains it, or else its own.
+    private mutating func place(_ roots: [Slot], in fleet: Fleet, at now: Instant) {
+        let failing = failingDomains(in: fleet, includingRepaired: true)
+        for root in roots where !contains(root) {
+            if let cause = explanation(of: root, among: failing, in: fleet) {
+                add([root], to: cause, in: fleet, at: now)
+            } else {
+                open(.node(fleet[root].identity), with: [root], in: fleet, at: now)
+            }
+        }
+    }
+
+    private mutating func open(_ wanted: Cause, with nodes: [Slot], in fleet: Fleet, at now: Instant) {
+        let isFull = table.outages.count >= IncidentBook.maxOpen && table.outages[wanted] == nil
+        let cause = isFull ? .rest(of: nil) : wanted
+        table.begin(cause, at: now)
+        add(nodes, to: cause, in: fleet, at: now)
+    }
+
+    private mutating func add(_ nodes: [Slot], to cause: Cause, in fleet: Fleet, at now: Instant) {
+        for slot in table.add(nodes, to: cause, in: fleet, at: now) {
+            newMembers.append(slot)
+            dueTimers[slot] = nil
+            if cause != .node(fleet[slot].identity) { recent[slot] = nil }
+        }
+    }
+
+    /// The domains that have an outage and are still mostly down.
+    private func failingDomains(in fleet: Fleet, includingRepaired: Bool) -> [Domains.ID: Cause] {
+        var failing: [Domains.ID: Cause] = [:]
+        for outage in table.outages.values where includingRepaired || !outage.wasRepaired {
+            if let id = outage.domain(in: fleet), outage.hasCause(in: fleet) { failing[id] = outage.cause }
+        }
+        return failing
+    }
+
+    /// The open outage that explains a node: that of its parent, or that of its smallest failing domain.
+    private func explanation(of slot: Slot, among failing: [Domains.ID: Cause], in fleet: Fleet) -> Cause? {
+        if let parent = fleet.downParent(of: slot), let cause = table.causes[parent] { return cause }
+        guard !failing.isEmpty else { return nil }
+        let domains = fleet[slot].domains.filter { failing[$0] != nil }
+        return domains.min { fleet.domains[$0].watched < fleet.domains[$1].watched }.flatMap { failing[$0] }
+    }
+
+    /// For each node, its last ancestor that is down and has no outage. Each node is passed once, so cycles end.
+    private func roots(of nodes: [Slot], in fleet: Fleet) -> [(root: Slot, due: Instant)] {
+        var passed: Set<Slot> = []
+        return nodes.compactMap { slot in
+            guard passed.insert(slot).inserted else { return nil }
+            var root = slot
+            var path: Set<Slot> = []
+            while let parent = fleet.downParent(of: root), !contains(parent), parent != slot, !path.contains(parent) {
+                guard passed.insert(parent).inserted else { return nil }
+                path.insert(parent)
+                root = parent
+            }
+            return (root, recent[slot]?.due ?? Instant(nanoseconds: 0))
+        }
+    }
+
+    // MARK: After a repair
+
+    /// How long a node may stay silent after the repair of its cause.
+    private func timeToReturn(of slot: Slot, in fleet: Fleet) -> Duration {
+        .nanoseconds(fleet[slot].timeout) + max(after, IncidentTiming.grace)
+    }
+
+    private mutating func scheduleRelease(of cause: Cause, in fleet: Fleet, at now: Instant) {
+        repairTimers[cause] = nil
+        guard let outage = table.outages[cause], !outage.hasCause(in: fleet) else { return }
+        let times = outage.members.map { timeToReturn(of: $0, in: fleet) }
+        guard let shortest = times.min() else { return }
+        table.noteLossOfCause(cause, at: now)
+        // Nodes with similar timeouts wait for each other, so that they can share their next incident.
+        let time = times.filter { $0 <= shortest + IncidentTiming.together.lowerBound }.max() ?? shortest
+        repairTimers[cause] = (table.outages[cause]?.lastProgress ?? now) + time
+    }
+
+    /// Finds new causes for the members that have had their time since the repair. They are never without an outage.
+    private mutating func releaseStragglers(of cause: Cause, in fleet: Fleet, at now: Instant) {
+        // A member may have come back since the timer was set. The next finding sets it again.
+        guard table.changed.insert(cause).inserted, let outage = table.outages[cause], !outage.hasCause(in: fleet)
+        else { return }
+        var stragglers = outage.members.filter { outage.lastProgress + timeToReturn(of: $0, in: fleet) <= now }.sorted()
+        let released = stragglers
+        for slot in stragglers { table.remove(slot, .merged, in: fleet, at: now) }
+        let failing = failingDomains(in: fleet, includingRepaired: true)
+        let orphans = stragglers.filter {
+            fleet.downParent(of: $0) == nil && explanation(of: $0, among: failing, in: fleet) == nil
+        }
+        for match in DomainSearch.matches(among: orphans, in: fleet, at: now) where match.isConclusive {
+            open(match, in: fleet, at: now)
+        }
+        let unexplained = orphans.filter { !contains($0) }
+        if unexplained.count > Self.maxStragglers {
+            open(.rest(of: cause.subject.name), with: unexplained, in: fleet, at: now)
+        }
+        // Each turn places at least one more node.
+        while !stragglers.isEmpty {
+            place(roots(of: stragglers, in: fleet).map(\.root), in: fleet, at: now)
+            stragglers.removeAll(where: contains)
+        }
+        for successor in Set(released.compactMap { table.causes[$0] }) { table.noteTakeover(by: successor) }
+    }
+}

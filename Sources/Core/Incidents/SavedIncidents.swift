@@ -1,0 +1,196 @@
+import BinaryCoding
+import PhiAccrual
+
+/// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 and 2, and writes version 2.
+struct SavedIncidents {
+    private static let version: UInt8 = 2
+
+    /// A node of an open incident.
+    struct Node {
+        var verdict: NodeVerdict
+        var pausedUntil: Timestamp?
+        /// Its series of failures, as `Flapping` counts them.
+        var failures = 0
+        var longestPhase = Duration.zero
+    }
+    struct Open {
+        var incident: Incident
+        var nodes: [Node] = []
+        /// The series of failures of its subject.
+        var failures = 1
+        var longestPhase = Duration.zero
+        /// As in `Outage`.
+        var losses: [Incident.EndReason: Int] = [:]
+        var hasLostCause = false
+    }
+
+    /// The level whose verdicts counted.
+    var level: String?
+    var lastEventTime: Timestamp?
+    var closed: [Incident] = []
+    var open: [Open] = []
+
+    var bytes: [UInt8] {
+        var writer = BinaryWriter()
+        writer.write(Self.version)
+        writer.write(level) { $0.write($1) }
+        writer.write(lastEventTime?.unixNanoseconds)
+        writer.write(list: closed) { $0.write(incident: $1) }
+        writer.write(list: open) { writer, open in
+            writer.write(incident: open.incident)
+            writer.write(list: open.nodes) { $0.write(node: $1) }
+            for reason in Self.savedLosses(in: Self.version) { writer.write(open.losses[reason] ?? 0) }
+            writer.write(open.hasLostCause)
+            writer.write(open.failures)
+            writer.write(open.longestPhase.nanoseconds)
+        }
+        return writer.bytes
+    }
+
+    private static func savedLosses(in version: UInt8) -> [Incident.EndReason] {
+        version == 1 ? [.merged, .forgotten] : [.merged, .forgotten, .recovered, .left]
+    }
+}
+
+extension SavedIncidents {
+    /// - Parameter time: The present. Version 1 has only the time that was left of a pause.
+    init(_ bytes: [UInt8], at time: Timestamp) throws(CorruptData) {
+        var reader = BinaryReader(bytes)
+        let version = try reader.integer(UInt8.self)
+        guard (1...Self.version).contains(version) else {
+            throw CorruptData("its version is \(version), and this program reads the versions up to \(Self.version)")
+        }
+        if try reader.bool() {
+            if version == 1 { _ = try reader.integer(UInt64.self) }  // the epoch of the event log
+            level = try reader.text()
+        }
+        if version > 1 { lastEventTime = try reader.optionalTime() }
+        for _ in 0..<(try reader.count(ofBytes: 4)) { closed.append(try reader.incident()) }
+        for _ in 0..<(try reader.count(ofBytes: 8)) {
+            var entry = Open(incident: try reader.incident())
+            for _ in 0..<(try reader.count(ofBytes: 8)) {
+                entry.nodes.append(version == 1 ? try reader.nodeOfVersion1(at: time) : try reader.node())
+            }
+            for reason in Self.savedLosses(in: version) {
+                let count = try reader.tally()
+                if count > 0 { entry.losses[reason] = count }
+            }
+            if version > 1 {
+                entry.hasLostCause = try reader.bool()
+                entry.failures = try reader.tally()
+                entry.longestPhase = try reader.duration()
+            }
+            open.append(entry)
+        }
+        guard reader.isAtEnd else { throw CorruptData("it has bytes after its end") }
+    }
+}
+
+extension SavedIncidents.Open {
+    init(_ incident: Incident, flapping: Flapping?, _ troubles: NodeTroubles, at moment: Moment) {
+        self.init(incident: incident)
+        failures = flapping?.failures ?? 1
+        longestPhase = flapping?.longestPhase ?? .zero
+        let subject = Subject(of: incident)
+        let outage = Outage.Cause(subject).flatMap { troubles.outages.table.outages[$0] }
+        losses = outage?.losses ?? [:]
+        hasLostCause = outage?.hasLostCause ?? false
+        nodes = (outage?.members.sorted() ?? troubles.unstable.members(of: subject)).map { slot in
+            let node = troubles.fleet[slot]
+            var verdict = NodeVerdict(
+                node.identity, node.verdict, since: node.since, cause: node.cause?.rawValue, labels: node.labels)
+            verdict.failure = node.failure
+            verdict.timeout = .nanoseconds(node.timeout)
+            let series = troubles.fleet.flapping[slot]
+            return SavedIncidents.Node(
+                verdict: verdict, pausedUntil: node.isPaused ? troubles.pauses[node.identity].map(moment.time) : nil,
+                failures: series?.failures ?? 0, longestPhase: series?.longestPhase ?? .zero)
+        }
+    }
+}
+
+extension BinaryWriter {
+    fileprivate mutating func write<Element>(list: [Element], _ body: (inout BinaryWriter, Element) -> Void) {
+        write(UInt32(clamping: list.count))
+        for element in list { body(&self, element) }
+    }
+
+    fileprivate mutating func write(incident: Incident) { write(bytes: (try? WireJSON.encode(incident)) ?? []) }
+
+    fileprivate mutating func write(node: SavedIncidents.Node) {
+        let verdict = node.verdict
+        write(verdict.node.group)
+        write(verdict.node.name)
+        write(verdict.since.unixNanoseconds)
+        write(verdict.cause ?? "")
+        write(list: verdict.labels.sorted { $0.key < $1.key }) {
+            $0.write($1.key)
+            $0.write($1.value)
+        }
+        write(verdict.failure) { $0.write($1) }
+        write(verdict.timeout.nanoseconds)
+        write(node.pausedUntil?.unixNanoseconds)
+        write(node.failures)
+        write(node.longestPhase.nanoseconds)
+    }
+}
+
+extension BinaryReader {
+    fileprivate mutating func incident() throws(CorruptData) -> Incident {
+        let json = try bytes()
+        guard let incident = try? WireJSON.decode(Incident.self, from: json) else {
+            throw CorruptData("an incident in it is not valid JSON of this version")
+        }
+        return incident
+    }
+
+    fileprivate mutating func optionalTime() throws(CorruptData) -> Timestamp? {
+        try bool() ? Timestamp(unixNanoseconds: try integer()) : nil
+    }
+
+    fileprivate mutating func duration() throws(CorruptData) -> Duration {
+        .nanoseconds(try integer(Int64.self, in: 0 ... .max / 4))
+    }
+
+    /// The part of a node that both versions have.
+    private mutating func verdict() throws(CorruptData) -> NodeVerdict {
+        let group = try text()
+        let name = try text()
+        guard let node = try? NodeIdentity(group: group, name: name) else {
+            throw CorruptData("a node in it has an invalid name")
+        }
+        let since = Timestamp(unixNanoseconds: try integer())
+        var verdict = NodeVerdict(node, .suspected, since: since, cause: try text())
+        for _ in 0..<(try count(ofBytes: 8)) {
+            let name = try text()
+            verdict.labels[name] = try text()
+        }
+        return verdict
+    }
+
+    fileprivate mutating func node() throws(CorruptData) -> SavedIncidents.Node {
+        var node = SavedIncidents.Node(verdict: try verdict())
+        if try bool() { node.verdict.failure = try text() }
+        node.verdict.timeout = try duration()
+        node.pausedUntil = try optionalTime()
+        node.failures = try tally()
+        node.longestPhase = try duration()
+        return node
+    }
+
+    fileprivate mutating func nodeOfVersion1(at time: Timestamp) throws(CorruptData) -> SavedIncidents.Node {
+        var node = SavedIncidents.Node(verdict: try verdict())
+        if try bool() {
+            node.pausedUntil = Timestamp(unixNanoseconds: time.unixNanoseconds.addingSaturated(try integer()))
+        }
+        if try bool() { _ = try integer(Int64.self) }  // how long it was still to be kept without a verdict
+        guard try bool() else { return node }
+        // An unstable node: the count and the span of its restarts, and of its suspicions.
+        for _ in 0..<2 {
+            node.failures = max(node.failures, Flapping.minFailures, try tally())
+            _ = try integer(Int64.self)
+        }
+        node.longestPhase = Flapping.steadyTimes.upperBound
+        return node
+    }
+}

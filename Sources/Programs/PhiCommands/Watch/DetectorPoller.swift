@@ -1,0 +1,148 @@
+import EventLoop
+import HeartbeatProtocol
+import PhiAccrual
+import PhiClient
+import Platform
+import Synchronization
+
+/// Asks detectors, every few seconds, for what incidents need and their feeds lack.
+final class DetectorPoller: Sendable {
+    /// What one round of requests has found.
+    struct Answers: Sendable {
+        /// In the order of the detectors; nil if none answered.
+        var levels: [String]?
+        /// By detector. Nil for one that did not answer, or is too old to have a scope.
+        var scopes: [String?] = []
+        /// The time that is left of each pause; nil if they were not asked for.
+        var pauses: [NodeIdentity: Duration]?
+        /// By group, the nodes that a quorum hears but does not trust yet; nil if they were not asked for.
+        var learning: [String: Int]?
+        /// The events that were requested with `requestEvents`.
+        var missedEvents: [EventMessage] = []
+    }
+    private struct Wishes {
+        var needsPauses = true
+        var needsLearning = false
+        /// By detector, the time since which its events are wanted.
+        var eventsSince: [Int: Timestamp] = [:]
+        var isStopped = false
+    }
+
+    /// The clocks of the subscriber and the detectors may differ.
+    private static let clockMargin: Int64 = 60_000_000_000  // ns
+    private static let maxMissedEvents = 100_000
+
+    private let detectors: [VantagePoint]
+    /// The feed of one detector has pauses and learning nodes. That of a quorum has neither.
+    private let quorum: Quorum?
+    private let wishes = Mutex(Wishes())
+
+    init(_ feed: VerdictFeed) {
+        detectors = feed.detectors
+        quorum = if case .quorum(let quorum) = feed { quorum } else { nil }
+    }
+
+    /// - Parameter deliver: It is called on the poller's own thread.
+    func start(deliver: @escaping @Sendable (Answers) -> Void) throws {
+        guard !detectors.isEmpty else { return }
+        _ = try SocketThread(name: "phi-ask") { [self] in
+            while !wishes.withLock({ $0.isStopped }) {
+                let answers = poll()
+                deliver(answers)
+                sleep(answers.levels == nil ? 1 : 3)
+            }
+        }
+    }
+
+    func stop() { wishes.withLock { $0.isStopped = true } }
+
+    func requestPauses() { wishes.withLock { $0.needsPauses = true } }
+
+    func setNeedsLearning(_ isNeeded: Bool) { wishes.withLock { $0.needsLearning = isNeeded } }
+
+    /// Asks each detector for the goodbyes and the forgotten nodes in its history, until it has answered.
+    func requestEvents(since time: Timestamp) {
+        wishes.withLock { wishes in
+            for index in detectors.indices { wishes.eventsSince[index] = min(time, wishes.eventsSince[index] ?? time) }
+        }
+    }
+
+    private func poll() -> Answers {
+        let wanted = wishes.withLock { wishes in
+            defer { wishes.needsPauses = quorum != nil }
+            return wishes
+        }
+        var answers = Answers(scopes: detectors.map { _ in nil })
+        var hearing: [NodeIdentity: Int] = [:]
+        for (index, detector) in detectors.enumerated() {
+            do {
+                var client = try ControlClient(endpoint: detector.control)
+                let status = try client.status(within: .seconds(2))
+                answers.levels = answers.levels ?? status.levels.map(\.name)
+                answers.scopes[index] = status.alertScope
+                if wanted.needsPauses {
+                    answers.pauses = try Self.pauses(at: &client).merging(answers.pauses ?? [:], uniquingKeysWith: max)
+                }
+                if wanted.needsLearning, quorum != nil {
+                    for (node, _) in try Self.nodes(in: .learning, at: &client) { hearing[node, default: 0] += 1 }
+                }
+                guard let since = wanted.eventsSince[index] else { continue }
+                answers.missedEvents += try Self.endsOfNodes(since: since, at: &client)
+                wishes.withLock { if $0.eventsSince[index] == since { $0.eventsSince[index] = nil } }
+            } catch {
+                // The feed reports a detector that is away. This one is asked again in the next round.
+            }
+        }
+        if wanted.needsPauses, answers.pauses == nil { requestPauses() }
+        if let quorum, wanted.needsLearning, answers.levels != nil {
+            let learning = hearing.filter { $0.value >= quorum.required }.keys
+            answers.learning = Dictionary(learning.map { ($0.group, 1) }, uniquingKeysWith: +)
+        }
+        return answers
+    }
+
+    private static func pauses(at client: inout ControlClient) throws -> [NodeIdentity: Duration] {
+        let paused = try nodes(in: .paused, at: &client).compactMap { identity, node in
+            node.pause.map { (identity, Duration.nanoseconds(Int64(saturating: $0.secondsLeft * 1e9))) }
+        }
+        return Dictionary(paused, uniquingKeysWith: max)
+    }
+
+    private static func nodes(in state: NodeStatus.State, at client: inout ControlClient) throws -> [(
+        NodeIdentity, NodesAnswer.Node
+    )] {
+        var found: [(NodeIdentity, NodesAnswer.Node)] = []
+        var cursor: Int? = 0
+        while let start = cursor {
+            var request = ControlFrame(.detector(.nodes(from: start, limit: ControlRequest.pageLimit)))
+            request.state = state.rawValue
+            let page: NodesAnswer = try client.request(request, within: .seconds(5))
+            for node in page.nodes {
+                if let identity = try? NodeIdentity(group: node.group ?? "", name: node.node ?? "") {
+                    found.append((identity, node))
+                }
+            }
+            cursor = page.cursor.flatMap { $0 > start ? $0 : nil }
+        }
+        return found
+    }
+
+    private static func endsOfNodes(since time: Timestamp, at client: inout ControlClient) throws -> [EventMessage] {
+        var request = HistoryRequest(
+            from: Timestamp(unixNanoseconds: time.unixNanoseconds.subtractingSaturated(clockMargin)),
+            to: Timestamp(unixNanoseconds: WallClock.now.addingSaturated(clockMargin)))
+        var found: [EventMessage] = []
+        while found.count < maxMissedEvents {
+            let page: HistoryAnswer<EventMessage> = try client.request(
+                ControlFrame(.history(request)), within: .seconds(30))
+            found += page.entries.compactMap(\.event).filter { event in
+                guard case .transition(let transition) = event else { return event.amendsVerdicts }
+                return transition.to == .left || transition.to == .forgotten
+            }
+            guard let next = page.next, next.from != request.from || next.cursor != request.cursor else { break }
+            request.from = next.from
+            request.cursor = next.cursor
+        }
+        return found
+    }
+}

@@ -1,0 +1,175 @@
+import DetectorCluster
+import HeartbeatProtocol
+import PhiAccrual
+import PhiClient
+import PhiConfiguration
+
+/// Where a subscriber gets its verdicts. All three kinds of feed deliver the same items.
+enum VerdictFeed: Sendable {
+    case detector(VantagePoint)
+    case quorum(Quorum)
+    case cluster(String, EtcdAccess)
+
+    enum Item: Sendable {
+        /// An event, and its bytes as they are printed.
+        case event(EventMessage, json: [UInt8])
+        /// An event of a kind that this version does not know.
+        case unknown(json: [UInt8])
+        /// Everything up to this sequence was delivered.
+        case live(epoch: UInt64, sequence: UInt64)
+        /// The source no longer has the events after this sequence. Its present state follows.
+        case gap(after: UInt64, sentence: String)
+        /// The source has lost the events after this sequence, which it had delivered. Its present state follows.
+        case rolledBack(to: UInt64, epoch: UInt64, sentence: String)
+        /// Nothing arrives at present, for this reason.
+        case interrupted(String)
+        /// A sentence for the user.
+        case note(String)
+        /// Why a node that failed now would go unnoticed; nil if it would be noticed. It comes again and again.
+        case trouble(String?)
+        /// The levels and the id of a cluster. They come before its events.
+        case definition(levels: [String], id: String)
+    }
+
+    /// Where a subscription begins.
+    struct Start: Sendable {
+        var position = PhiEvents.Start.snapshot
+        /// Where an earlier subscriber ended.
+        var cursor: EventCursor?
+        /// A revision of etcd to begin after, if there is no cursor.
+        var revision: Int64?
+        /// Whether the subscriber keeps a copy of the state, and so needs all of it again after a gap.
+        var mirrorsState = false
+        /// If given, it gets the present state of a single detector before the first item.
+        var onState: (@Sendable (EventMessage) -> Void)?
+    }
+
+    init(_ quorum: Quorum, isVoting: Bool, cluster: (String, EtcdAccess)?) {
+        self = cluster.map(Self.cluster) ?? (isVoting ? .quorum(quorum) : .detector(quorum.detectors[0]))
+    }
+
+    var name: String {
+        switch self {
+        case .detector(let detector): "the detector at \(detector.events.address)"
+        case .quorum(let quorum): "the quorum of \(quorum.detectors.map(\.events.address).joined(separator: ", "))"
+        case .cluster(let name, _): "the cluster \(name)"
+        }
+    }
+
+    /// The detectors that answer requests; none for a cluster.
+    var detectors: [VantagePoint] {
+        switch self {
+        case .detector(let detector): [detector]
+        case .quorum(let quorum): quorum.detectors
+        case .cluster: []
+        }
+    }
+
+    /// - Parameter deliver: It is called on the thread that is returned.
+    func subscribe(from start: Start, deliver: @escaping @Sendable (Item) -> Void) throws -> SubscriberThread {
+        let name = name
+        switch self {
+        case .detector(let detector):
+            return try SubscriberThread(
+                events: detector.events, control: detector.control, from: start.position, after: start.cursor,
+                startingOverAfterGaps: start.mirrorsState, onState: start.onState,
+                onJudging: { deliver(.trouble($0 ? nil : "\(name) is unreachable, or cannot judge")) },
+                onItem: { deliver(Item($0)) })
+        case .quorum(let quorum):
+            return try SubscriberThread(quorum, skipsState: start.position == .now) { element in
+                switch element {
+                case .live(let epoch, let sequence): deliver(.live(epoch: epoch, sequence: sequence))
+                case .event(let event):
+                    deliver(.event(event.message, json: event.json))
+                    if let hasVotes = event.hasEnoughVotes {
+                        deliver(.trouble(hasVotes ? nil : "too few detectors vote in \(name)"))
+                    }
+                }
+            }
+        case .cluster(let cluster, let etcd):
+            let afterRevision = start.revision.map {
+                (epoch: UInt64?.none, sequence: ClusterEvent.lastSequence(of: $0))
+            }
+            let position = start.cursor.map { (epoch: Optional($0.epoch), sequence: $0.through) } ?? afterRevision
+            return try SubscriberThread { stop in
+                var feed = ClusterFeed(cluster: cluster, etcd: etcd, from: start.position, after: position, stop: stop)
+                feed.mirrorsState = start.mirrorsState
+                feed.onDefinition = { deliver(.definition(levels: $0, id: $1)) }
+                feed.onDetectors = { deliver(.trouble($0 > 0 ? nil : "\(name) has no detector")) }
+                try feed.run { item in
+                    if case .problem(let problem) = item { deliver(.trouble("\(name) cannot be read: \(problem)")) }
+                    deliver(Item(item, mirrorsState: start.mirrorsState))
+                }
+            }
+        }
+    }
+}
+
+extension VerdictFeed.Item {
+    fileprivate init(_ item: FeedSubscriber.Item) {
+        self =
+            switch item {
+            case .event(let message, let json): .event(message, json: json)
+            case .unknown(let json): .unknown(json: json)
+            case .live(let epoch, let sequence): .live(epoch: epoch, sequence: sequence)
+            case .gap(let sequence, _):
+                .gap(after: sequence, sentence: "some events after event \(sequence) are no longer available")
+            case .rolledBack(let sequence, let epoch):
+                .rolledBack(
+                    to: sequence, epoch: epoch,
+                    sentence: "the detector lost its events after event \(sequence), for example in a crash")
+            case .feedSilent:
+                .interrupted("no events received: check that 'phi detect' runs with this endpoint as --events")
+            case .controlSilent:
+                .interrupted(
+                    "events received, but no answer to requests: check that --control is an endpoint of the same 'phi detect'"
+                )
+            case .listening(let listening): .note(listening.sentence)
+            }
+    }
+
+    fileprivate init(_ item: ClusterFeed.Item, mirrorsState: Bool) {
+        self =
+            switch item {
+            case .event(let event): .event(event.message, json: event.json)
+            case .live(let epoch, let sequence): .live(epoch: epoch, sequence: sequence)
+            case .compacted(let revision) where mirrorsState:
+                .gap(
+                    after: ClusterEvent.lastSequence(of: revision),
+                    sentence: "etcd has compacted the events after revision \(revision)")
+            case .compacted(let revision):
+                .note(
+                    "etcd has compacted the events after revision \(revision); "
+                        + "the last change of each node since then follows, unless it was forgotten")
+            case .rolledBack(let sequence, let epoch):
+                .rolledBack(to: sequence, epoch: epoch, sentence: "etcd was restored or has lost its data")
+            case .problem(let problem): .interrupted(problem)
+            case .note(let sentence): .note(sentence)
+            }
+    }
+}
+
+extension QuorumEvent {
+    /// Whether enough detectors vote; nil unless it is a notice about their votes.
+    fileprivate var hasEnoughVotes: Bool? {
+        guard case .notice(let notice) = message, let voting = notice.numbers["voting"],
+            let required = notice.numbers["required"]
+        else { return nil }
+        return voting >= required
+    }
+}
+
+extension Listening {
+    fileprivate var sentence: String {
+        switch self {
+        case .yes: "the detector receives heartbeats in time again"
+        case .recovering:
+            "the detector has started or was paused, and nodes may still be connecting: suspicions may be late"
+        case .catchingUp: "the detector is working through a backlog of heartbeats: suspicions may be late"
+        case .overloaded:
+            "heartbeats arrive faster than the detector can process them: no node is suspected until it has caught up"
+        case .stalled:
+            "the detector no longer receives heartbeats, though it still answers: do not rely on its verdicts, and restart it"
+        }
+    }
+}

@@ -1,0 +1,40 @@
+import HeartbeatProtocol
+import Incidents
+import Notifications
+import PhiAccrual
+
+/// Connects the `IncidentLoop` of a detector with the other threads of its service.
+struct DetectorIncidentHost: IncidentHost {
+    let link: IncidentLink
+    let links: ServiceLinks
+    let firstLevel: String
+
+    func time(of instant: Instant) -> Timestamp { links.clocks.civilTime(of: instant) }
+
+    /// A beacon reports a stalled detector loop. Nothing reports a stalled event publisher, which a disk that hangs can cause.
+    func checkSource(silence: Duration, at now: Instant) -> [IncidentTracker.Input] {
+        link.report.noteTurn(at: now)
+        let isStalled = silence > IncidentReport.maxBeaconAge
+        return [.blindness(.source("the detector"), isStalled ? "The detector publishes no events" : nil)]
+    }
+
+    func requestSnapshot() {
+        links.publisher.put(
+            .reading { [link, firstLevel] feed in
+                link.put(.snapshot(VerdictSnapshot(of: feed.log, firstLevel: firstLevel)))
+            })
+    }
+
+    /// The loop of a detector gets each event, so it has missed none.
+    func requestEvents(since time: Timestamp) {}
+
+    func publish(_ notices: [IncidentChange], of tracker: IncidentTracker, at now: Instant) {
+        link.report.note(open: tracker.open)
+        links.downNodes.replace(down: tracker.downNodes)
+        for notice in notices { links.publisher.put(.numbered(.incident(notice, at: now))) }
+    }
+
+    func note(droppedNodes: [DroppedNode]) { links.downNodes.replace(dropped: droppedNodes) }
+
+    func warn(_ sentence: String) { links.logger.warning("\(sentence)") }
+}

@@ -1,0 +1,23 @@
+import HeartbeatProtocol
+import PhiAccrual
+import Synchronization
+
+/// The nodes that incidents call down, for the detector loop. So the page, `forget`, and `pause` mean the same nodes as the alerts.
+final class DownNodes: Sendable {
+    private let downKeys = Mutex<Set<NodeKey>>([])
+    private let droppedNodes = Mutex<[NodeIdentity: DroppedNode]>([:])
+
+    var keys: Set<NodeKey> { downKeys.withLock { $0 } }
+    /// Those that the detector no longer watches.
+    var dropped: [NodeIdentity: DroppedNode] { droppedNodes.withLock { $0 } }
+
+    func replace(down keys: Set<NodeKey>) { _ = downKeys.withLock { exchange(&$0, with: keys) } }
+
+    func replace(dropped nodes: [DroppedNode]) {
+        var byName: [NodeIdentity: DroppedNode] = [:]
+        for node in nodes {
+            if let identity = try? NodeIdentity(group: node.group, name: node.node) { byName[identity] = node }
+        }
+        _ = droppedNodes.withLock { exchange(&$0, with: byName) }
+    }
+}

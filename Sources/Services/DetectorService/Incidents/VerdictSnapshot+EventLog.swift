@@ -1,0 +1,30 @@
+import HeartbeatProtocol
+import Incidents
+import PhiAccrual
+
+extension VerdictSnapshot {
+    /// The last transition of each node and level, as the event log has them now.
+    ///
+    /// - Parameter labels: The present labels of the nodes, if they are parsed already.
+    init(of log: EventLog, firstLevel: String, labels: NodeLabels? = nil) {
+        self.init(firstLevel: firstLevel) { [state = log.state] level in
+            let prefix = Array("\(FeedTopic.prefix)\(level)/".utf8)
+            let events = state.filter { !$0.isDropped && $0.topic.bytes.starts(with: prefix) }
+            let labels = labels ?? NodeLabels(in: events.lazy.map(\.unpacked))
+            return AnySequence(events.lazy.compactMap { Self.verdict(in: $0.unpacked, labels) })
+        }
+    }
+
+    /// Only a suspicion needs its evidence.
+    private static func verdict(in event: StoredEvent, _ labels: NodeLabels) -> NodeVerdict? {
+        let names = event.topic.names
+        guard let verdict = event.verdict, let group = names.group, let name = names.node,
+            let node = try? NodeIdentity(group: group, name: name)
+        else { return nil }
+        guard verdict == .suspected, case .transition(var suspicion)? = try? EventMessage(event) else {
+            return NodeVerdict(node, verdict, since: Timestamp(unixNanoseconds: event.at), labels: labels[node])
+        }
+        suspicion.labels = labels[node]
+        return NodeVerdict(suspicion)
+    }
+}

@@ -1,0 +1,67 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// A request about one node that the detector may not watch, although the node still counts as down.
+struct UnwatchedNodeRequest {
+    private enum Action {
+        case forget, resume, explain
+        case pause(Duration)
+    }
+    private let action: Action
+    private let node: NodeIdentity
+    /// Nil unless the detector has dropped the node while it was down.
+    private let dropped: DroppedNode?
+
+    /// Nil for any other request.
+    init?(_ request: DetectorRequest, _ links: ServiceLinks) {
+        switch request {
+        case .forget(.node(let identity)):
+            action = .forget
+            node = identity
+        case .resume(.node(let identity)):
+            action = .resume
+            node = identity
+        case .explain(let identity):
+            action = .explain
+            node = identity
+        case .pause(let pause):
+            guard case .node(let identity) = pause.target else { return nil }
+            action = .pause(pause.duration)
+            node = identity
+        default: return nil
+        }
+        dropped = links.downNodes.dropped[node]
+    }
+
+    /// Nil if the request takes its usual way.
+    func answer<Model>(to sink: ReplySink, in fleet: inout WatchedFleet<Model>, at now: Instant) throws(ControlError)
+        -> EventPublisherInput?
+    {
+        guard !fleet.detector.knows(NodeKey(of: node)) else { return nil }
+        guard let dropped else {
+            guard case .forget = action else { return nil }
+            // A subscriber may have an alert for a node that the detector has lost with its state.
+            fleet.report(.forgotten, of: node, labels: [:])
+            throw ControlError(
+                .unknownNode,
+                "unknown node \(node): 'phi status' lists the watched nodes. If a subscriber still has an alert for it, that ends now"
+            )
+        }
+        switch action {
+        case .forget:
+            fleet.report(.forgotten, of: node, labels: dropped.labels)
+            return .answer(ForgetAnswer(node: node.description), to: sink)
+        case .pause(let time):
+            fleet.report(.paused(time), of: node, labels: dropped.labels)
+            return .answer(PauseAnswer(node: node.description, until: fleet.civilTime(of: now + time)), to: sink)
+        case .resume:
+            if dropped.pausedUntil != nil { fleet.report(.resumed, of: node, labels: dropped.labels) }
+            return .answer(ResumeAnswer(node: node.description, wasPaused: dropped.pausedUntil != nil), to: sink)
+        case .explain:
+            throw ControlError(
+                .unknownNode,
+                "\(node) is down since \(dropped.since), and the detector has removed what it had learned about it. "
+                    + "It counts as down until it is heard again, or until 'phi forget \(node)'")
+        }
+    }
+}

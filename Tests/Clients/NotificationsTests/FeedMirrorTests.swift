@@ -1,0 +1,71 @@
+import Incidents
+import PhiAccrual
+import Testing
+
+@testable import Notifications
+
+@Suite struct `A subscriber of a feed` {
+    private var mirror = FeedMirror(source: "the detector", level: nil, at: Instant(nanoseconds: 0))
+    private var tracker = IncidentTracker(IncidentSettings())
+    private var now = Instant(nanoseconds: 0)
+    private var time: Timestamp { Timestamp(unixNanoseconds: now.nanoseconds) }
+
+    private mutating func apply(_ inputs: [IncidentTracker.Input]) {
+        for input in inputs { tracker.apply(input, at: now) }
+    }
+
+    private mutating func connect(_ verdict: Verdict) throws {
+        var transition = TransitionMessage(about: try NodeIdentity(group: "db", name: "a"), level: "warn")
+        transition.to = verdict
+        apply(mirror.receive(.transition(transition)) + mirror.noteLive() + mirror.note(levels: ["warn", "evict"]))
+    }
+
+    private mutating func changes(within seconds: Int = 60) -> [String] {
+        (0..<seconds).flatMap { _ in
+            now = now + .seconds(1)
+            apply(mirror.checkSource(at: now))
+            return tracker.advance(to: now, time: time).notices.map { "\($0.step) \($0.incident.kind)" }
+        }
+    }
+
+    @Test mutating func `counts the first level of its source, and mends a gap from the state`() throws {
+        try connect(.suspected)
+        #expect(changes() == ["opened node"])
+        mirror.noteGap()
+        try connect(.trusted)
+        #expect(changes() == ["closed node"])
+    }
+
+    @Test(arguments: [true, false]) mutating func `ends the incident of a missing node only if it was forgotten`(
+        wasForgotten: Bool
+    ) throws {
+        try connect(.suspected)
+        #expect(changes() == ["opened node"])
+        mirror.noteGap()
+        let notice = NodeNotice(.forgotten, try NodeIdentity(group: "db", name: "a"))
+        let place = EventPosition(epoch: 1, sequence: 9, previous: 0, at: time)
+        if wasForgotten { apply(mirror.receive(.notice(NoticeMessage(notice, at: place)))) }
+        apply(mirror.noteLive())
+        #expect(changes(within: 3600) == (wasForgotten ? ["closed node"] : []))
+    }
+
+    @Test mutating func `is blind if its level does not exist`() throws {
+        var settings = IncidentSettings()
+        settings.level = "page"
+        apply(mirror.change(settings))
+        try connect(.suspected)
+        #expect(changes() == ["opened blind"])
+        #expect(mirror.blindness == "the detector has no level page, only warn, evict: set incidents.level")
+    }
+
+    @Test mutating func `that restarts without its source is blind, and ends no incident`() throws {
+        try connect(.suspected)
+        #expect(changes() == ["opened node"])
+        tracker = try IncidentTracker(
+            IncidentSettings(), restoring: tracker.saved(at: now, time: time), at: now, time: time)
+        mirror = FeedMirror(source: "the detector", level: nil, at: now)
+        #expect(changes(within: 3600) == ["opened blind"])
+        try connect(.trusted)
+        #expect(changes().sorted() == ["closed blind", "closed node"])
+    }
+}
