@@ -1,100 +1,12 @@
 """Incidents and notifications of a running detector."""
-import http.server
 import json
 import shutil
-import signal
 import sys
-import threading
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "tools/lib"))
-import zmq
+sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
 from live import Run, get, until
-from secured import heartbeat
-from served import Detector
-
-SECRET = "T0PSECRET"
-GOODBYE, FAILURE = 1, 4
-
-
-class Receiver(http.server.ThreadingHTTPServer):
-    """Keeps the webhooks that it accepts, and counts the calls of a dead man's switch."""
-
-    def __init__(self, run):
-        super().__init__(("127.0.0.1", 0), Handler)
-        self.status, self.messages, self.calls = 200, [], 0
-        self.url = f"http://127.0.0.1:{self.server_port}"
-        self.notify = f"notify: [{{webhook: '{self.url}/{SECRET}'}}]"
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def wait(self, step, text):
-        return until(f"incident.{step} with {text}", lambda: next(
-            (each["data"] for each in self.messages if each["type"] == f"incident.{step}" and text in each["data"]["summary"]), None))
-
-
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        body, status = self.rfile.read(int(self.headers.get("Content-Length", 0))), self.server.status
-        if self.path == "/alive":
-            self.server.calls += 1
-        elif status == 200:
-            self.server.messages.append(json.loads(body))
-        self.send_response(status)
-        self.send_header("Content-Length", "0")
-        self.end_headers()
-
-    do_GET = do_POST
-
-    def log_message(self, *_):
-        pass
-
-
-class Site(Detector):
-    """A detector whose nodes have timeouts of hours, and change only when a test says so."""
-
-    def __init__(self, run, *lines, **options):
-        self.file, self.lives = run.folder / "phi.yaml", {}
-        self.file.write_text("\n".join(lines))
-        super().__init__(run, "--config=phi.yaml", "--state=state", "--level=soon=phi=8", "--level=sure=phi=12", **options)
-
-    def start(self):
-        super().start()
-        self.nodes = self.run.enter_context(zmq.Context.instance().socket(zmq.XPUB))
-        self.nodes.linger, self.nodes.sndhwm, self.nodes.rcvtimeo = 0, 0, 60_000
-        self.nodes.connect(self.at["heartbeats"])
-        self.nodes.recv()
-
-    def up(self, *names, labels=b"{}"):
-        for sequence in range(3):
-            for name in names:
-                self.lives[name] = self.lives.get(name, 0) + (sequence == 0)
-                self.nodes.send(heartbeat(name, sequence, self.lives[name], labels=labels))
-            until(f"heartbeat {sequence} of {names}", lambda sequence=sequence: all(
-                self.heard().get(name) == (self.lives[name], sequence) for name in names))
-
-    def heard(self):
-        return {f"{node['group']}/{node['node']}": (node["incarnation"], node.get("sequence")) for node in self.get("nodes")["nodes"]}
-
-    def end(self, *names, flags=FAILURE, labels=b"{}"):
-        for name in names:
-            self.nodes.send(heartbeat(name, 3, self.lives[name], flags=flags, labels=labels))
-
-    def reload(self, *lines):
-        def reloads():
-            return sum("configuration reloaded" in line for _, line in self.program.lines)
-        before = reloads()
-        self.file.write_text("\n".join(lines))
-        self.program.send_signal(signal.SIGHUP)
-        until("the reload", lambda: reloads() > before, self.program)
-
-    def phi(self, *arguments):
-        return self.run.output(*arguments, "--control", self.at["control"], "--timeout=60s")
-
-    def open(self, count):
-        return until(f"{count} open incidents", lambda: len((answer := self.get("incidents"))["open"]) == count and answer, self.program)["open"]
-
-    def notices(self):
-        return [(event["code"], event["incident"]["id"]) for event in self.get("log")["events"] if "incident" in event]
+from sites import GOODBYE, SECRET, Receiver, Site
 
 
 def life(run):
@@ -111,7 +23,7 @@ def life(run):
     assert [each["id"] for each in json.loads(site.phi("status", "--json"))["incidents"]] == [incident["id"]]
     assert incident["id"] in site.phi("incidents") and incident["id"] not in site.phi("incidents", "--node=b")
     assert site.metric('phi_incidents_open{kind="node",silenced="false"}') == 1 and site.metric("phi_notifications_failed_total") > 0
-    shown = [status, run.output("detect", "--config=phi.yaml", "--check-config"), get(site.address, "/metrics")[1], str(site.program.lines)]
+    shown = [status, run.output("detect", f"--config={site.file}", "--check-config"), get(site.address, "/metrics")[1], str(site.program.lines)]
     assert SECRET not in str(shown + [site.get(path) for path in ("status", "configuration", "log")])
 
     site.kill()
