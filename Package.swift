@@ -115,9 +115,7 @@ let services: [Target] = [
         .services, "PhiConfiguration",
         [
             "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual", "PlainText", "Platform",
-            "Probes",
-            "Roles", "ZeroMQ",
-            .yams,
+            "Probes", "Roles", "ZeroMQ", .yams,
         ]),
     .module(
         .services, "StateStore",
@@ -129,9 +127,8 @@ let services: [Target] = [
         .services, "DetectorService",
         [
             "BinaryCoding", "DurableFiles", "Evaluation", "EventLoop", "HeartbeatProtocol", "Incidents",
-            "Notifications", "PhiAccrual",
-            "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", "Recordings", "Roles",
-            "StateStore", "ZeroMQ", .deque, .heap, .logging, .serviceLifecycle,
+            "Notifications", "PhiAccrual", "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService",
+            "Recordings", "Roles", "StateStore", "ZeroMQ", .deque, .heap, .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "DetectorHTTP",
@@ -144,9 +141,9 @@ let services: [Target] = [
         .services, "DetectorCluster",
         [
             "Curl", "DetectorService", "DurableFiles", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient",
-            "PhiConfiguration",
-            "Platform", "PlatformFoundation", "ReceivingService", .deque, .logging, .serviceLifecycle,
-        ]),
+            "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", .deque, .logging,
+            .serviceLifecycle,
+        ], settings: .computing),
     .module(
         .services, "HeartbeatRelay",
         [
@@ -157,8 +154,7 @@ let services: [Target] = [
         .services, "Prober",
         [
             "CAres", "CCurl", "ChildProcesses", "Curl", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher",
-            "PhiAccrual",
-            "Platform", "Probes", "ReceivingService", "ZeroMQ", .logging, .serviceLifecycle,
+            "PhiAccrual", "Platform", "Probes", "ReceivingService", "ZeroMQ", .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "GossipService",
@@ -183,15 +179,12 @@ let programs: [Target] = [
         .programs, "PhiCommands",
         [
             "ArrivalReport", "ChildProcesses", "CivilTime", "CommandSupport", "Comparison", "ComparisonReport",
-            "DetectorCluster",
-            "DetectorHTTP", "DetectorService", "DurableFiles", "Evaluation", "EventHooks", "EventLoop", "Gossip",
-            "GossipService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "Incidents", "LoadGenerator",
-            "NetworkProfiles",
-            "NodeCommands", "Notifications", "PhiAccrual", "PhiClient", "PhiConfiguration", "Planning", "PlainText",
-            "Platform",
-            "Prober", "Probes",
-            "ReceivingService", "Recordings", "Roles", "Simulation", "Traces", "ZeroMQ", .argumentParser, .logging,
-            .serviceLifecycle, .unixSignals,
+            "DetectorCluster", "DetectorHTTP", "DetectorService", "DurableFiles", "Evaluation", "EventHooks",
+            "EventLoop", "Gossip", "GossipService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay",
+            "Incidents", "LoadGenerator", "NetworkProfiles", "NodeCommands", "Notifications", "PhiAccrual", "PhiClient",
+            "PhiConfiguration", "Planning", "PlainText", "Platform", "Prober", "Probes", "ReceivingService",
+            "Recordings", "Roles", "Simulation", "Traces", "ZeroMQ", .argumentParser, .logging, .serviceLifecycle,
+            .unixSignals,
         ]),
     .program("phi", ["CommandSupport", "CWorkerPriority", "PhiCommands"]),
     .program("phi-beat", ["Basics", "CommandSupport", "CWorkerPriority", "NodeCommands", .argumentParser]),
@@ -214,7 +207,10 @@ let tests: [Target] = [
     .tests(.core, "HeartbeatProtocolTests", ["HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
     .tests(
         .core, "IncidentsTests",
-        ["BinaryCoding", "Incidents", "NetworkProfiles", "PhiAccrual", "Simulation", "TestSupport"],
+        [
+            "BinaryCoding", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "PhiAccrual", "Simulation",
+            "TestSupport",
+        ],
         exclude: ["Golden"]),
     .tests(.core, "NetworkProfilesTests", ["NetworkProfiles", "PhiAccrual"]),
     .tests(
@@ -254,7 +250,7 @@ let tests: [Target] = [
         [
             "DetectorCluster", "DetectorService", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual",
             "PhiClient", "TestSupport",
-        ]),
+        ], settings: .computing),
     .tests(
         .services, "DetectorHTTPTests",
         [
@@ -266,9 +262,9 @@ let tests: [Target] = [
         .services, "DetectorServiceTests",
         [
             "ArrivalReport", "BinaryCoding", "DetectorService", "Evaluation", "EventLoop", "HeartbeatProtocol",
-            "HeartbeatPublisher", "HeartbeatPublisherLifecycle",
-            "PhiAccrual", "PhiClient", "PhiClientLifecycle", "PhiConfiguration", "Platform", "ReceivingService",
-            "Recordings", "Roles", "StateStore", "TestSupport", "ZeroMQ", .logging, .serviceLifecycle,
+            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "PhiAccrual", "PhiClient", "PhiClientLifecycle",
+            "PhiConfiguration", "Platform", "ReceivingService", "Recordings", "Roles", "StateStore", "TestSupport",
+            "ZeroMQ", .logging, .serviceLifecycle,
         ]),
     .tests(
         .services, "HeartbeatRelayTests",
@@ -285,9 +281,9 @@ let tests: [Target] = [
         .programs, "FuzzTests",
         [
             "BinaryCoding", "CivilTime", "DetectorCluster", "DetectorHTTP", "DetectorService", "Evaluation",
-            "EventHooks", "Gossip", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications",
-            "PhiAccrual", "PhiCommands", "PhiConfiguration", "PlainText", "Probes", "Recordings", "Roles",
-            "Simulation", "StateStore", "TestSupport", "Traces", "ZeroMQ",
+            "EventHooks", "Gossip", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual",
+            "PhiCommands", "PhiConfiguration", "PlainText", "Probes", "Recordings", "Roles", "Simulation", "StateStore",
+            "TestSupport", "Traces", "ZeroMQ",
         ], exclude: ["Findings", "Seeds"]),
     .tests(
         .programs, "PhiCommandsTests",
@@ -366,10 +362,13 @@ extension Target {
             exclude: exclude, swiftSettings: settings, plugins: plugins)
     }
 
-    static func tests(_ area: Area, _ name: String, _ dependencies: [Dependency], exclude: [String] = []) -> Target {
+    static func tests(
+        _ area: Area, _ name: String, _ dependencies: [Dependency], settings: [SwiftSetting] = .strict,
+        exclude: [String] = []
+    ) -> Target {
         .testTarget(
             name: name, dependencies: dependencies, path: "Tests/\(area.rawValue)/\(name)", exclude: exclude,
-            swiftSettings: .strict)
+            swiftSettings: settings)
     }
 
     static func program(_ name: String, _ dependencies: [Dependency]) -> Target {

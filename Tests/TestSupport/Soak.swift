@@ -6,6 +6,7 @@ import Testing
 /// of them, and lists them with the comments here. `tools/test --all` runs the short form of each, which takes at most
 /// 20 s.
 package enum Soak: String, CaseIterable, Sendable {
+    case alerts  // simulates histories from the nodes to the receivers, and checks their alerts: 36, or 2,000 new ones
     case availability  // asks about 30 days of history of 10 or 1,000 nodes; in full also how that delays verdicts
     case cable  // pulls the cable between a detector and 200 nodes, and puts it back: once, or ten times for up to 20 s
     case coldStart = "cold-start"  // kills and stops young nodes, and closes connections: for 20 s or 20 minutes

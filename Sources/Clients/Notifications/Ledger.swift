@@ -73,8 +73,9 @@ struct Ledger: Sendable {
             seen.insert(id)
         }
         let states = Dictionary(changed.map { ($0.state.incident.id, $0.state) }) { $1 }
-        let ending = alerts.filter {
-            $1.record.end == nil && !$1.isTakenOver && !seen.contains($0) && states[$0.incident] != nil
+        let ending = alerts.filter { id, alert in
+            guard alert.record.end == nil, !alert.isTakenOver, let state = states[id.incident] else { return false }
+            return state.incident.ended != nil || !seen.contains(id)
         }
         for id in ending.keys {
             guard let state = states[id.incident] else { continue }

@@ -47,6 +47,8 @@ enum Finding {
         var labelsOfOthers: [[String: String]] = []
         var isSilenced = false
         var severity = 0
+        /// Whether most of its nodes flap.
+        var hasFlappingNodes = false
         var wasRepaired = false
         /// Whether the cause has failed again while its incident was only waiting for the last nodes. That is a new incident.
         var isRelapse = false

@@ -50,6 +50,9 @@ struct Flapping: Hashable, Sendable {
 
     mutating func recover(at now: Instant) { if isFailing { change(toFailing: false, at: now) } }
 
+    /// It has not recovered only because its nodes flap. That time is no phase of its own, and must not extend `steadyTime`.
+    mutating func noteFlappingNodes(at now: Instant) { lastChange = now }
+
     /// The detector's `damping` has found that the node flaps. The detector now suspects it even while its heartbeats arrive, so
     /// the node gets the longest time to become steady.
     mutating func noteDamping() {

@@ -65,6 +65,7 @@ struct IncidentBook: Sendable {
             series.recover(at: moment.now)
         }
         series.fail(at: moment.now)
+        if trouble.hasFlappingNodes { series.noteFlappingNodes(at: moment.now) }
         flapping[subject] = series
         steadyTimers[subject] = nil
         entries[subject]?.pendingEnd = nil

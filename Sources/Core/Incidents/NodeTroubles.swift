@@ -101,6 +101,7 @@ struct NodeTroubles: Sendable {
             // The incident of an unstable node covers its next suspicion too, until that is more than another flap.
             let minDelay = unstable.contains(slot) ? fleet.flapping[slot]?.steadyTime : nil
             outages.suspect(slot, verdict, minDelay: minDelay ?? .zero, at: now)
+            if fleet.isFlapping(slot, at: now) { outages.joinOpenOutage(slot, in: fleet, at: now) }
         }
         if isBackAndFlapping, !awaitsSteadiness, !isPaused { unstable.insert(slot, after: after, in: fleet, at: now) }
         if verdict.verdict == .left { unstable.remove(slot, .left, in: fleet) }
@@ -261,9 +262,10 @@ extension Fleet.Node {
         if !staysDown { since = new.since }
         if !staysSuspected { cause = new.cause.flatMap(Evidence.Cause.init) }
         failure = staysSuspected ? failure ?? new.failure : new.failure
-        // A repeated suspicion has the labels of its own time, or none if its detector never heard the node.
-        let hasOlderLabels = staysSuspected && (new.since <= since || new.labels.isEmpty)
-        if !hasOlderLabels { labels = new.labels }
+        // A repeated suspicion has the labels of its own time. A detector that never heard the node knows none.
+        let hasOlderLabels = staysSuspected && new.since <= since
+        let lacksLabels = new.labels.isEmpty && (staysSuspected || cause == .joinTimeout)
+        if !hasOlderLabels, !lacksLabels { labels = new.labels }
         if new.timeout > .zero { timeout = new.timeout.nanoseconds }
         verdict = new.verdict
         isAwaitingSteadiness = awaitsSteadiness

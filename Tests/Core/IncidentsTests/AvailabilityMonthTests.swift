@@ -115,11 +115,27 @@ private struct PlainAvailability {
         bar = ["trusted": zeros, "suspected": zeros, "paused": zeros, "left": zeros, "unknown": zeros]
         var steps: [(at: Int64, what: String)] = edges.map { ($0, "edge") }
         var holds: [String?: UInt64] = [:]
+        var lastChanges: [String: Int64] = [:]
+        /// A held silence that proves to be an outage counts from the time at which the node would have been suspected.
+        func addHeldOutage(seconds: Double?, before end: Int64, at heldLevel: String) {
+            guard let seconds, seconds > 0 else { return }
+            let start = min(end, max(end - Int64(seconds * 1e9), lastChanges[heldLevel] ?? 0))
+            steps += [(start, "proved"), (end, "unproved")]
+            if heldLevel == level { steps.append((start, "suspected")) }
+        }
         for event in events {
             switch event {
-            case .transition(let change) where change.level == level && change.node == node.name:
-                steps.append((event.time, change.to.rawValue))
-            case .notice(let notice) where notice.node == node.name: steps.append((event.time, notice.code))
+            case .transition(let change) where change.node == node.name:
+                addHeldOutage(seconds: change.hold?.heldSeconds, before: event.time, at: change.level)
+                lastChanges[change.level] = event.time
+                let isDropped = change.from == .suspected && change.to == .forgotten && change.cause != nil
+                if change.level == level, !isDropped { steps.append((event.time, change.to.rawValue)) }
+            case .notice(let notice) where notice.node == node.name:
+                steps.append((event.time, notice.code))
+                guard let held = notice.numbers["held_seconds"] else { continue }
+                addHeldOutage(seconds: held, before: event.time, at: "suspect")
+                lastChanges["suspect"] = event.time
+                if level == "suspect" { steps.append((event.time, "trusted")) }
             case .notice(let notice) where notice.kind == .hold && [nil, node.group].contains(notice.group):
                 // By sequence, a hold ends before the next one begins. By time, they may overlap.
                 if notice.code == "begins" {
@@ -141,17 +157,21 @@ private struct PlainAvailability {
 
     private mutating func walk(_ steps: [(at: Int64, what: String)]) {
         var (verdict, isPaused, blind, bucket) = ("new", false, Set<Substring>(), -1)
+        var proofs = 0
         for (step, next) in zip(steps, steps.dropFirst()) {
+            if step.what == "proved" { proofs += 1 }
+            if step.what == "unproved" { proofs -= 1 }
+            if step.what == "suspected", verdict != "suspected" { outages.append(0) }
             if step.what == "edge" { bucket += 1 }
             if Verdict(rawValue: step.what) != nil { verdict = step.what == "learning" ? "trusted" : step.what }
-            if step.what == "suspected" { outages.append(0) }
             if ["paused", "resumed", "forgotten"].contains(step.what) { isPaused = step.what == "paused" }
             if step.what.hasPrefix("+") { blind.insert(step.what.dropFirst()) }
             if step.what.hasPrefix("-") { blind.remove(step.what.dropFirst()) }
             guard let buckets = bar[verdict]?.indices, buckets.contains(bucket) else { continue }
-            let (column, seconds) = (
-                isPaused ? "paused" : blind.isEmpty ? verdict : "unknown", Double(next.at - step.at) / 1e9
-            )
+            let isKnown = blind.isEmpty || proofs > 0 && verdict == "suspected"
+            var column = isKnown ? verdict : "unknown"
+            if isPaused { column = "paused" }
+            let seconds = Double(next.at - step.at) / 1e9
             bar[column]?[bucket] += seconds
             if column == "suspected" { outages[outages.count - 1] += seconds }
         }

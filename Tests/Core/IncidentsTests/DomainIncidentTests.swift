@@ -14,7 +14,7 @@ import Testing
         #expect(
             watch.lines == [
                 "10 opened: 40 of 40 nodes with rack=2 are down",
-                "130 changed: 10 of 40 nodes with rack=2 are down",
+                "130 changed: 9 of 40 nodes with rack=2 are down",
                 "139 closed: The nodes with rack=2 are back after 2 min",
             ])
         let incident = try #require(watch.opened.first)
@@ -50,7 +50,7 @@ import Testing
     mutating func `explains the most with the fewest exceptions`(racks: [String], subjects: [String]) {
         watch.set(racks.flatMap { watch.nodes(with: "rack", $0) }, .suspected, at: 0)
         watch.run(to: 999)
-        #expect(watch.messages.map(\.incident.subject) == subjects)
+        #expect(watch.messages.map(\.incident.subject).sorted() == subjects.sorted())
     }
 
     @Test mutating func `widens to the zone, and narrows to the rack that stays down`() {

@@ -80,6 +80,8 @@ private struct Coverage {
         let suspected = watch.verdicts.filter { $0.value.verdict == .suspected }
         dueTimes = dueTimes.filter { suspected[$0.key] != nil }
         covered = covered.filter { suspected[$0] != nil }
+        // Until the tracker has advanced, the incidents may be those of a node's last suspicion.
+        guard watch.tracker.nextDeadline.map({ $0 > watch.now }) ?? true else { return }
         for name in suspected.keys {
             // `after`, the wait for a domain, and one retry.
             let due = dueTimes[name] ?? watch.now + .milliseconds(20_500)

@@ -160,9 +160,10 @@ extension FuzzTarget {
         }
         book.apply(AvailabilityEvent(message, json: bytes))
         _ = try? book.answer(AvailabilityRequest(), defaultLevel: "suspect", at: message.place.at)
-        var tracker = IncidentTracker(IncidentSettings(), firstLevel: "suspect")
-        tracker.apply(snapshot: [], epoch: message.place.epoch, at: Instant(nanoseconds: 0))
-        tracker.apply(message, at: Instant(nanoseconds: 1))
+        var tracker = IncidentTracker(IncidentSettings())
+        let snapshot = VerdictSnapshot(firstLevel: "suspect") { _ in AnySequence([]) }
+        tracker.apply(.snapshot(snapshot), at: Instant(nanoseconds: 0))
+        tracker.apply(.events([message]), at: Instant(nanoseconds: 1))
         _ = tracker.advance(to: Instant(nanoseconds: 600_000_000_000), time: Timestamp(unixNanoseconds: 1 << 60))
     }
 

@@ -31,6 +31,7 @@ struct OutageReport {
         trouble.members = (core + dependents).map { fleet[$0].member }
         trouble.isSilenced = trouble.members.allSatisfy(\.isPaused)
         trouble.severity = isFlapping || core.isEmpty ? 0 : 1
+        trouble.hasFlappingNodes = isFlapping
         trouble.wasRepaired = outage.wasRepaired
         trouble.isRelapse = outage.isRelapse
         trouble.hasTakenOver = outage.hasTakenOver

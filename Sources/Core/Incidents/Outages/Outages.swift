@@ -67,6 +67,12 @@ struct Outages: Sendable {
         dueTimers[slot] = due
     }
 
+    /// Lets a node join an open outage that explains it, without waiting. A node that flaps might never be down for long enough.
+    mutating func joinOpenOutage(_ slot: Slot, in fleet: Fleet, at now: Instant) {
+        let failing = failingDomains(in: fleet, includingRepaired: false)
+        if let cause = explanation(of: slot, among: failing, in: fleet) { add([slot], to: cause, in: fleet, at: now) }
+    }
+
     /// Gives a suspected node that has no outage yet at least this time since its suspicion.
     mutating func delay(_ slot: Slot, by time: Duration) {
         guard !contains(slot), let suspicion = recent[slot] else { return }

@@ -8,13 +8,12 @@ import PhiAccrual
 final class ClusteredDetector {
     /// What its state folder has.
     struct State {
-        var nodes: [PersistedNode] = []
-        var verdicts: [NodeIdentity: [TransitionMessage?]] = [:]
-        var pauses: [NodeIdentity: Pause] = [:]
+        var run = DetectorRun.State()
         var tokens = SeenTokens()
         /// As `EtcdConnection.tokens`.
         var passedTokens: [String: Int64] = [:]
     }
+    let run: DetectorRun
     let etcd: EtcdConnection
     private(set) var session: ClusterSession<EtcdConnection>
     private var isJoined = false
@@ -22,75 +21,55 @@ final class ClusteredDetector {
     private(set) var shards: Set<UInt8> = []
     /// Whether no heartbeat reaches it.
     var isCutFromNodes = false
-    private var detector: Detector<AdaptiveModel>
-    private var events: [Event] = []
-    private var published: [NodeIdentity: [TransitionMessage?]]
-    private var holds: Set<GroupName> = []
     private var nextAttempt = Instant(nanoseconds: 0)
 
-    static let joinWithin = Duration.seconds(60)
+    static let joinWithin = DetectorRun.joinWithin
 
-    init(_ name: String, replicas: Int, state: State, server: EtcdServer) throws {
+    /// - Parameter configuration: With the levels `suspect` and `evict`. Nil gives them timeouts of 3 s and 6 s.
+    init(
+        _ name: String, replicas: Int, state: State, server: EtcdServer,
+        configuration: Detector<AdaptiveModel>.Configuration? = nil
+    ) throws {
         let levels = try [("suspect", 3), ("evict", 6)].map {
             try Level(name: $0, policy: Policy(parsing: "mistakes=1/1d,after=\($1)s,within=\($1 * 1000 + 500)ms"))
         }
-        detector = Detector(.init(levels: levels, model: .init(), seed: 1))
+        let configuration = configuration ?? .init(levels: levels, model: .init(), seed: 1)
+        run = DetectorRun(configuration, state: state.run, at: server.now)
         etcd = EtcdConnection(to: server)
-        (etcd.tokens, published) = (state.passedTokens, state.verdicts)
+        etcd.tokens = state.passedTokens
         let member = ClusterMember(
-            name: name, cluster: "c", levels: levels.map(\.name), retention: .seconds(3600),
-            joinWithin: Self.joinWithin,
-            tokens: state.tokens)
+            name: name, cluster: "c", levels: levels.map(\.name),
+            retention: configuration.rules.all.retention.map { .nanoseconds($0) } ?? .seconds(3600),
+            joinWithin: Self.joinWithin, tokens: state.tokens)
         let identity = ClusterIdentity(
             cluster: "c", id: "id", levels: levels.map(\.name), replicas: replicas, presence: "suspect")
         session = ClusterSession(member, identity, etcd: etcd)
-        restore(state, at: server.now)
+        for (_, transitions) in state.run.verdicts.sorted(by: { $0.key.description < $1.key.description }) {
+            session.member.receive(
+                .published(transitions.compactMap { $0.map(EventMessage.transition) }), at: server.now)
+        }
+        session.member.receive(.paused(Array(state.run.pauses.keys)), at: server.now)
     }
-
-    // MARK: State
 
     /// - Parameter isLearned: False if it is killed before it has stored what it learned.
     func state(isLearned: Bool, at now: Instant) -> State {
-        let pauses = detector.identities.compactMap { key, node in
-            detector.status(of: key, at: now)?.pause.map { (node, $0) }
-        }
-        return State(
-            nodes: isLearned ? detector.persistedNodes(from: 0, limit: .max, at: now).page : [], verdicts: published,
-            pauses: Dictionary(uniqueKeysWithValues: pauses), tokens: session.member.tokens, passedTokens: etcd.tokens)
-    }
-
-    private func restore(_ state: State, at now: Instant) {
-        let learned = Dictionary(uniqueKeysWithValues: state.nodes.map { ($0.identity, $0) })
-        for (node, transitions) in state.verdicts.sorted(by: { $0.key.description < $1.key.description }) {
-            let (key, last) = (NodeKey(of: node), transitions.compactMap(\.self))
-            detector.restore(
-                node, key: key, bytes: learned[node]?.bytes, verdicts: transitions.map { $0?.to },
-                incarnation: last.first?.incarnation ?? 0, persistedArrival: learned[node]?.lastArrival,
-                soonest: now + SelfObservation.reconnectionTime, latest: now + Self.joinWithin,
-                timeouts: transitions.map { $0?.threshold.seconds.map { Int64($0 * 1e9) } }, at: now, into: &events)
-            session.member.receive(.published(last.map(EventMessage.transition)), at: now)
-            if let pause = state.pauses[node] { detector.restore(pause, of: key) }
-        }
-        session.member.receive(.paused(Array(state.pauses.keys)), at: now)
+        State(run: run.state(isLearned: isLearned, at: now), tokens: session.member.tokens, passedTokens: etcd.tokens)
     }
 
     // MARK: Nodes
 
-    func receive(_ heartbeat: Heartbeat, of node: NodeIdentity, at now: Instant) {
-        guard !isCutFromNodes, shards.contains(heartbeat.key.firstByte),
-            !heartbeat.isLeaving || detector.knows(heartbeat.key)
-        else { return }
-        if !detector.knows(heartbeat.key) { detector.announce(node, key: heartbeat.key, at: now, into: &events) }
-        detector.receive(heartbeat, at: now, into: &events)
+    func receive(_ heartbeat: Heartbeat, of node: NodeIdentity, labels: [String: String] = [:], at now: Instant) {
+        guard !isCutFromNodes, shards.contains(heartbeat.key.firstByte) else { return }
+        run.receive(heartbeat, of: node, labels: labels, at: now)
     }
 
     /// As a maintenance window does, also for nodes that the detector has only just got.
     func pause(_ node: NodeIdentity, until: Instant, at now: Instant) {
-        guard let status = detector.status(of: NodeKey(of: node), at: now), status.pause == nil else { return }
-        detector.pause(status.key, Pause(until: until, reason: ""), at: now, into: &events)
+        guard let status = run.detector.status(of: NodeKey(of: node), at: now), status.pause == nil else { return }
+        run.apply(.pause(status.key, until: until, reason: "", at: now))
     }
 
-    func advance(to now: Instant) { detector.advance(to: now, into: &events) }
+    func advance(to now: Instant) { run.apply(.advance(to: now)) }
 
     // MARK: The cluster
 
@@ -118,46 +97,29 @@ final class ClusteredDetector {
     private func passMessages(at now: Instant) -> Bool {
         let requests = session.member.dequeueRequests()
         for request in requests { apply(request, at: now) }
-        for event in exchange(&events, with: []) { publish(event, at: now) }
-        session.member.note(isListening: true, holds: Array(holds), at: now)
+        for message in run.dequeueMessages(at: now) {
+            if case .notice(let notice) = message, notice.code == Notice.Code.paused.rawValue,
+                let node = try? NodeIdentity(group: notice.group ?? "", name: notice.node ?? "")
+            {
+                session.member.receive(.paused([node]), at: now)
+            }
+            session.member.receive(.published([message]), at: now)
+        }
+        session.member.note(isListening: true, holds: run.holds.map { $0.map(GroupName.init) ?? .all }, at: now)
         return !requests.isEmpty
-    }
-
-    private func publish(_ event: Event, at now: Instant) {
-        let message = EventMessage(event, levels: detector.levels) { _, _ in
-            EventPosition(epoch: 0, sequence: 0, previous: 0, at: etcd.civilTime)
-        }
-        let names = message.topic.names
-        let node = try? NodeIdentity(group: names.group ?? "", name: names.node ?? "")
-        switch (message, node) {
-        case (.transition(let change), let node?):
-            published[node, default: [nil, nil]][change.level == "suspect" ? 0 : 1] = change
-            if change.to == .forgotten { published[node] = nil }
-        case (.notice(let notice), let node?) where notice.code == Notice.Code.paused.rawValue:
-            session.member.receive(.paused([node]), at: now)
-        case (.notice(let notice), let node?) where notice.code == Notice.Code.restarted.rawValue:
-            let incarnation = UInt32(notice.numbers["new_incarnation"] ?? 0)
-            for level in 0..<2 { published[node]?[level]?.incarnation = incarnation }
-        case (.notice(let notice), _) where notice.kind == .hold:
-            let scope = notice.group.map(GroupName.init) ?? .all
-            if notice.code == HoldChange.Phase.begins.rawValue { holds.insert(scope) } else { holds.remove(scope) }
-        default: break
-        }
-        session.member.receive(.published([message]), at: now)
     }
 
     private func apply(_ request: ClusterLink.Request, at now: Instant) {
         switch request {
         case .watch(let shards):
             self.shards = shards
-            for (key, _) in detector.identities where !shards.contains(key.firstByte) {
-                detector.forget(key, at: now, into: &events)
+            for (key, _) in run.detector.identities where !shards.contains(key.firstByte) {
+                run.apply(.forgetting(key, at: now))
             }
-        case .expect(let node, let time):
-            detector.expect(node, key: NodeKey(of: node), until: now + time, at: now, into: &events)
-        case .expectNoLonger(let node): detector.expectNoLonger(NodeKey(of: node), at: now, into: &events)
+        case .expect(let node, let time): run.apply(.expectation(node, NodeKey(of: node), until: now + time, at: now))
+        case .expectNoLonger(let node): run.apply(.noExpectation(NodeKey(of: node), at: now))
         case .reportSilence(let node):
-            let silence = detector.status(of: NodeKey(of: node), at: now).map {
+            let silence = run.detector.status(of: NodeKey(of: node), at: now).map {
                 ClusterLink.Silence($0, joinWithin: nil, at: now)
             }
             session.member.receive(.silence(node, silence), at: now)

@@ -1,0 +1,125 @@
+import HeartbeatProtocol
+import Incidents
+import PhiAccrual
+
+@testable import Notifications
+
+/// A random fleet with an installation of Phi and its receivers, which a judge watches in each second.
+final class AlertLife {
+    var random: SplitMix64
+    var fleet = TrueFleet()
+    let installation: Installation
+    var settings = IncidentSettings()
+    var judges: [AlertJudge]
+    private(set) var now = 0
+    /// What happened, for the message of a failure.
+    private(set) var story: [String] = []
+    private var workingSince: Int? = 0
+    private var planned: [Int: [() throws -> Void]] = [:]
+
+    static let racks = ["1", "2", "3"]
+    static let teams = ["a", "b"]
+
+    /// Each of the three racks has two nodes of `db`, three of `web`, one of `api`, a slow meter, and a job. Outside the racks, a
+    /// switch connects a shop's two tills, a meter, and a job.
+    init(seed: UInt64) throws {
+        random = SplitMix64(seed: seed)
+        let layout = Installation.Layout.allCases[Int(seed % 4)]
+        settings.level = seed / 4 % 3 == 0 ? "evict" : nil
+        if layout != .shards { settings.minTrusted = ["api": 3] }
+        let receivers = Self.receivers(using: &random)
+        judges = receivers.map { AlertJudge(ModelReceiver($0)) }
+        installation = try Installation(layout, holds: seed / 12 % 2 == 0, settings: settings, receivers: receivers)
+        for rack in Self.racks {
+            for group in ["db", "db", "web", "web", "web", "api"] {
+                try fleet.add(to: group, labels(["rack": rack]), at: 0)
+            }
+            try fleet.add(to: "meter", labels(["rack": rack]), every: 20, at: 0)
+            try fleet.add(to: "job", labels(["rack": rack]), every: 30, isJob: true, at: 0)
+        }
+        let behindSwitch = ["parent": fleet[try fleet.add(to: "net", labels([:]), at: 0)].name]
+        for _ in 0..<2 { try fleet.add(to: "till", labels(behindSwitch), at: 0) }
+        try fleet.add(to: "meter", labels(behindSwitch), every: 20, at: 0)
+        try fleet.add(to: "job", labels(behindSwitch), every: 30, isJob: true, at: 0)
+        note("\(layout), at the level \(settings.level ?? "suspect")")
+    }
+
+    private static func receivers(using random: inout SplitMix64) -> [Receiver] {
+        let kinds = [Receiver.Kind.pagerduty, .pagerduty, .alertmanager, .slack, .webhook]
+        return kinds.enumerated().map { index, kind in
+            var receiver = Receiver(kind, "http://receiver-\(index).invalid")
+            receiver.secret = kind == .pagerduty ? Array("key-\(index)".utf8) : nil
+            receiver.name = "\(kind)-\(index)"
+            receiver.every = .seconds(60)
+            if index > 0 { chooseFilter(of: &receiver, using: &random) }
+            return receiver
+        }
+    }
+
+    static func chooseFilter(of receiver: inout Receiver, using random: inout SplitMix64) {
+        let filters: [(group: String?, labels: [String: String])] = [
+            (nil, [:]), (nil, ["team": "a"]), (nil, ["team": "b", "env": "prod"]), ("db", [:]),
+            ("web", ["env": "prod"]),
+        ]
+        let filter = filters[Int.random(in: filters.indices, using: &random)]
+        receiver.group = filter.group
+        receiver.labels = filter.labels
+    }
+
+    /// Adds a random team and environment.
+    func labels(_ place: [String: String]) -> [String: String] {
+        place.merging(["team": pick(Self.teams), "env": pick(["prod", "staging"])]) { $1 }
+    }
+
+    func number(_ range: ClosedRange<Int>) -> Int { Int.random(in: range, using: &random) }
+    func pick<Element>(_ elements: [Element]) -> Element { elements[number(0...elements.count - 1)] }
+    func note(_ what: String) { story.append("\(now) s: \(what)") }
+
+    func after(_ seconds: Int, _ action: @escaping () throws -> Void) {
+        planned[now + seconds, default: []].append(action)
+    }
+
+    /// Phi may need its full time again from now on.
+    func noteDisturbance() { workingSince = nil }
+
+    var violations: [AlertJudge.Violation] { judges.flatMap(\.violations) }
+    var openAlerts: Int { judges.reduce(0) { $0 + $1.model.alerts.count } }
+
+    // MARK: Time
+
+    func pass(seconds: Int) throws { for _ in 0..<seconds { try passSecond() } }
+
+    /// Lets all planned actions happen, and waits until no alert is open. That is a promise too.
+    func passUntilQuiet() throws {
+        while !planned.isEmpty { try passSecond() }
+        try pass(seconds: 45)
+        for _ in 0..<AlertJudge.calm + AlertJudge.delay where openAlerts > 0 { try passSecond() }
+        for index in judges.indices {
+            let open = judges[index].model.alerts.keys.sorted()
+            judges[index].expect(open.isEmpty, .quiet, "all nodes are healthy, and \(open) stay open", at: now)
+        }
+    }
+
+    private func passSecond() throws {
+        while let actions = planned.removeValue(forKey: now) { for action in actions { try action() } }
+        for index in fleet.nodes.indices {
+            guard let heartbeat = fleet.message(of: index, at: now) else { continue }
+            installation.receive(heartbeat, from: fleet[index])
+            if installation.hears(heartbeat.key) { fleet.noteArrival(from: index, at: now) }
+        }
+        try installation.passSecond()
+        for sender in installation.senders {
+            try sender.send(at: installation.now) { delivery, time in
+                let model = judges.first { $0.model.receiver.target == delivery.receiver.target }?.model
+                return try model?.receive(delivery, second: now, time: time) ?? .gone
+            }
+        }
+        workingSince = installation.isComplete ? workingSince ?? now : nil
+        let circumstances = AlertJudge.Circumstances(
+            now: now, workingSince: workingSince,
+            timeoutIntervals: (Installation.timeoutIntervals[settings.level ?? "suspect"] ?? 0) + 1,
+            minimum: settings.minTrusted["api"])
+        for index in judges.indices { judges[index].judge(fleet, circumstances) }
+        now += 1
+    }
+}

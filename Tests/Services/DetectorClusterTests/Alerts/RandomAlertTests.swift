@@ -1,0 +1,27 @@
+import TestSupport
+import Testing
+
+/// Random histories from the nodes to the receivers: with one detector, two shards, a quorum, and a cluster.
+@Suite struct `Alerts in a random life` {
+    /// Seeds that have failed once.
+    private static let kept: [UInt64] = []
+    private static let count: UInt64 = Soak.isFull ? 2000 : 36
+
+    /// The first violation of each property at each receiver, and then the history.
+    private static func failure(seed: UInt64) throws -> String? {
+        let life = try AlertLife(seed: seed)
+        try AlertHistory(life: life).run()
+        let violations = life.violations.map { "\($0.property.rawValue): \($0.sentence)" }
+        return violations.isEmpty ? nil : (["seed \(seed)"] + violations + life.story).joined(separator: "\n")
+    }
+
+    @Test(Soak.alerts.trait) func `reach the right people, in time and until the trouble is over`() async throws {
+        let first = try Soak.alerts.seed(short: 0)
+        try await withThrowingTaskGroup(of: String?.self) { group in
+            for seed in Self.kept + (0..<Self.count).map({ first &+ $0 }) {
+                group.addTask { try Self.failure(seed: seed) }
+            }
+            for try await case let failure? in group { Issue.record("\(failure)") }
+        }
+    }
+}
