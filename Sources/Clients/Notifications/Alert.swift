@@ -70,7 +70,8 @@ struct Alert: Sendable {
     /// Whether a wider incident has taken its nodes, and it goes on firing beside that incident's alert.
     var isTakenOver: Bool { record.takenOverNodes != nil }
 
-    /// The nodes that need a person, and of which the receiver has not been told. Nil if there are some, or may be, that are not known.
+    /// The nodes that need a person, and of which the receiver has not been told. Nil if a message is due but its nodes are not
+    /// known, as after a restart.
     var untoldNodes: Set<NodeKey>? {
         guard record.phase == .firing, !isTakenOver, record.isPending || record.hasNews else { return [] }
         guard let unpausedNodes, !unpausedNodes.isEmpty else { return nil }
@@ -89,11 +90,11 @@ struct Alert: Sendable {
         let phase = record.phase
         var incident = view.incident
         incident.revision = record.incident.revision
-        // The sentence of a part also counts the nodes of other receivers, and those are no change for this one.
+        // A summary also counts nodes that this receiver does not select. If only those change, the alert has not changed.
         let keepsItsNodes = view.nodes == nodes && incident.labels == record.incident.labels
         let isSame = view.isWhole ? incident == record.incident : keepsItsNodes && Phase(of: incident) == phase
-        if let nodes, !departures.isEmpty {
-            for node in nodes where !view.nodes.contains(node) { record.noteLoss(departures[node]) }
+        if let nodes {
+            for node in nodes where !view.nodes.contains(node) { noteDeparture(of: node, departures[node]) }
         }
         if nodes == nil { recallKnowledge(from: view) }
         if !isSame || view.severity != record.severity {
@@ -110,6 +111,14 @@ struct Alert: Sendable {
         if incident.count >= largest.count { largest = incident }
         if record.phase != phase { phaseSince = now }
         noteNews(at: now)
+    }
+
+    private mutating func noteDeparture(of node: NodeKey, _ reason: Incident.EndReason?) {
+        record.noteLoss(reason)
+        guard reason != .merged else { return }
+        // The trouble of this node is over. If it fails again, that is news.
+        told?.nodes.remove(node)
+        offered?.nodes.remove(node)
     }
 
     /// A record does not list its nodes. If they are still the same, it says whether the receiver was told of all of them.
@@ -256,7 +265,7 @@ struct Alert: Sendable {
         record.acknowledged = .init(phase: message.phase, revision: incident.revision, count: incident.count)
         changedAt = incident.revision == record.incident.revision ? nil : now
         if message.phase != .firing { offered = nil }
-        // Its further alerts at Alertmanager have ended with a silence, and one is enough afterwards.
+        // A pause has ended all alerts of the incident at Alertmanager. After the pause, only the first one fires again.
         if message.phase == .silenced, let key = record.key { record.key?.lastNumber = key.firstNumber }
         told = offered
         record.hasNews = false

@@ -14,7 +14,8 @@ import PhiAccrual
 struct Ledger: Sendable {
     /// How many ended alerts wait for a receiver that has not acknowledged their beginning.
     static let maxUnannounced = 1000
-    /// The same for those that it has. They are no more than can be open at once, unless it rejects only ends.
+    /// How many ends wait for a receiver that has acknowledged their beginning. Only a receiver that accepts beginnings and
+    /// rejects ends can reach this limit.
     private static let maxAnnounced = 10_000
 
     private let traits: Receiver.Traits

@@ -18,7 +18,7 @@ struct AlertRecord: Hashable, Sendable {
     var group: String?
     /// Nil before its first message, and for a receiver that keeps no alerts.
     var key: AlertKey?
-    /// That of its `AlertView`; nil in a record of version 1.
+    /// A hash of the alert's nodes, which shows after a restart whether they have changed. Nil in a record of version 1.
     var digest: UInt64?
     var severity = 0
     /// Whether it has a node, or a severity, that the receiver has not acknowledged.

@@ -32,6 +32,14 @@ struct BlindSpots: Sendable {
 
     var nextDeadline: Instant? { timers.next }
 
+    /// Whether the observer would learn of a node that is heard now. A hold and a lost state store do not prevent that.
+    var canHear: Bool {
+        !spots.contains { subject, spot in
+            spot.end == nil && subject != Blindness.stateStore.subject
+                && subject != Blindness.hold(group: subject.group).subject
+        }
+    }
+
     // MARK: Inputs
 
     /// - Parameter sentence: Why the observer cannot judge; nil if it can again.

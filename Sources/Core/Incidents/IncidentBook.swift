@@ -59,13 +59,14 @@ struct IncidentBook: Sendable {
 
     private mutating func record(_ trouble: Finding.Trouble, about subject: Subject, at moment: Moment) {
         var series = flapping[subject] ?? Flapping(at: moment.now)
-        if trouble.isRelapse, series.steadyAt == nil {
+        if trouble.isRelapse, !series.isFlapping(at: moment.now) {
             let summary = "\(subject.name) has failed again, and has a new incident"
             close(subject, Finding.End(reason: .merged, summary: summary, wasRepaired: true), at: moment)
             series.recover(at: moment.now)
         }
-        series.fail(at: moment.now)
-        if trouble.hasFlappingNodes { series.noteFlappingNodes(at: moment.now) }
+        // A cause that is repaired has recovered, however long its incident waits for the last nodes.
+        if trouble.wasRepaired { series.recover(at: moment.now) } else { series.fail(at: moment.now) }
+        if trouble.hasFlappingNodes, series.isFailing { series.noteFlappingNodes(at: moment.now) }
         flapping[subject] = series
         steadyTimers[subject] = nil
         entries[subject]?.pendingEnd = nil

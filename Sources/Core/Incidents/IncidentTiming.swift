@@ -1,10 +1,13 @@
-/// The fixed times of incidents. `docs/explanation/incidents.md` shows each of them on a timeline.
+/// The fixed times of incidents. `docs/explanation/incidents.md` says what they mean for a user.
 package enum IncidentTiming {
     /// A change of an open incident is sent this long after it happened, together with all changes that followed it.
     package static let changeDelay = Duration.seconds(30)
 
     /// How long nodes may need to follow each other down or up, and to connect to a detector that has just started.
     static let grace = Duration.seconds(10)
+
+    /// How long a healthy node may need, beside its heartbeats, to reach a detector that has lost it.
+    static let rejoining = Duration.seconds(60)
 
     /// A domain counts as still failing until none of its nodes has failed for this long.
     static let settling = Duration.seconds(3)

@@ -18,12 +18,26 @@ package struct IncidentTracker: Sendable {
         case missedEvents([EventMessage])
         /// All pauses, with the time that is left of each.
         case pauses([NodeIdentity: Duration])
+        /// Nodes that are down, and that the source had dropped before this observer could see them. The time is that of now.
+        case droppedNodes([DroppedNode], Timestamp)
         /// By group, the number of nodes that are learning. It is needed for a feed that shows only trusted nodes.
         case learningNodes([String: Int])
         case beacon(Beacon)
         /// Why the observer cannot judge, as a sentence; nil if it can again.
         case blindness(Blindness, String?)
         case settings(IncidentSettings)
+    }
+
+    /// What detectors have answered before the first snapshot. Only the snapshot says which nodes they still watch.
+    private struct EarlyAnswers {
+        private var pauses: Input?
+        private var droppedNodes: Input?
+
+        var inputs: [Input] { [pauses, droppedNodes].compactMap(\.self) }
+
+        mutating func keepLast(_ input: Input) {
+            if case .pauses = input { pauses = input } else { droppedNodes = input }
+        }
     }
 
     /// Describing incidents with more nodes than these is followed by a rest, so that it takes a bounded share of the time.
@@ -42,6 +56,7 @@ package struct IncidentTracker: Sendable {
     private var book = IncidentBook()
     /// Subjects whose finding is due although none of their nodes has changed.
     private var subjectsToExamine: Set<Subject> = []
+    private var earlyAnswers = EarlyAnswers()
     private var restsUntil = Instant(nanoseconds: .min)
     private var lastInput = Instant(nanoseconds: .min)
 
@@ -97,7 +112,7 @@ package struct IncidentTracker: Sendable {
     package mutating func advance(to now: Instant, time: Timestamp) -> IncidentUpdate {
         let moment = Moment(now: now, time: time)
         lastInput = now
-        if hasSnapshot { troubles.advance(to: now) }
+        if hasSnapshot { troubles.advance(to: moment, canHear: blindSpots.canHear) }
         let examinesNodes = hasSnapshot && now >= restsUntil
         if examinesNodes { recordFindingsAboutNodes(at: moment) }
         while let subject = blindSpots.popChanged(at: now) {
@@ -147,7 +162,9 @@ package struct IncidentTracker: Sendable {
             lastEventTime = events.last?.place.at ?? lastEventTime
         case .snapshot(let snapshot): apply(snapshot, at: now)
         case .missedEvents(let events): for event in events { applyToDroppedNode(event, at: now) }
+        case .pauses where !hasSnapshot, .droppedNodes where !hasSnapshot: earlyAnswers.keepLast(input)
         case .pauses(let left): troubles.replacePauses(left, at: now)
+        case .droppedNodes(let nodes, let time): for node in nodes { apply(node, at: Moment(now: now, time: time)) }
         case .learningNodes(let counts): troubles.shortages.note(unseenNodes: counts)
         case .beacon(let beacon): blindSpots.apply(beacon, at: now)
         case .blindness(let cause, let sentence): blindSpots.set(cause, sentence, at: now)
@@ -180,6 +197,18 @@ package struct IncidentTracker: Sendable {
         if !hasSnapshot { subjectsToExamine.formUnion(book.subjects) }
         level = newLevel
         firstLevel = snapshot.firstLevel
+        for input in exchange(&earlyAnswers, with: EarlyAnswers()).inputs { apply(input, at: now) }
+    }
+
+    private mutating func apply(_ node: DroppedNode, at moment: Moment) {
+        guard let identity = try? NodeIdentity(group: node.group, name: node.node) else { return }
+        if troubles[identity] == nil {
+            troubles.setDropped(
+                NodeVerdict(identity, .suspected, since: node.since, labels: node.labels), at: moment.now)
+        }
+        guard troubles.dropped[identity] != nil else { return }
+        let left = node.pausedUntil?.unixNanoseconds.subtractingSaturated(moment.time.unixNanoseconds)
+        troubles.setPause(of: identity, until: left.map { moment.now + .nanoseconds($0) }, at: moment.now)
     }
 
     private mutating func apply(_ event: EventMessage, at now: Instant) {
@@ -207,7 +236,8 @@ package struct IncidentTracker: Sendable {
         case Notice.Code.restarted.rawValue: troubles.noteRestart(of: node, labels: notice.labels, at: now)
         case Notice.Code.flapping.rawValue: troubles.noteDamping(of: node, at: now)
         case NodeNotice.relabelledCode: troubles.relabel(node, notice.labels, at: now)
-        case NodeNotice.forgottenCode: if troubles[node]?.isDown == true { troubles.forget(node, at: now) }
+        case NodeNotice.forgottenCode:
+            if troubles[node]?.isDown == true || troubles.dropped[node] != nil { troubles.forget(node, at: now) }
         default: break
         }
     }

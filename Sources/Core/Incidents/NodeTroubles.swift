@@ -3,7 +3,8 @@ import PhiAccrual
 /// Follows each node from verdict to verdict, and tells the kinds of incident what that means for them.
 ///
 /// Only evidence ends a node's trouble: a heartbeat, a goodbye, or an operator who forgets the node. If a detector merely drops a
-/// node that is down, at the end of its retention or with its state, the node stays down here.
+/// node that is down, at the end of its retention or with its state, the node stays down here. A healthy node that a detector loses
+/// must be heard again, or it is down too.
 struct NodeTroubles: Sendable {
     typealias Slot = Fleet.Slot
 
@@ -17,10 +18,12 @@ struct NodeTroubles: Sendable {
     private var after: Duration
     /// The end of each pause. A node may be paused before its first verdict.
     private(set) var pauses = Timers<NodeIdentity>()
-    /// When the detector dropped each node that is still in trouble.
+    /// When the detector dropped each node that is still followed here.
     private(set) var dropped = Timers<NodeIdentity>()
     /// Rises whenever the dropped nodes, or their pauses, change.
     private(set) var droppedRevision = 0
+    /// By when each healthy node that the detector has lost must be heard again.
+    private var rejoinTimers = Timers<NodeIdentity>()
     /// When nodes that flap will be steady.
     private var steadyTimers = Timers<Slot>()
     /// Trust that a new level only assumes, and when each of those nodes would have been suspected if it were dead.
@@ -36,7 +39,8 @@ struct NodeTroubles: Sendable {
 
     var nextDeadline: Instant? {
         earliest(
-            pauses.next, steadyTimers.next, assumptionTimers.next, outages.nextDeadline, unstable.nextDeadline,
+            pauses.next, steadyTimers.next, assumptionTimers.next, rejoinTimers.next, outages.nextDeadline,
+            unstable.nextDeadline,
             shortages.nextDeadline)
     }
 
@@ -50,7 +54,18 @@ struct NodeTroubles: Sendable {
         shortages.change(settings)
     }
 
-    mutating func advance(to now: Instant) {
+    /// - Parameter canHear: Whether the observer would learn of a node that is heard now.
+    mutating func advance(to moment: Moment, canHear: Bool) {
+        let now = moment.now
+        while let identity = rejoinTimers.popDue(at: now) {
+            guard canHear else {
+                rejoinTimers[identity] = timeToRejoin(identity).map { now + $0 }
+                continue
+            }
+            let cause = Evidence.Cause.joinTimeout.rawValue
+            let labels = self[identity]?.labels ?? [:]
+            setDropped(NodeVerdict(identity, .suspected, since: moment.time, cause: cause, labels: labels), at: now)
+        }
         while let node = pauses.popDue(at: now) { setPause(of: node, until: nil, at: now) }
         while let node = assumptionTimers.popDue(at: now) {
             guard var verdict = assumed[node] else { continue }
@@ -97,6 +112,9 @@ struct NodeTroubles: Sendable {
             node.isPaused = isPaused
             node.isBackInPause = isPaused && (before.isDown || before.isBackInPause)
         }
+        if fleet[slot].isHeard, !before.isHeard || before.labels != fleet[slot].labels {
+            outages.noteNewcomer(slot, in: fleet)
+        }
         if isSuspected, !before.isDown {
             // The incident of an unstable node covers its next suspicion too, until that is more than another flap.
             let minDelay = unstable.contains(slot) ? fleet.flapping[slot]?.steadyTime : nil
@@ -125,7 +143,8 @@ struct NodeTroubles: Sendable {
     }
 
     private mutating func noteWatched(_ identity: NodeIdentity) {
-        guard dropped.count > 0 || !assumed.isEmpty else { return }
+        guard dropped.count > 0 || !assumed.isEmpty || rejoinTimers.count > 0 else { return }
+        rejoinTimers[identity] = nil
         if dropped[identity] != nil { droppedRevision += 1 }
         dropped[identity] = nil
         assumed[identity] = nil
@@ -141,14 +160,27 @@ struct NodeTroubles: Sendable {
 
     /// The detector no longer watches a node, and no operator asked for that.
     mutating func drop(_ identity: NodeIdentity, at now: Instant) {
-        guard let slot = fleet.slots[identity], fleet[slot].isDown || unstable.contains(slot) else {
-            return forget(identity, at: now)
-        }
         guard dropped[identity] == nil else { return }
+        let timeToRejoin = timeToRejoin(identity)
+        guard let slot = fleet.slots[identity], fleet[slot].isDown || unstable.contains(slot) || timeToRejoin != nil
+        else { return forget(identity, at: now) }
         noteWatched(identity)
+        rejoinTimers[identity] = timeToRejoin.map { now + $0 }
         dropped[identity] = now
         droppedRevision += 1
         if dropped.count > Self.maxDropped, let oldest = dropped.popDue(at: now) { forget(oldest, at: now) }
+    }
+
+    /// Counts a node as down that no detector watches.
+    mutating func setDropped(_ suspicion: NodeVerdict, at now: Instant) {
+        set(suspicion, followsFirstLevel: false, at: now)
+        drop(suspicion.node, at: now)
+    }
+
+    /// Nil unless the node is healthy, and its timeout is known. A quorum needs three heartbeats until it trusts the node again.
+    private func timeToRejoin(_ identity: NodeIdentity) -> Duration? {
+        guard let node = self[identity], node.isHeard, node.timeout > 0 else { return nil }
+        return .nanoseconds(node.timeout) * 2 + IncidentTiming.rejoining
     }
 
     mutating func forget(_ identity: NodeIdentity, _ reason: Incident.EndReason = .forgotten, at now: Instant) {
@@ -204,7 +236,8 @@ struct NodeTroubles: Sendable {
             outages.clear(slot, .recovered, in: &fleet, at: now)
             fleet.change(slot, at: now) { $0.isAwaitingSteadiness = false }
         }
-        if dropped[fleet[slot].identity] != nil { forget(fleet[slot].identity, at: now) }
+        let identity = fleet[slot].identity
+        if dropped[identity] != nil, rejoinTimers[identity] == nil { forget(identity, at: now) }
     }
 
     // MARK: Labels and pauses
@@ -212,6 +245,7 @@ struct NodeTroubles: Sendable {
     mutating func relabel(_ identity: NodeIdentity, _ labels: [String: String], at now: Instant) {
         guard let slot = fleet.slots[identity], fleet[slot].labels != labels else { return }
         fleet.change(slot, at: now) { $0.labels = labels }
+        if fleet[slot].isHeard { outages.noteNewcomer(slot, in: fleet) }
         noteChange(of: slot)
     }
 

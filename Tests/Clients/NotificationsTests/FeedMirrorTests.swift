@@ -17,6 +17,7 @@ import Testing
     private mutating func connect(_ verdict: Verdict) throws {
         var transition = TransitionMessage(about: try NodeIdentity(group: "db", name: "a"), level: "warn")
         transition.to = verdict
+        transition.threshold.seconds = 5
         apply(mirror.receive(.transition(transition)) + mirror.noteLive() + mirror.note(levels: ["warn", "evict"]))
     }
 
@@ -47,6 +48,34 @@ import Testing
         if wasForgotten { apply(mirror.receive(.notice(NoticeMessage(notice, at: place)))) }
         apply(mirror.noteLive())
         #expect(changes(within: 3600) == (wasForgotten ? ["closed node"] : []))
+    }
+
+    @Test(arguments: [true, false]) mutating func `expects a healthy node that its source has lost`(returns: Bool)
+        throws
+    {
+        try connect(.trusted)
+        mirror.noteGap()
+        apply(mirror.noteLive())
+        #expect(changes() == [])
+        if returns { try connect(.trusted) }
+        #expect(changes() == (returns ? [] : ["opened node"]))
+    }
+
+    @Test mutating func `blames no lost node while it cannot hear its source`() throws {
+        try connect(.trusted)
+        mirror.noteGap()
+        apply(mirror.noteLive())
+        mirror.note(trouble: "no beacons")
+        #expect(changes(within: 3600) == ["opened blind"])
+    }
+
+    @Test mutating func `learns of a node that was dropped before its start, and of the node's pause`() throws {
+        let end = Timestamp(unixNanoseconds: 100_000_000_000)
+        let node = DroppedNode(try NodeIdentity(group: "db", name: "b"), labels: [:], since: time, pausedUntil: end)
+        apply([.droppedNodes([node], time), .pauses([:])])
+        try connect(.trusted)
+        #expect(changes() == ["opened node"] && tracker.open.map(\.isSilenced) == [true])
+        #expect(changes() == ["changed node"] && tracker.open.map(\.isSilenced) == [false])
     }
 
     @Test mutating func `is blind if its level does not exist`() throws {

@@ -43,6 +43,15 @@ import Testing
         #expect(bench.accepted.last?.messages.first?.key?.lastNumber == [.alertmanager: 2, .pagerduty: 1][kind])
     }
 
+    @Test(arguments: kinds) func `and learns of one that came back and failed again`(kind: Receiver.Kind) {
+        var bench = bench(kind)
+        for count in [4, 3, 4] {
+            bench.update([.rack((1...count).map { .init("db/\($0)") })])
+            bench.run(for: .seconds(100))
+        }
+        #expect(lines(bench).last == "230 changed db/1 db/2 db/3 db/4")
+    }
+
     @Test(arguments: kinds) func `and learns that a group has lost more`(kind: Receiver.Kind) {
         var bench = bench(kind)
         for severity in [1, 5] {

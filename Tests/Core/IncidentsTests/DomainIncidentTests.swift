@@ -112,6 +112,28 @@ import Testing
         #expect(watch.opened.map(\.subject) == ["rack=2", "rack=2"] && watch.tracker.open.map(\.count) == [40])
     }
 
+    @Test mutating func `is a new one at each later failure, although a node that stays dead keeps it open`() {
+        watch.set(rack, .suspected, at: 0)
+        for start in stride(from: 100.0, to: 8000, by: 1000) {
+            watch.set(Array(rack[25...]), .trusted, at: start)
+            watch.set(Array(rack[25...]), .suspected, at: start + 900)
+        }
+        watch.run(to: 9999)
+        #expect(watch.opened.map(\.subject) == Array(repeating: "rack=2", count: 9))
+        #expect(Set(watch.opened.map(\.began)).count == 9)
+    }
+
+    @Test mutating func `sees a repair with nodes that have new names, and pages for their failure`() {
+        let (old, new) = (rack, (0..<41).map { "db/new-\($0)" })
+        watch.set(old, .suspected, at: 0)
+        for name in new { watch.labels[name] = ["rack": "2"] }
+        watch.set(new, .trusted, at: 100)
+        watch.set(new, .suspected, at: 500)
+        watch.run(to: 999)
+        #expect(watch.opened.map(\.subject) == ["rack=2", "rest of rack=2", "rack=2"])
+        #expect(watch.opened.map(\.count) == [40, 40, 41])
+    }
+
     @Test mutating func `that flaps stays open from its fifth time until it is steady`() {
         for time in stride(from: 0.0, to: 3600, by: 60) {
             watch.set(rack, .suspected, at: time)
@@ -122,7 +144,7 @@ import Testing
         #expect(
             watch.lines.suffix(2) == [
                 "250 opened: 40 of 40 nodes with rack=2 are flapping",
-                "3672 closed: The nodes with rack=2 are back after 57 min",
+                "3684 closed: The nodes with rack=2 are back after 57 min",
             ])
     }
 

@@ -23,6 +23,8 @@ struct Outage: Sendable {
     var hasTakenOver = false
     /// Whether its cause has failed again since the last finding.
     var isRelapse = false
+    /// How many members were left from the earlier failure at that relapse.
+    var leftOver = 0
     /// Whether its cause was gone at some time.
     var hasLostCause = false
 

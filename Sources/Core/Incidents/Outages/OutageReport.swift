@@ -23,9 +23,10 @@ struct OutageReport {
             summary += "; \(counted(dependents.count, "dependent node")) \(isOrAre(dependents.count)) down"
         }
         // The earliest node, and of equals the first by name, is the same for all observers.
-        let began = fleet[ordered[0]].since
-        let firstName = ordered.prefix { fleet[$0].since == began }.map { fleet[$0].identity.description }.min() ?? ""
-        // A node that has had another incident has given that one its id.
+        let failed = ordered.dropFirst(outage.isRelapse ? min(outage.leftOver, ordered.count - 1) : 0)
+        let began = fleet[failed[failed.startIndex]].since
+        let firstName = failed.prefix { fleet[$0].since == began }.map { fleet[$0].identity.description }.min() ?? ""
+        // If that node was in another incident, the same origin would give the same id again.
         let origin = (firstName, outage.hasTakenOver || outage.isRelapse ? moment.time : began)
         var trouble = Finding.Trouble(summary: summary, began: began, origin: origin)
         trouble.members = (core + dependents).map { fleet[$0].member }

@@ -19,6 +19,7 @@ struct OutageTable: Sendable {
         var outage = Outage(cause, at: now)
         outage.members = earlier?.members ?? []
         outage.isRelapse = earlier != nil
+        outage.leftOver = outage.members.count
         outages[cause] = outage
     }
 

@@ -22,8 +22,6 @@ struct Outages: Sendable {
     typealias Slot = Fleet.Slot
     typealias Cause = Outage.Cause
 
-    /// More nodes than these that stay down after a repair share one incident.
-    private static let maxStragglers = 10
     /// How soon nodes that wait for their domain are examined again.
     private static let retryInterval = Duration.milliseconds(250)
 
@@ -43,7 +41,7 @@ struct Outages: Sendable {
     private var due: [Slot] = []
     /// When the remaining members of outages whose cause is gone have had their time.
     private var repairTimers = Timers<Cause>()
-    /// Searches among many nodes keep a distance, so that they take a bounded share of the time.
+    /// After a search among many nodes, the next one waits, so that searching takes a bounded share of the CPU time.
     private var nextSearch = Instant(nanoseconds: .min)
     private var after: Duration
     private var newMembers: [Slot] = []
@@ -95,6 +93,15 @@ struct Outages: Sendable {
 
     /// Call it when the labels, the pause, or the flapping of a node have changed.
     mutating func noteChange(of slot: Slot) { if let cause = table.causes[slot] { table.changed.insert(cause) } }
+
+    /// Call it when a node has become a healthy member of its domains. A rack may be repaired with nodes that have new names.
+    mutating func noteNewcomer(_ slot: Slot, in fleet: Fleet) {
+        guard !table.outages.isEmpty else { return }
+        for id in fleet[slot].domains where fleet.domains[id].down > 0 {
+            let cause = Cause.domain(fleet.domains[id].key)
+            if table.outages[cause] != nil { table.changed.insert(cause) }
+        }
+    }
 
     mutating func change(after: Duration) {
         guard after != self.after else { return }
@@ -288,7 +295,7 @@ struct Outages: Sendable {
             open(match, in: fleet, at: now)
         }
         let unexplained = orphans.filter { !contains($0) }
-        if unexplained.count > Self.maxStragglers {
+        if unexplained.count >= DomainSearch.minNodes {
             open(.rest(of: cause.subject.name), with: unexplained, in: fleet, at: now)
         }
         // Each turn places at least one more node.

@@ -113,6 +113,14 @@ struct PauseCommand: ParsableCommand {
             let until = times.format(Timestamp(unixNanoseconds: end))
             Console.print("\(node.title.padded(to: 24)) until \(until)  \(pause.reason.escapingControls)")
         }
-        if paused.isEmpty { Console.print("no node's absence is planned") }
+        // A detector before version 0.3 has no incidents.
+        let incidents = try? client.incidents(of: selection, within: service.timeout ?? .seconds(3))
+        let dropped = (incidents?.dropped ?? []).filter { $0.pausedUntil != nil }
+        for node in dropped {
+            let title = "\(node.group)/\(node.node)".escapingControls.padded(to: 24)
+            Console.print(
+                "\(title) until \(node.pausedUntil.map { times.format($0) } ?? "")  down, and no longer watched")
+        }
+        if paused.isEmpty, dropped.isEmpty { Console.print("no node's absence is planned") }
     }
 }

@@ -17,11 +17,14 @@ final class DetectorPoller: Sendable {
         var pauses: [NodeIdentity: Duration]?
         /// By group, the nodes that a quorum hears but does not trust yet; nil if they were not asked for.
         var learning: [String: Int]?
+        /// The nodes that all detectors have dropped while they were down; nil if they were not asked for.
+        var dropped: [DroppedNode]?
         /// The events that were requested with `requestEvents`.
         var missedEvents: [EventMessage] = []
     }
     private struct Wishes {
         var needsPauses = true
+        var needsDropped = true
         var needsLearning = false
         /// By detector, the time since which its events are wanted.
         var eventsSince: [Int: Timestamp] = [:]
@@ -56,7 +59,13 @@ final class DetectorPoller: Sendable {
 
     func stop() { wishes.withLock { $0.isStopped = true } }
 
-    func requestPauses() { wishes.withLock { $0.needsPauses = true } }
+    /// Asks again for what the feed's state lacks: the pauses and the dropped nodes.
+    func requestState() {
+        wishes.withLock { wishes in
+            wishes.needsPauses = true
+            wishes.needsDropped = true
+        }
+    }
 
     func setNeedsLearning(_ isNeeded: Bool) { wishes.withLock { $0.needsLearning = isNeeded } }
 
@@ -69,11 +78,15 @@ final class DetectorPoller: Sendable {
 
     private func poll() -> Answers {
         let wanted = wishes.withLock { wishes in
-            defer { wishes.needsPauses = quorum != nil }
+            defer {
+                wishes.needsPauses = quorum != nil
+                wishes.needsDropped = false
+            }
             return wishes
         }
         var answers = Answers(scopes: detectors.map { _ in nil })
         var hearing: [NodeIdentity: Int] = [:]
+        var dropped: [[DroppedNode]] = []
         for (index, detector) in detectors.enumerated() {
             do {
                 var client = try ControlClient(endpoint: detector.control)
@@ -83,6 +96,7 @@ final class DetectorPoller: Sendable {
                 if wanted.needsPauses {
                     answers.pauses = try Self.pauses(at: &client).merging(answers.pauses ?? [:], uniquingKeysWith: max)
                 }
+                if wanted.needsDropped { dropped.append(try Self.droppedNodes(status, at: &client)) }
                 if wanted.needsLearning, quorum != nil {
                     for (node, _) in try Self.nodes(in: .learning, at: &client) { hearing[node, default: 0] += 1 }
                 }
@@ -93,12 +107,31 @@ final class DetectorPoller: Sendable {
                 // The feed reports a detector that is away. This one is asked again in the next round.
             }
         }
-        if wanted.needsPauses, answers.pauses == nil { requestPauses() }
+        if wanted.needsPauses, answers.pauses == nil { wishes.withLock { $0.needsPauses = true } }
+        if dropped.count == detectors.count {
+            answers.dropped = Self.common(dropped)
+        } else if wanted.needsDropped {
+            wishes.withLock { $0.needsDropped = true }
+        }
         if let quorum, wanted.needsLearning, answers.levels != nil {
             let learning = hearing.filter { $0.value >= quorum.required }.keys
             answers.learning = Dictionary(learning.map { ($0.group, 1) }, uniquingKeysWith: +)
         }
         return answers
+    }
+
+    private static func droppedNodes(_ status: StatusAnswer, at client: inout ControlClient) throws -> [DroppedNode] {
+        guard status.openIncidents ?? 0 > 0 else { return [] }
+        let answer: IncidentsAnswer = try client.request(ControlFrame(.incidents), within: .seconds(5))
+        return answer.dropped ?? []
+    }
+
+    /// The nodes that are in all lists, each with its longest pause. An operator may forget or pause a node at any one detector.
+    private static func common(_ lists: [[DroppedNode]]) -> [DroppedNode] {
+        let byName = Dictionary(grouping: lists.joined()) { [$0.group, $0.node] }
+        return byName.values.filter { $0.count == lists.count }.compactMap { versions in
+            versions.max { $0.pausedUntil?.unixNanoseconds ?? .min < $1.pausedUntil?.unixNanoseconds ?? .min }
+        }
     }
 
     private static func pauses(at client: inout ControlClient) throws -> [NodeIdentity: Duration] {

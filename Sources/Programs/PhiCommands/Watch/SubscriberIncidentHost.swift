@@ -45,7 +45,7 @@ final class SubscriberIncidentHost: IncidentHost {
             case .live: return state.mirror.noteLive()
             case .gap, .rolledBack:
                 state.mirror.noteGap()
-                poller.requestPauses()
+                poller.requestState()
             case .trouble(let sentence): state.mirror.note(trouble: sentence)
             case .definition(let levels, let id):
                 state.scope.note(clusterID: id)
@@ -61,6 +61,7 @@ final class SubscriberIncidentHost: IncidentHost {
             state.scope.note(scopes: answers.scopes)
             var inputs = state.mirror.note(levels: answers.levels ?? [])
             if let pauses = answers.pauses { inputs.append(.pauses(pauses)) }
+            if let dropped = answers.dropped { inputs.append(.droppedNodes(dropped, time(of: MonotonicClock.now))) }
             if let learning = answers.learning { inputs.append(.learningNodes(learning)) }
             if !answers.missedEvents.isEmpty { inputs.append(.missedEvents(answers.missedEvents)) }
             return inputs

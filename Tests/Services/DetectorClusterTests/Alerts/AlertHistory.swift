@@ -175,6 +175,8 @@ struct AlertHistory {
         case 1:
             life.note("the subscriber stops for \(time) s")
             installation.stopSubscriber()
+            // No one remembers a node that the detectors have lost. That an alert about it stays open is still checked.
+            for node in life.fleet.nodes.indices { life.fleet[node].isKnownToSubscriber = false }
             life.after(time) { try installation.startSubscriber() }
         case 2 where installation.layout == .cluster:
             life.note("etcd stops for \(time) s")
@@ -183,8 +185,10 @@ struct AlertHistory {
         case 3:
             life.note("two detectors lose their state, and stop for \(time) s")
             for index in 0...1 { restartDetector(index, after: time, keepingState: false) }
-            // No one can know of a node that is not heard again. That an alert about it stays open is still checked.
-            for node in life.fleet.nodes.indices { life.fleet[node].timesHeard = 0 }
+            for node in life.fleet.nodes.indices {
+                if life.fleet[node].timesHeard >= 4 { life.fleet[node].isKnownToSubscriber = true }
+                life.fleet[node].timesHeard = 0
+            }
         default:
             let index = life.number(0...installation.layout.detectorCount - 1)
             life.note("detector \(index) stops for \(time) s")

@@ -119,7 +119,7 @@ struct AlertJudge {
         let intervals = node.isJob ? Self.firstTimeoutIntervals + 1 : circumstances.timeoutIntervals
         // After the repair of its rack or its parent, a node gets its timeout once more.
         let bound = (node.hasFailed ? 0 : 2 * node.interval * intervals) + Self.delay
-        guard node.timesHeard >= 4, now - max(since, steadySince) > bound else { return }
+        guard node.timesHeard >= 4 || node.isKnownToSubscriber, now - max(since, steadySince) > bound else { return }
         record.reasonsToEnd = 0
         expect(model.covers(node.name), .told, "no alert covers \(node.name), which is down since \(since) s", at: now)
     }

@@ -28,6 +28,8 @@ struct TrueFleet {
         var hasFailed = false
         /// How often the detectors could have heard it since they began, or lost their state.
         var timesHeard = 0
+        /// Whether the subscriber has known it since before that loss.
+        var isKnownToSubscriber = false
     }
     private(set) var nodes: [Node] = []
     var cutRacks: Set<String> = []

@@ -126,11 +126,16 @@ def dropped(run):
     assert "db/a" in site.phi("status") and status() == 1
     site.phi("pause", "db/a", "--for=1h")
     assert receiver.wait("changed", "db/a")["silenced"] and status() == 0
+    assert "db/a" in site.phi("pause", "--list")
     site.phi("resume", "--group=db")
     until("the end of the pause", lambda: status() == 1)
     assert "closed" not in receiver.steps("db/a")
+    late = Receiver(run)
+    subscriber(run, "late", [AT_ONCE, late.notify], *feeds(site))
+    late.wait("opened", "db/a")
     site.phi("forget", "db/a")
     assert receiver.wait("closed", "db/a")["end_reason"] == "forgotten"
+    assert late.wait("closed", "db/a")["end_reason"] == "forgotten"
     until("no dropped node", lambda: not dropped_nodes())
 
 
