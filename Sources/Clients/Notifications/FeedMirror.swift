@@ -22,6 +22,8 @@ package struct FeedMirror: Sendable {
     private var verdicts: [String: [NodeIdentity: NodeVerdict]] = [:]
     /// The notices of forgotten nodes that came with the state.
     private var amendments: [EventMessage] = []
+    /// What detectors have answered before the state was complete.
+    private var presentLabels: [NodeIdentity: [String: String]] = [:]
     /// False while the feed delivers its state.
     private var isLive = false
     /// Whether the tracker has a snapshot, and gets each event.
@@ -57,12 +59,30 @@ package struct FeedMirror: Sendable {
             verdicts[transition.level, default: [:]][verdict.node] = transition.to == .forgotten ? nil : verdict
         case .notice(let notice) where notice.code == NodeNotice.relabelledCode:
             guard let node = message.node else { break }
-            for index in verdicts.values.indices { verdicts.values[index][node]?.labels = notice.labels }
+            setLabels(notice.labels, of: node)
+            if !isTracking { presentLabels[node] = notice.labels }
         case .notice: break
         }
         let endsNode = message.amendsVerdicts || message.isForgetting
         if !isTracking, endsNode, amendments.count < IncidentTracker.maxDroppedNodes { amendments.append(message) }
         return isTracking ? [.events([message])] : []
+    }
+
+    private mutating func setLabels(_ labels: [String: String], of node: NodeIdentity) {
+        for index in verdicts.values.indices { verdicts.values[index][node]?.labels = labels }
+    }
+
+    /// The state of a feed has the labels that a node had at its last transition. A failing node may have announced others since.
+    ///
+    /// - Parameter labels: The present labels of the suspected nodes.
+    package mutating func note(labels: [NodeIdentity: [String: String]]) -> [Input] {
+        presentLabels = labels
+        return isTracking ? [dequeuePresentLabels()] : []
+    }
+
+    private mutating func dequeuePresentLabels() -> Input {
+        for (node, labels) in presentLabels { setLabels(labels, of: node) }
+        return .labels(exchange(&presentLabels, with: [:]))
     }
 
     /// Events were lost. The whole state follows.
@@ -101,9 +121,10 @@ package struct FeedMirror: Sendable {
             levels?.contains(wantedLevel ?? firstLevel) ?? true
         else { return [] }
         isTracking = true
+        let labels = dequeuePresentLabels()
         let snapshot = VerdictSnapshot(firstLevel: firstLevel) { [verdicts] in AnySequence((verdicts[$0] ?? [:]).values)
         }
-        return [.snapshot(snapshot), .missedEvents(exchange(&amendments, with: []))]
+        return [.snapshot(snapshot), labels, .missedEvents(exchange(&amendments, with: []))]
     }
 }
 

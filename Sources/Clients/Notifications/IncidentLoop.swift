@@ -123,7 +123,7 @@ package struct IncidentLoop: ~Copyable {
         case .events, .beacon: lastFromSource = now
         case .settings: if tracker.hasSnapshot, tracker.needsSnapshot { host.requestSnapshot() }
         case .snapshot: if tracker.hasDroppedNodes, let lastEventTime { host.requestEvents(since: lastEventTime) }
-        case .missedEvents, .pauses, .droppedNodes, .learningNodes, .blindness: break
+        case .missedEvents, .pauses, .labels, .droppedNodes, .learningNodes, .blindness: break
         }
     }
 

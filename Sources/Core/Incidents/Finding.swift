@@ -50,6 +50,8 @@ enum Finding {
         /// Whether most of its nodes flap.
         var hasFlappingNodes = false
         var wasRepaired = false
+        /// When a member was last heard again.
+        var lastReturn: Instant?
         /// Whether the cause has failed again while its incident was only waiting for the last nodes. That is a new incident.
         var isRelapse = false
         /// Whether it has taken nodes from another incident. Subscribers must learn that before the other one ends.

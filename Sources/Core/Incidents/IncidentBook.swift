@@ -65,7 +65,11 @@ struct IncidentBook: Sendable {
             series.recover(at: moment.now)
         }
         // A cause that is repaired has recovered, however long its incident waits for the last nodes.
-        if trouble.wasRepaired { series.recover(at: moment.now) } else { series.fail(at: moment.now) }
+        if trouble.wasRepaired {
+            series.recover(at: trouble.lastReturn ?? moment.now)
+        } else {
+            series.fail(at: moment.now)
+        }
         if trouble.hasFlappingNodes, series.isFailing { series.noteFlappingNodes(at: moment.now) }
         flapping[subject] = series
         steadyTimers[subject] = nil

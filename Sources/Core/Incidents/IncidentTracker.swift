@@ -18,6 +18,8 @@ package struct IncidentTracker: Sendable {
         case missedEvents([EventMessage])
         /// All pauses, with the time that is left of each.
         case pauses([NodeIdentity: Duration])
+        /// The present labels of some nodes.
+        case labels([NodeIdentity: [String: String]])
         /// Nodes that are down, and that the source had dropped before this observer could see them. The time is that of now.
         case droppedNodes([DroppedNode], Timestamp)
         /// By group, the number of nodes that are learning. It is needed for a feed that shows only trusted nodes.
@@ -165,6 +167,7 @@ package struct IncidentTracker: Sendable {
         case .pauses where !hasSnapshot, .droppedNodes where !hasSnapshot: earlyAnswers.keepLast(input)
         case .pauses(let left): troubles.replacePauses(left, at: now)
         case .droppedNodes(let nodes, let time): for node in nodes { apply(node, at: Moment(now: now, time: time)) }
+        case .labels(let all): for (node, labels) in all { troubles.relabel(node, labels, at: now) }
         case .learningNodes(let counts): troubles.shortages.note(unseenNodes: counts)
         case .beacon(let beacon): blindSpots.apply(beacon, at: now)
         case .blindness(let cause, let sentence): blindSpots.set(cause, sentence, at: now)

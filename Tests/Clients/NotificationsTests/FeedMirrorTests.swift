@@ -78,6 +78,16 @@ import Testing
         #expect(changes() == ["changed node"] && tracker.open.map(\.isSilenced) == [false])
     }
 
+    @Test(arguments: [true, false]) mutating func `prefers the present labels to those in the state`(areEarly: Bool)
+        throws
+    {
+        let labels = [try NodeIdentity(group: "db", name: "a"): ["team": "new"]]
+        if areEarly { apply(mirror.note(labels: labels)) }
+        try connect(.suspected)
+        if !areEarly { apply(mirror.note(labels: labels)) }
+        #expect(changes() == ["opened node"] && tracker.open.map(\.labels) == [["team": "new"]])
+    }
+
     @Test mutating func `is blind if its level does not exist`() throws {
         var settings = IncidentSettings()
         settings.level = "page"

@@ -179,7 +179,8 @@ struct Ballot: Sendable {
         for detector in absences.indices {
             let validity = newestOpinion(of: detector)?.validity
             // A trusted node that was only lost may be down by now. It becomes undecided instead.
-            let hasOpinion = validity != nil && (validity != .lost || evidence.to != .trusted)
+            let staysUndecided = validity == .lost && evidence.to == .trusted && !quorum.forgetsLostNodes
+            let hasOpinion = validity != nil && !staysUndecided
             let opinion = Votes.Opinion(
                 detector: quorum.detectors[detector].events.address,
                 reason: absences[detector] ?? (hasOpinion ? nil : .noOpinion),

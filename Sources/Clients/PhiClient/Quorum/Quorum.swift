@@ -32,6 +32,8 @@ public struct Quorum: Sendable {
     public var undecidedAfter: Duration? = .seconds(60)
     /// Whether a suspicion that followed a closed connection counts only once the node's timeout has passed, too.
     public var requiresTimeout = false
+    /// Whether a trusted node that a quorum has lost is published as forgotten, and not left undecided. Incidents then expect it back.
+    package var forgetsLostNodes = false
 
     /// - Parameter required: From 1 to the number of detectors; by default a majority.
     /// - Throws: If it is not in that range, or if an endpoint occurs twice.

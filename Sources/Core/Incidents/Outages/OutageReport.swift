@@ -34,6 +34,7 @@ struct OutageReport {
         trouble.severity = isFlapping || core.isEmpty ? 0 : 1
         trouble.hasFlappingNodes = isFlapping
         trouble.wasRepaired = outage.wasRepaired
+        trouble.lastReturn = outage.lastReturn
         trouble.isRelapse = outage.isRelapse
         trouble.hasTakenOver = outage.hasTakenOver
         return trouble

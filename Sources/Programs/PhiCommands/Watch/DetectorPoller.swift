@@ -19,11 +19,14 @@ final class DetectorPoller: Sendable {
         var learning: [String: Int]?
         /// The nodes that all detectors have dropped while they were down; nil if they were not asked for.
         var dropped: [DroppedNode]?
+        /// The present labels of the suspected and the paused nodes; nil if they were not asked for.
+        var labels: [NodeIdentity: [String: String]]?
         /// The events that were requested with `requestEvents`.
         var missedEvents: [EventMessage] = []
     }
     private struct Wishes {
         var needsPauses = true
+        var needsLabels = true
         var needsDropped = true
         var needsLearning = false
         /// By detector, the time since which its events are wanted.
@@ -59,10 +62,11 @@ final class DetectorPoller: Sendable {
 
     func stop() { wishes.withLock { $0.isStopped = true } }
 
-    /// Asks again for what the feed's state lacks: the pauses and the dropped nodes.
+    /// Asks again for what the feed's state lacks: the pauses, the present labels, and the dropped nodes.
     func requestState() {
         wishes.withLock { wishes in
             wishes.needsPauses = true
+            wishes.needsLabels = true
             wishes.needsDropped = true
         }
     }
@@ -80,6 +84,7 @@ final class DetectorPoller: Sendable {
         let wanted = wishes.withLock { wishes in
             defer {
                 wishes.needsPauses = quorum != nil
+                wishes.needsLabels = false
                 wishes.needsDropped = false
             }
             return wishes
@@ -96,6 +101,7 @@ final class DetectorPoller: Sendable {
                 if wanted.needsPauses {
                     answers.pauses = try Self.pauses(at: &client).merging(answers.pauses ?? [:], uniquingKeysWith: max)
                 }
+                if wanted.needsLabels, answers.labels == nil { answers.labels = try Self.labels(at: &client) }
                 if wanted.needsDropped { dropped.append(try Self.droppedNodes(status, at: &client)) }
                 if wanted.needsLearning, quorum != nil {
                     for (node, _) in try Self.nodes(in: .learning, at: &client) { hearing[node, default: 0] += 1 }
@@ -108,6 +114,7 @@ final class DetectorPoller: Sendable {
             }
         }
         if wanted.needsPauses, answers.pauses == nil { wishes.withLock { $0.needsPauses = true } }
+        if wanted.needsLabels, answers.labels == nil { wishes.withLock { $0.needsLabels = true } }
         if dropped.count == detectors.count {
             answers.dropped = Self.common(dropped)
         } else if wanted.needsDropped {
@@ -118,6 +125,12 @@ final class DetectorPoller: Sendable {
             answers.learning = Dictionary(learning.map { ($0.group, 1) }, uniquingKeysWith: +)
         }
         return answers
+    }
+
+    private static func labels(at client: inout ControlClient) throws -> [NodeIdentity: [String: String]] {
+        let found = try nodes(in: .suspected, at: &client) + nodes(in: .paused, at: &client)
+        // A detector knows no labels of a node that it has never heard.
+        return Dictionary(found.map { ($0, $1.labels) }) { $1 }.filter { !$0.value.isEmpty }
     }
 
     private static func droppedNodes(_ status: StatusAnswer, at client: inout ControlClient) throws -> [DroppedNode] {

@@ -59,7 +59,8 @@ final class SubscriberIncidentHost: IncidentHost {
     func receive(_ answers: DetectorPoller.Answers) {
         change { state in
             state.scope.note(scopes: answers.scopes)
-            var inputs = state.mirror.note(levels: answers.levels ?? [])
+            var inputs = answers.labels.map { state.mirror.note(labels: $0) } ?? []
+            inputs += state.mirror.note(levels: answers.levels ?? [])
             if let pauses = answers.pauses { inputs.append(.pauses(pauses)) }
             if let dropped = answers.dropped { inputs.append(.droppedNodes(dropped, time(of: MonotonicClock.now))) }
             if let learning = answers.learning { inputs.append(.learningNodes(learning)) }

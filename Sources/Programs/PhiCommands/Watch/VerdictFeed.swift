@@ -75,7 +75,8 @@ enum VerdictFeed: Sendable {
                 startingOverAfterGaps: start.mirrorsState, onState: start.onState,
                 onJudging: { deliver(.trouble($0 ? nil : "\(name) is unreachable, or cannot judge")) },
                 onItem: { deliver(Item($0)) })
-        case .quorum(let quorum):
+        case .quorum(var quorum):
+            quorum.forgetsLostNodes = start.mirrorsState
             return try SubscriberThread(quorum, skipsState: start.position == .now) { element in
                 switch element {
                 case .live(let epoch, let sequence): deliver(.live(epoch: epoch, sequence: sequence))

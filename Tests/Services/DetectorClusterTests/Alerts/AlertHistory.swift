@@ -169,6 +169,8 @@ struct AlertHistory {
     }
 
     private func restartParts() throws {
+        // A goodbye that arrives while its detector stops is lost, and no rule can make up for that.
+        try life.pass(seconds: 1)
         let (installation, time) = (life.installation, life.number(1...30))
         guard installation.isComplete else { return }
         switch life.number(installation.layout.hasSubscriber ? 0...4 : 0...0) {

@@ -32,6 +32,8 @@ struct AlertJudge {
     private struct Record {
         /// Since when the node has been silent or failing, and selected, without a pause.
         var owedSince: Int?
+        /// Whether that time began with a reported failure, which needs no timeout.
+        var beganWithFailure = false
         var lastOwed = Int.min / 2
         var lastSelected = Int.min / 2
         var lastTrouble = Int.min / 2
@@ -112,13 +114,14 @@ struct AlertJudge {
             if record.lastOwed < lastCaughtUp, !model.covers(node.name) { record.reasonsToEnd = 0 }
             return
         }
+        if record.owedSince == nil { record.beganWithFailure = node.hasFailed }
         let since = record.owedSince ?? now
         record.owedSince = since
         record.lastOwed = now
         // A job's timeout has a margin that is learned, and is at most an interval.
         let intervals = node.isJob ? Self.firstTimeoutIntervals + 1 : circumstances.timeoutIntervals
         // After the repair of its rack or its parent, a node gets its timeout once more.
-        let bound = (node.hasFailed ? 0 : 2 * node.interval * intervals) + Self.delay
+        let bound = (record.beganWithFailure ? 0 : 2 * node.interval * intervals) + Self.delay
         guard node.timesHeard >= 4 || node.isKnownToSubscriber, now - max(since, steadySince) > bound else { return }
         record.reasonsToEnd = 0
         expect(model.covers(node.name), .told, "no alert covers \(node.name), which is down since \(since) s", at: now)
@@ -154,7 +157,8 @@ struct AlertJudge {
     private mutating func judgeEnd(of alert: ModelReceiver.Alert, in fleet: TrueFleet, at now: Int) {
         for index in alert.nodes.compactMap(fleet.index).sorted() where !model.covers(fleet[index].name) {
             let record = records[index]
-            let isEarly = record.owedSince != nil && record.reasonsToEnd == 0
+            let isUnheard = record.owedSince.map { fleet[index].lastReached < $0 } ?? false
+            let isEarly = isUnheard && record.reasonsToEnd == 0
             expect(!isEarly, .noEarlyEnd, "the alert for \(fleet[index].name) ends, and the node is down", at: now)
             records[index].reasonsToEnd = max(0, record.reasonsToEnd - 1)
         }

@@ -13,7 +13,7 @@ final class AlertLife {
     var judges: [AlertJudge]
     private(set) var now = 0
     /// What happened, for the message of a failure.
-    private(set) var story: [String] = []
+    private var faults: [(second: Int, text: String)] = []
     private var workingSince: Int? = 0
     private var planned: [Int: [() throws -> Void]] = [:]
 
@@ -73,7 +73,7 @@ final class AlertLife {
 
     func number(_ range: ClosedRange<Int>) -> Int { Int.random(in: range, using: &random) }
     func pick<Element>(_ elements: [Element]) -> Element { elements[number(0...elements.count - 1)] }
-    func note(_ what: String) { story.append("\(now) s: \(what)") }
+    func note(_ what: String) { faults.append((now, what)) }
 
     func after(_ seconds: Int, _ action: @escaping () throws -> Void) {
         planned[now + seconds, default: []].append(action)
@@ -83,6 +83,30 @@ final class AlertLife {
     func noteDisturbance() { workingSince = nil }
 
     var violations: [AlertJudge.Violation] { judges.flatMap(\.violations) }
+
+    /// The faults, the incidents, and the events about the nodes that the violations name.
+    var story: [String] {
+        let named = Set(violations.flatMap { $0.sentence.split { " ,".contains($0) } }.map(String.init))
+        var lines = faults
+        for sender in installation.senders {
+            for (time, event) in sender.events {
+                guard let node = event.node?.description, named.contains(node) else { continue }
+                let text =
+                    switch event {
+                    case .transition(let change): "\(change.to) at \(change.level), \(change.cause ?? "no cause")"
+                    case .notice(let notice): notice.code
+                    }
+                lines.append((second(of: time), "    \(node): \(text)"))
+            }
+            for (time, change) in sender.notices {
+                lines.append((second(of: time), "    \(change.step): \(change.incident.summary)"))
+            }
+        }
+        return lines.sorted { $0.second < $1.second }.map { "\($0.second) s: \($0.text)" }
+    }
+
+    private func second(of time: Instant) -> Int { now - Int((installation.now - time).components.seconds) }
+
     var openAlerts: Int { judges.reduce(0) { $0 + $1.model.alerts.count } }
 
     // MARK: Time
@@ -105,6 +129,7 @@ final class AlertLife {
         for index in fleet.nodes.indices {
             guard let heartbeat = fleet.message(of: index, at: now) else { continue }
             installation.receive(heartbeat, from: fleet[index])
+            if !fleet[index].isFailing, installation.reaches(heartbeat.key) { fleet[index].lastReached = now }
             if installation.hears(heartbeat.key) { fleet.noteArrival(from: index, at: now) }
         }
         try installation.passSecond()

@@ -19,6 +19,9 @@ final class AlertSender {
     private var process: Process?
     private var savedIncidents: [UInt8]?
     private var savedLedgers: [UInt8]?
+    /// What it has received and concluded, for the message of a failure.
+    private(set) var events: [(at: Instant, event: EventMessage)] = []
+    private(set) var notices: [(at: Instant, change: IncidentChange)] = []
 
     init(scope: String, _ settings: IncidentSettings, _ receivers: [Receiver]) {
         self.scope = scope
@@ -57,10 +60,15 @@ final class AlertSender {
     }
 
     func receive(_ messages: [EventMessage], at now: Instant) {
+        events += messages.map { (now, $0) }
         for message in messages { apply(process?.mirror?.receive(message) ?? [.events([message])], at: now) }
     }
 
     func noteLive(at now: Instant) { apply(process?.mirror?.noteLive(), at: now) }
+
+    func note(labels: [NodeIdentity: [String: String]], at now: Instant) {
+        apply(process?.mirror?.note(labels: labels), at: now)
+    }
 
     /// What detectors say when they are asked for their pauses.
     func noteAnswers(of runs: [DetectorRun], at now: Instant) {
@@ -80,6 +88,7 @@ final class AlertSender {
     func send(at now: Instant, deliver: (Delivery, Timestamp) throws -> Outcome) throws {
         let time = Timestamp(virtual: now)
         guard let update = process?.tracker.advance(to: now, time: time) else { return }
+        notices += update.notices.map { (now, $0) }
         if !update.states.isEmpty { process?.reconciler.update(update, at: now, time: time) }
         for key in process?.reconciler.keys ?? [] {
             while case .send(let delivery)? = process?.reconciler.next(for: key, at: now) {

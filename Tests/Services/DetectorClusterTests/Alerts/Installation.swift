@@ -56,6 +56,9 @@ final class Installation {
     /// Whether enough detectors run to hear a node.
     func hears(_ key: NodeKey) -> Bool { detectors(of: key).count { runs[$0] != nil } > detectors(of: key).count / 2 }
 
+    /// Whether any detector runs that would hear a node.
+    func reaches(_ key: NodeKey) -> Bool { detectors(of: key).contains { runs[$0] != nil } }
+
     private func detectors(of key: NodeKey) -> [Int] {
         layout == .shards ? [Int(key.firstByte) % 2] : Array(runs.indices)
     }
@@ -94,8 +97,11 @@ final class Installation {
         guard !senders[0].isRunning else { return }
         try senders[0].start(beside: nil, at: now)
         guard layout == .quorum else { return }
+        senders[0].note(labels: runs.compactMap(\.self).first?.labelsOfSuspects ?? [:], at: now)
         let addresses = try runs.indices.map { try VantagePoint(events: .init("tcp://detector-\($0):7711")) }
-        tally = try QuorumTally(Quorum(of: addresses), at: now, civil: Timestamp(virtual: now))
+        var quorum = try Quorum(of: addresses)
+        quorum.forgetsLostNodes = true
+        tally = try QuorumTally(quorum, at: now, civil: Timestamp(virtual: now))
         for index in runs.indices { passState(of: index) }
     }
 

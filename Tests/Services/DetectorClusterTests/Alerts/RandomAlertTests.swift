@@ -4,7 +4,7 @@ import Testing
 /// Random histories from the nodes to the receivers: with one detector, two shards, a quorum, and a cluster.
 @Suite struct `Alerts in a random life` {
     /// Seeds that have failed once.
-    private static let kept: [UInt64] = []
+    private static let kept: [UInt64] = [27, 154, 166, 171, 172, 176, 215, 222, 230, 246, 259, 274]
     private static let count: UInt64 = Soak.isFull ? 2000 : 36
 
     /// The first violation of each property at each receiver, and then the history.
@@ -15,13 +15,17 @@ import Testing
         return violations.isEmpty ? nil : (["seed \(seed)"] + violations + life.story).joined(separator: "\n")
     }
 
+    @Test(arguments: kept) func `keep their promises where they once broke them`(seed: UInt64) throws {
+        if let failure = try Self.failure(seed: seed) { Issue.record("\(failure)") }
+    }
+
     @Test(Soak.alerts.trait) func `reach the right people, in time and until the trouble is over`() async throws {
         let first = try Soak.alerts.seed(short: 0)
-        try await withThrowingTaskGroup(of: String?.self) { group in
-            for seed in Self.kept + (0..<Self.count).map({ first &+ $0 }) {
-                group.addTask { try Self.failure(seed: seed) }
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for seed in (0..<Self.count).map({ first &+ $0 }) {
+                group.addTask { if let failure = try Self.failure(seed: seed) { Issue.record("\(failure)") } }
             }
-            for try await case let failure? in group { Issue.record("\(failure)") }
+            try await group.waitForAll()
         }
     }
 }

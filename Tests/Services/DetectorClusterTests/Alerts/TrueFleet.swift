@@ -24,6 +24,8 @@ struct TrueFleet {
         var announcedLabels: [String: String] = [:]
         /// When its last sign of life got through.
         var lastHeard = 0
+        /// When its last sign of life reached at least one detector.
+        var lastReached = 0
         /// Whether its last message reported a failure.
         var hasFailed = false
         /// How often the detectors could have heard it since they began, or lost their state.

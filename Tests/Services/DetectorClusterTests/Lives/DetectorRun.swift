@@ -52,6 +52,10 @@ final class DetectorRun {
         return Dictionary(uniqueKeysWithValues: paused)
     }
 
+    var labelsOfSuspects: [NodeIdentity: [String: String]] {
+        labels.filter { published[$0.key]?[0]?.to == .suspected }
+    }
+
     func apply(_ input: DetectorInput) { detector.apply(input, into: &events) }
 
     func receive(_ heartbeat: Heartbeat, of node: NodeIdentity, labels: [String: String] = [:], at now: Instant) {
