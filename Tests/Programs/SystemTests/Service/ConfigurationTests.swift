@@ -78,6 +78,7 @@ extension SystemTests {
               after: 10s  # default
               level: auto  # default
               domains: auto  # default
+              scope: auto  # default
             notify: []  # default
             state: none  # default
             record: off  # default

@@ -27,7 +27,9 @@ import Testing
             guard case .transition(let change) = event, change.level == "suspect", change.to == .suspected else {
                 return nil
             }
-            return change.place.at
+            // A held silence counts from the node's own deadline.
+            let held = Int64(saturating: (change.hold?.heldSeconds ?? 0) * 1e9)
+            return Timestamp(unixNanoseconds: change.place.at.unixNanoseconds - held)
         }
         #expect(!suspicions.isEmpty && !answer.isMemoryOnly && answer.knownSince < end)
         let listed = answer.nodes.flatMap { $0.lastOutages ?? [] }.map(\.began).filter { $0 <= end }

@@ -199,6 +199,8 @@ def web(stage: Stage) -> None:
     """Every route with every parameter, and the metrics."""
     rights = token(stage)
     detector, _, _ = fleet(stage, "--roles roles", serves=True)
+    if stage.build.since("0.4.0"):
+        until("a node that is down", lambda: any(node.get("down") for node in detector.ask("overview")["nodes"]))
     see_metrics(detector)
     for path in ("/", "/livez", "/readyz", "/metrics", "/api/v1/openapi.yaml"):
         see_route(detector, path)

@@ -24,12 +24,15 @@ def incidents(stage: Stage) -> None:
         see_event(stage, detector.logged(code=code))
     until("a receiver that fails", lambda: "failure" in detector.ask("status")["receivers"][0])
     status = detector.ask("status")
-    stage.see("request status with incidents", {key: status[key] for key in ("open_incidents", "receivers")})
+    keys = ["open_incidents", "receivers", *["alert_scope"] * stage.build.since("0.4.0")]
+    stage.see("request status with incidents", {key: status[key] for key in keys})
     detector.see("incidents")
     stage.see_command("incidents", detector.asking)
     stage.see_command("status", detector.asking, name="status with incidents")
     see_route(detector, "/api/v1/incidents")
     see_metrics(detector)
+    if stage.build.since("0.4.0"):
+        see_route(detector, "/api/v1/availability?buckets=2&outages=1")
 
 
 def messages(stage: Stage) -> None:
