@@ -45,6 +45,8 @@ package struct IncidentTracker: Sendable {
     /// Describing incidents with more nodes than these is followed by a rest, so that it takes a bounded share of the time.
     private static let maxNodesWithoutRest = 256
     private static let restPerNode = Duration.microseconds(50)
+    /// The rest is so many times as long if nodes have only come back. The repair of a zone would otherwise be described many times.
+    private static let restFactorOfRepairs = 8
 
     package private(set) var settings: IncidentSettings
     /// The level whose verdicts count; nil before the first snapshot, also of an earlier run.
@@ -60,6 +62,7 @@ package struct IncidentTracker: Sendable {
     private var subjectsToExamine: Set<Subject> = []
     private var earlyAnswers = EarlyAnswers()
     private var restsUntil = Instant(nanoseconds: .min)
+    private var repairsRestUntil = Instant(nanoseconds: .min)
     private var lastInput = Instant(nanoseconds: .min)
 
     package init(_ settings: IncidentSettings) {
@@ -104,10 +107,16 @@ package struct IncidentTracker: Sendable {
     package var nextDeadline: Instant? {
         let ofObserver = earliest(blindSpots.nextDeadline, book.nextDeadline)
         guard hasSnapshot else { return ofObserver }
-        let hasChanges =
-            !(subjectsToExamine.isEmpty && troubles.outages.table.changed.isEmpty && troubles.unstable.changed.isEmpty
-            && troubles.shortages.changed.isEmpty)
-        return earliest(ofObserver, troubles.nextDeadline, hasChanges ? max(lastInput, restsUntil) : nil)
+        return earliest(ofObserver, troubles.nextDeadline, nextFindings.map { max(lastInput, $0) })
+    }
+
+    /// From when on the changes of nodes may be described; nil if there are none.
+    private var nextFindings: Instant? {
+        let isUnchanged =
+            subjectsToExamine.isEmpty && troubles.outages.table.changed.isEmpty && troubles.unstable.changed.isEmpty
+            && troubles.shortages.changed.isEmpty
+        guard isUnchanged else { return restsUntil }
+        return troubles.outages.table.improved.isEmpty ? nil : repairsRestUntil
     }
 
     /// - Parameter time: The wall clock at `now`. It decides nothing.
@@ -115,7 +124,7 @@ package struct IncidentTracker: Sendable {
         let moment = Moment(now: now, time: time)
         lastInput = now
         if hasSnapshot { troubles.advance(to: moment, canHear: blindSpots.canHear) }
-        let examinesNodes = hasSnapshot && now >= restsUntil
+        let examinesNodes = hasSnapshot && now >= nextFindings ?? restsUntil
         if examinesNodes { recordFindingsAboutNodes(at: moment) }
         while let subject = blindSpots.popChanged(at: now) {
             if let finding = blindSpots.finding(about: subject, at: moment) {
@@ -127,13 +136,17 @@ package struct IncidentTracker: Sendable {
         update.departures = exchange(&troubles.outages.table.departures, with: [:])
             .merging(exchange(&troubles.unstable.departures, with: [:])) { ofOutage, _ in ofOutage }
         let described = update.states.reduce(0) { $0 + $1.members.count + $1.labelsOfOthers.count }
-        if described > Self.maxNodesWithoutRest { restsUntil = now + Self.restPerNode * described }
+        if described > Self.maxNodesWithoutRest {
+            restsUntil = now + Self.restPerNode * described
+            repairsRestUntil = now + Self.restPerNode * described * Self.restFactorOfRepairs
+        }
         return update
     }
 
     private mutating func recordFindingsAboutNodes(at moment: Moment) {
         var subjects = exchange(&subjectsToExamine, with: [])
         subjects.formUnion(exchange(&troubles.outages.table.changed, with: []).map(\.subject))
+        subjects.formUnion(exchange(&troubles.outages.table.improved, with: []).map(\.subject))
         subjects.formUnion(exchange(&troubles.unstable.changed, with: []))
         subjects.formUnion(exchange(&troubles.shortages.changed, with: []).map(Shortages.subject))
         let fleet = troubles.fleet

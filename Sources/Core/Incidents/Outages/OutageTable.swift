@@ -9,6 +9,8 @@ struct OutageTable: Sendable {
     private(set) var causes: [Slot: Cause] = [:]
     /// The outages that have changed since their last finding.
     var changed: Set<Cause> = []
+    /// The outages that have only got better since then, and are not over. Their findings can wait.
+    var improved: Set<Cause> = []
     /// Why nodes have left their outages since this was last emptied.
     var departures: [NodeKey: Incident.EndReason] = [:]
 
@@ -82,7 +84,7 @@ struct OutageTable: Sendable {
         }
         outages[cause] = outage
         departures[fleet[slot].member.key] = reason
-        changed.insert(cause)
+        if reason == .recovered, !outage.members.isEmpty { improved.insert(cause) } else { changed.insert(cause) }
     }
 
     mutating func noteLossOfCause(_ cause: Cause, at now: Instant) {

@@ -99,7 +99,7 @@ struct Outages: Sendable {
         guard !table.outages.isEmpty else { return }
         for id in fleet[slot].domains where fleet.domains[id].down > 0 {
             let cause = Cause.domain(fleet.domains[id].key)
-            if table.outages[cause] != nil { table.changed.insert(cause) }
+            if table.outages[cause] != nil { table.improved.insert(cause) }
         }
     }
 
@@ -282,8 +282,8 @@ struct Outages: Sendable {
     /// Finds new causes for the members that have had their time since the repair. They are never without an outage.
     private mutating func releaseStragglers(of cause: Cause, in fleet: Fleet, at now: Instant) {
         // A member may have come back since the timer was set. The next finding sets it again.
-        guard table.changed.insert(cause).inserted, let outage = table.outages[cause], !outage.hasCause(in: fleet)
-        else { return }
+        let isUpToDate = table.changed.insert(cause).inserted && !table.improved.contains(cause)
+        guard isUpToDate, let outage = table.outages[cause], !outage.hasCause(in: fleet) else { return }
         var stragglers = outage.members.filter { outage.lastProgress + timeToReturn(of: $0, in: fleet) <= now }.sorted()
         let released = stragglers
         for slot in stragglers { table.remove(slot, .merged, in: fleet, at: now) }
