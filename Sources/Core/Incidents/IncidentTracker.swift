@@ -197,11 +197,12 @@ package struct IncidentTracker: Sendable {
         var missing = Set(troubles.fleet.slots.keys)
         // The first level decides about jobs. It also keeps down what was down before another level came to count.
         var decidedByFirstLevel: Set<NodeIdentity> = []
-        for verdict in newLevel == snapshot.firstLevel ? AnySequence([]) : snapshot.verdicts(snapshot.firstLevel)
-        where verdict.verdict == .suspected && (verdict.isJob || troubles[verdict.node]?.isSuspected == true) {
+        for verdict in newLevel == snapshot.firstLevel ? AnySequence([]) : snapshot.verdicts(snapshot.firstLevel) {
+            let staysDown = verdict.verdict == .suspected && troubles[verdict.node]?.isSuspected == true
+            guard staysDown || verdict.isJob && verdict.verdict != .new else { continue }
             decidedByFirstLevel.insert(verdict.node)
             missing.remove(verdict.node)
-            troubles.set(verdict, followsFirstLevel: true, at: now)
+            troubles.set(verdict, followsFirstLevel: verdict.verdict == .suspected, at: now)
         }
         for verdict in snapshot.verdicts(newLevel)
         where verdict.verdict != .new && !decidedByFirstLevel.contains(verdict.node) {

@@ -92,10 +92,12 @@ struct AlertJudge {
         violations.append(Violation(property: property, sentence: "\(now) s, \(model.receiver.name): \(sentence())"))
     }
 
-    private func selects(_ node: TrueFleet.Node) -> Bool {
+    /// - Parameter labels: By default, those that most detectors have heard.
+    private func selects(_ node: TrueFleet.Node, by labels: [String: String]? = nil) -> Bool {
+        let labels = labels ?? node.announcedLabels
         let receiver = model.receiver
         return receiver.group ?? node.identity.group == node.identity.group
-            && receiver.labels.allSatisfy { node.announcedLabels[$0.key] == $0.value }
+            && receiver.labels.allSatisfy { labels[$0.key] == $0.value }
     }
 
     private mutating func follow(_ index: Int, in fleet: TrueFleet, steadySince: Int, _ circumstances: Circumstances) {
@@ -104,10 +106,11 @@ struct AlertJudge {
         defer { records[index] = record }
         let isSilent = node.hasFailed || now - node.lastHeard >= node.interval
         let isOverdue = node.hasFailed || now - node.lastHeard >= node.interval * Self.firstTimeoutIntervals - 1
-        if isOverdue && !node.isRetired || node.incarnation != record.incarnation { record.lastTrouble = now }
+        // Phi must know what most detectors have heard. It may know what only one has heard.
+        if (isOverdue || node.isFailing) && !node.isRetired || node.incarnation != record.incarnation { record.lastTrouble = now }
         record.incarnation = node.incarnation
         let isSelected = selects(node)
-        if isSelected { record.lastSelected = now }
+        if isSelected || selects(node, by: node.labels) { record.lastSelected = now }
         guard isSilent, isSelected, !node.isRetired, node.pausedUntil <= now else {
             if record.owedSince != nil { record.reasonsToEnd += 1 }
             record.owedSince = nil
