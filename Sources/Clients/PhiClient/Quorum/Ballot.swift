@@ -56,6 +56,9 @@ struct Ballot: Sendable {
     /// Whether the quorum has a verdict on the node.
     var isWatched: Bool { verdict?.to ?? .forgotten != .forgotten }
 
+    /// Whether the quorum has published that an operator forgot the node.
+    var isForgottenByOperator: Bool { verdict?.to == .forgotten && verdict?.cause == nil }
+
     /// Whether nothing is lost without it.
     var isOver: Bool {
         verdict?.to ?? .forgotten == .forgotten

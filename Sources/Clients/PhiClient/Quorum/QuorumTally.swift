@@ -63,7 +63,8 @@ struct QuorumTally: Sendable {
                 Ballot.Opinion(transition: transition, countsFrom: timeout(after: transition))
             )
             let isForgottenByOperator = transition.to == .forgotten && transition.cause == nil
-            if isForgottenByOperator, subject.level == levels?.names.first, !isWatched(node) {
+            let isNews = isForgottenByOperator && ballots[subject]?.isForgottenByOperator != true
+            if isNews, subject.level == levels?.names.first, !isWatched(node) {
                 pass(NoticeMessage(NodeNotice(.forgotten, node, labels: transition.labels), at: transition.place))
             }
             ballots[subject, default: Ballot(level: subject.level)].note(opinion, of: detector)

@@ -42,6 +42,11 @@ struct AlertHistory {
         for index in life.judges.indices where life.judges[index].model.receiver.kind != .alertmanager {
             let pages = max(life.judges[index].pages, life.judges[index].groupPages)
             life.judges[index].expect(pages <= limit, .quiet, "one cause made \(pages) pages", at: life.now)
+            // Outages that are too short for an incident make their nodes unstable, and those are reported by group.
+            let warnings = life.judges[index].unstablePages
+            let maxWarnings = flaps ? Set(life.fleet.nodes.map(\.identity.group)).count : 0
+            life.judges[index].expect(
+                warnings <= maxWarnings, .quiet, "one cause made \(warnings) warnings", at: life.now)
         }
     }
 

@@ -49,9 +49,10 @@ struct AlertJudge {
     static let firstTimeoutIntervals = 3
 
     let model: ModelReceiver
-    /// The number of alerts that opened, without those about groups and about the observer.
+    /// The number of alerts that opened about nodes that are down, about groups, and about unstable nodes.
     private(set) var pages = 0
     private(set) var groupPages = 0
+    private(set) var unstablePages = 0
     private(set) var violations: [Violation] = []
     private var records: [Record] = []
     /// Since when the group `api` has had at most so many living nodes, by that number.
@@ -79,7 +80,7 @@ struct AlertJudge {
                     lastShortage + Self.calm >= lastCaughtUp, .quiet, "the group api has enough nodes, and pages",
                     at: now)
             case .opened(let alert):
-                pages += 1
+                if alert.kind == .unstable { unstablePages += 1 } else { pages += 1 }
                 judgeMention(of: alert.nodes, in: fleet, at: now)
             case .added(let nodes): judgeMention(of: nodes, in: fleet, at: now)
             case .ended(let alert): if alert.kind != .group { judgeEnd(of: alert, in: fleet, at: now) }
@@ -107,7 +108,9 @@ struct AlertJudge {
         let isSilent = node.hasFailed || now - node.lastHeard >= node.interval
         let isOverdue = node.hasFailed || now - node.lastHeard >= node.interval * Self.firstTimeoutIntervals - 1
         // Phi must know what most detectors have heard. It may know what only one has heard.
-        if (isOverdue || node.isFailing) && !node.isRetired || node.incarnation != record.incarnation { record.lastTrouble = now }
+        if (isOverdue || node.isFailing) && !node.isRetired || node.incarnation != record.incarnation {
+            record.lastTrouble = now
+        }
         record.incarnation = node.incarnation
         let isSelected = selects(node)
         if isSelected || selects(node, by: node.labels) { record.lastSelected = now }
