@@ -61,6 +61,12 @@ package struct FeedMirror: Sendable {
             guard let node = message.node else { break }
             setLabels(notice.labels, of: node)
             if !isTracking { presentLabels[node] = notice.labels }
+        case .notice(let notice) where notice.code == NodeNotice.forgottenCode:
+            // A cluster may keep its suspicion for a while after an operator has forgotten the node.
+            guard let node = message.node else { break }
+            for index in verdicts.values.indices where verdicts.values[index][node]?.verdict == .suspected {
+                verdicts.values[index][node] = nil
+            }
         case .notice: break
         }
         let endsNode = message.amendsVerdicts || message.isForgetting

@@ -57,6 +57,7 @@ struct AlertJudge {
     private var records: [Record] = []
     /// Since when the group `api` has had at most so many living nodes, by that number.
     private var shortSince: [Int: Int] = [:]
+    private var silentMembers: Set<String> = []
     private var lastShortage = Int.min / 2
     /// When the last delay that Phi or the receiver can have built up was over.
     private var lastCaughtUp = 0
@@ -138,6 +139,10 @@ struct AlertJudge {
         let now = circumstances.now
         let members = fleet.nodes.filter { $0.identity.group == "api" }
         let living = members.count { !$0.isRetired && now - $0.lastHeard < $0.interval }
+        // If one node returns soon after another fell silent, Phi counts both until the timeout of the second.
+        let silent = Set(members.filter { now - $0.lastHeard >= $0.interval }.map(\.name))
+        if !silentMembers.isSubset(of: silent) { shortSince = [:] }
+        silentMembers = silent
         if living < minimum { lastShortage = now }
         let isExcused = members.contains { $0.pausedUntil > now } || !members.contains { !$0.isRetired && selects($0) }
         for size in 0..<minimum {

@@ -86,11 +86,13 @@ final class AlertLife {
 
     /// The faults, the incidents, and the events about the nodes that the violations name.
     var story: [String] {
-        let named = Set(violations.flatMap { $0.sentence.split { " ,".contains($0) } }.map(String.init))
+        let named = Set(violations.flatMap { $0.sentence.split { " ,\"".contains($0) } }.map(String.init))
         var lines = faults
         for sender in installation.senders {
             for (time, event) in sender.events {
-                guard let node = event.node?.description, named.contains(node) else { continue }
+                guard let node = event.node?.description, named.contains(where: { $0.hasSuffix(node) }) else {
+                    continue
+                }
                 let text =
                     switch event {
                     case .transition(let change): "\(change.to) at \(change.level), \(change.cause ?? "no cause")"
