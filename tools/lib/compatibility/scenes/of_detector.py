@@ -59,6 +59,8 @@ def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[Detect
         node["node"]: node["levels"]["evict"]["state"] for node in detector.ask("nodes")["nodes"] if node["node"] in wanted})
     until("a malformed message", lambda: detector.ask("status")["malformed"])
     detector.logged(node="gone", to="left")
+    if stage.build.since("0.4.0"):
+        until("a node that is down", lambda: any(node.get("down") for node in detector.ask("overview")["nodes"]))
     return detector, feed, last_suspicion
 
 
@@ -199,8 +201,6 @@ def web(stage: Stage) -> None:
     """Every route with every parameter, and the metrics."""
     rights = token(stage)
     detector, _, _ = fleet(stage, "--roles roles", serves=True)
-    if stage.build.since("0.4.0"):
-        until("a node that is down", lambda: any(node.get("down") for node in detector.ask("overview")["nodes"]))
     see_metrics(detector)
     for path in ("/", "/livez", "/readyz", "/metrics", "/api/v1/openapi.yaml"):
         see_route(detector, path)
