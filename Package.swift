@@ -221,7 +221,7 @@ let tests: [Target] = [
         ["ChildProcesses", "EventHooks", "HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
     .tests(.clients, "HeartbeatPublisherTests", ["HeartbeatPublisher"]),
     .tests(.clients, "LoadGeneratorTests", ["LoadGenerator", "PhiAccrual"]),
-    .tests(.clients, "NotificationsTests", ["HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual"]),
+    .tests(.clients, "NotificationsTests", ["Curl", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual"]),
     .tests(.clients, "PhiClientTests", ["HeartbeatProtocol", "PhiAccrual", "PhiClient"]),
     .tests(.analysis, "ChartsTests", ["Charts", "PhiAccrual", "TestSupport"]),
     .tests(
@@ -244,7 +244,10 @@ let tests: [Target] = [
     .tests(.analysis, "TracesTests", ["CZlib", "Traces"], exclude: ["Fixtures"]),
     .tests(
         .services, "ConfigurationTests",
-        ["HeartbeatProtocol", "NetworkProfiles", "Notifications", "PhiAccrual", "PhiConfiguration", "Probes"]),
+        [
+            "HeartbeatProtocol", "NetworkProfiles", "Notifications", "PhiAccrual", "PhiConfiguration", "Platform",
+            "Probes",
+        ]),
     .tests(
         .services, "DetectorClusterTests",
         [

@@ -26,7 +26,7 @@ services:
   prometheus:
     image: prom/prometheus:v3.5.0
     ports: ["127.0.0.1:9090:9090"]
-    volumes: ["../../tools/prometheus/alerts.yml:/etc/prometheus/alerts.yml:ro"]
+    volumes: ["../../tools/prometheus/incidents.yml:/etc/prometheus/incidents.yml:ro"]
     secrets: [prometheus.token]
     configs: [{source: prometheus, target: /etc/prometheus/prometheus.yml}]
 
@@ -34,7 +34,7 @@ configs:
   prometheus:
     content: |
       global: {scrape_interval: 5s, evaluation_interval: 5s}
-      rule_files: [alerts.yml]
+      rule_files: [incidents.yml]
       scrape_configs:
         - job_name: phi
           authorization: {credentials_file: /run/secrets/prometheus.token}

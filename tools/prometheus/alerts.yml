@@ -1,4 +1,5 @@
-# Alerts for detectors that Prometheus scrapes as the job "phi". If you rename the levels "suspect" and "evict", rename them here, too.
+# Alerts for each node and level, for detectors that Prometheus scrapes as the job "phi". incidents.yml, which has one alert for each
+# incident instead, is the better choice for paging. If you rename the levels "suspect" and "evict", rename them here, too.
 # last_over_time keeps an alert while a detector restarts or stalls.
 # runbook_url leads to the manual of the package phi. If you serve the manual, put its address there.
 groups:

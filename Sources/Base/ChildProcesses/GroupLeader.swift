@@ -7,7 +7,8 @@ import PlatformFoundation
 ///   - input: Its standard input; nil: the same as for this process, and so for `output`.
 ///   - inheritsFiles: Whether it gets the other open files that this process has inherited.
 func startGroupLeader(
-    _ arguments: [String], adding environment: [String: String] = [:], input: Int32? = nil, output: Int32? = nil,
+    _ arguments: [String], adding environment: [String: String] = [:], hiding hidden: Set<String> = [],
+    input: Int32? = nil, output: Int32? = nil,
     inheritsFiles: Bool = false
 ) throws(CannotRun) -> pid_t {
     var process = pid_t()
@@ -18,7 +19,8 @@ func startGroupLeader(
             &process, program, arguments: arguments.pointers, environment: variables.pointers, input: input,
             output: output, inheritsFiles: inheritsFiles)
     }
-    let variables = ProcessInfo.processInfo.environment.merging(environment) { $1 }.map { "\($0)=\($1)" }
+    let inherited = ProcessInfo.processInfo.environment.filter { !hidden.contains($0.key) }
+    let variables = inherited.merging(environment) { $1 }.map { "\($0)=\($1)" }
     return try ChildTable.add { () throws(CannotRun) in
         let code = spawn(CStrings(arguments), CStrings(variables))
         guard code == 0 else { throw CannotRun(path: program, code: code) }

@@ -17,6 +17,8 @@ package struct TimedCommand: Sendable {
     /// Whether it is only asked whether something works. Then it is killed at its time limit, with all processes that it left, and its
     /// output is discarded. Otherwise it first receives SIGTERM, and its output goes to our standard error.
     package let isProbe: Bool
+    /// The names of our environment variables that it does not inherit.
+    package var hiddenVariables: Set<String> = []
     /// Time from SIGTERM to SIGKILL.
     private static let grace: Duration = .seconds(2)
     /// A hundred years: timers accept no more than three.
@@ -95,7 +97,7 @@ package struct TimedCommand: Sendable {
             let nothing = isProbe ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1
             defer { if nothing >= 0 { close(nothing) } }
             return try startGroupLeader(
-                arguments, adding: environment, input: inputEnd,
+                arguments, adding: environment, hiding: hiddenVariables, input: inputEnd,
                 output: nothing >= 0 ? nothing : output?.descriptor ?? STDERR_FILENO)
         }
     }

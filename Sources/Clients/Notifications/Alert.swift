@@ -40,8 +40,6 @@ struct Alert: Sendable {
     private var told: Knowledge?
     /// What the last attempt said, which may have arrived.
     private var offered: Knowledge?
-    /// The version with the most nodes. The end repeats these nodes, and not only the one that came back last.
-    private var largest: Incident
     private var phaseSince: Instant
     /// When it first differed from the acknowledged version.
     private var changedAt: Instant?
@@ -49,8 +47,7 @@ struct Alert: Sendable {
     private var newsAt: Instant?
     /// Nil also after a restart.
     private var acknowledgedAt: Instant?
-    var rejections = 0
-    var notBefore: Instant?
+    var retries = Retries()
 
     /// Alertmanager keeps nothing over a restart, so it gets an end again for this long.
     private static let endRepeats = Duration.seconds(300)
@@ -58,7 +55,6 @@ struct Alert: Sendable {
     init(_ record: AlertRecord, number: Int, at now: Instant) {
         self.record = record
         self.number = number
-        largest = record.incident
         phaseSince = now
         changedAt = now
         nodes = record.takenOverNodes.map { Set($0.map(NodeKey.init)) }
@@ -66,6 +62,7 @@ struct Alert: Sendable {
     }
 
     var id: ID { record.id }
+    private var largest: Incident { record.largest ?? record.incident }
 
     /// Whether a wider incident has taken its nodes, and it goes on firing beside that incident's alert.
     var isTakenOver: Bool { record.takenOverNodes != nil }
@@ -86,7 +83,8 @@ struct Alert: Sendable {
 
     // MARK: What the receiver should know
 
-    mutating func follow(_ view: AlertView, departures: [NodeKey: Incident.EndReason], at now: Instant) {
+    mutating func follow(_ view: AlertView, departures: [NodeKey: Incident.EndReason], at now: Instant, time: Timestamp)
+    {
         let phase = record.phase
         var incident = view.incident
         incident.revision = record.incident.revision
@@ -98,9 +96,13 @@ struct Alert: Sendable {
         }
         if nodes == nil { recallKnowledge(from: view) }
         if !isSame || view.severity != record.severity {
-            if record.wasSent { incident.advanceRevision() }
+            if record.wasSent {
+                incident.advanceRevision()
+                record.changed = time
+            }
             changedAt = changedAt ?? now
         }
+        record.largest = incident.count < largest.count ? largest : nil
         record.incident = incident
         record.end = nil
         record.takenOverNodes = nil
@@ -108,7 +110,6 @@ struct Alert: Sendable {
         record.digest = view.digest
         nodes = view.nodes
         unpausedNodes = view.unpausedNodes
-        if incident.count >= largest.count { largest = incident }
         if record.phase != phase { phaseSince = now }
         noteNews(at: now)
     }
@@ -182,13 +183,10 @@ struct Alert: Sendable {
         var last = largest
         last.revision = record.incident.revision
         last.isSilenced = record.incident.isSilenced
-        var end = last
-        end.advanceRevision()
-        end.ended = max(time, end.began)
-        end.endReason = reason
-        end.summary = summary
+        last.pause = record.incident.pause
         record.incident = last
-        record.end = end
+        record.largest = nil
+        record.end = last.ended(reason, summary: summary, at: time)
         record.takenOverNodes = nil
         if reason == .merged { record.noteLoss(.merged) }
         phaseSince = now
@@ -207,6 +205,7 @@ struct Alert: Sendable {
     /// Treats it as known to the receiver, so that only its end is sent.
     mutating func assumeKnown() {
         record.acknowledged = record.acknowledged ?? .init(phase: nil, revision: 0, count: 0)
+        record.opening = nil
     }
 
     // MARK: Messages
@@ -214,13 +213,13 @@ struct Alert: Sendable {
     /// When it needs a message; nil if it needs none.
     ///
     /// - Parameter every: The time between repeats, for a receiver that needs them.
-    func dueTime(_ traits: Receiver.Traits, every: Duration) -> Instant? {
+    func dueTime(_ traits: Traits, every: Duration) -> Instant? {
         if record.isPending { return phaseSince }
         guard record.acknowledged != nil else { return nil }
         return [updateTime(traits), traits.needsRepeats ? repeatTime(every: every) : nil].compactMap(\.self).min()
     }
 
-    private func updateTime(_ traits: Receiver.Traits) -> Instant? {
+    private func updateTime(_ traits: Traits) -> Instant? {
         let hasChanged = record.incident.revision != record.acknowledged?.revision
         let since = traits.getsEachChange && hasChanged ? changedAt : record.phase == .firing ? newsAt : nil
         return record.phase == .ended ? nil : since.map { $0 + IncidentTiming.changeDelay }
@@ -237,33 +236,54 @@ struct Alert: Sendable {
     /// Its next message, which counts as sent from now on.
     ///
     /// - Parameter key: Makes its key, if the receiver keeps alerts and it has none yet.
-    mutating func nextMessage(_ traits: Receiver.Traits, key: () -> AlertKey?, at now: Instant) -> Message {
+    mutating func nextMessage(_ traits: Traits, key: () -> AlertKey?, at now: Instant) -> Message {
         let isRepeat = !record.isPending && updateTime(traits).map { $0 > now } ?? true
         let isFirst = record.key == nil
         if isFirst { record.key = key() }
-        if !isRepeat, record.phase == .firing, let present {
+        if traits.deduplicates, record.acknowledged == nil, record.opening == nil { record.opening = record.incident }
+        let isPresentVersion = record.opening.map { $0.revision == record.incident.revision } ?? true
+        if !isRepeat, isPresentVersion, record.phase == .firing, let present {
             if traits.ignoresUpdates, !isFirst, offered?.includes(present) == false { record.key?.lastNumber += 1 }
             offered = present
         }
-        record.noteAttempt()
-        var message = Message(record.acknowledged == nil ? .opened : .changed, record.incident)
-        if let end = record.end, record.acknowledged != nil || !traits.needsOpeningBeforeEnd {
-            message = Message(.closed, end)
-        }
+        var message = step(traits)
         message.group = record.group
         message.key = record.key
+        message.thread = record.thread
         message.isRepeat = isRepeat
+        record.noteAttempt()
         return message
     }
 
-    mutating func acknowledge(_ message: Message, at now: Instant) {
+    private func step(_ traits: Traits) -> Message {
+        let isKnown = record.acknowledged != nil
+        if let end = record.end, isKnown || traits.memory != .steps {
+            var message = Message(.closed, end)
+            message.wasMissed = !isKnown
+            return message
+        }
+        guard isKnown else { return Message(.opened, record.opening ?? record.incident) }
+        var message = Message(.changed, record.incident)
+        message.time = record.changed ?? message.time
+        message.isReopened = record.isPending && record.phase == .firing
+        return message
+    }
+
+    /// - Parameter deliveryID: Begins the alert's thread, if it has none yet.
+    mutating func acknowledge(_ message: Message, in deliveryID: String?, at now: Instant) {
         let incident = message.incident
         acknowledgedAt = now
-        rejections = 0
-        notBefore = nil
+        retries = Retries()
         guard !message.isRepeat else { return }
         record.acknowledged = .init(phase: message.phase, revision: incident.revision, count: incident.count)
-        changedAt = incident.revision == record.incident.revision ? nil : now
+        record.thread = record.thread ?? deliveryID
+        // What has changed while an opening was retried has waited long enough.
+        let wasRetried = record.opening.take() != nil
+        if incident.revision == record.incident.revision {
+            changedAt = nil
+        } else if !wasRetried {
+            changedAt = now
+        }
         if message.phase != .firing { offered = nil }
         // A pause has ended all alerts of the incident at Alertmanager. After the pause, only the first one fires again.
         if message.phase == .silenced, let key = record.key { record.key?.lastNumber = key.firstNumber }
@@ -274,7 +294,7 @@ struct Alert: Sendable {
     }
 
     /// Whether the receiver needs nothing more about it.
-    func isDone(_ traits: Receiver.Traits, at now: Instant) -> Bool {
+    func isDone(_ traits: Traits, at now: Instant) -> Bool {
         guard record.phase == .ended else { return false }
         guard record.wasSent else {
             // What ended before its first message wakes no one. A chat or a program still learns of an outage that it missed.

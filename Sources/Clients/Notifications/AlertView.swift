@@ -41,6 +41,7 @@ struct AlertView: Sendable {
         let isWhole = members.count == state.members.count
         if incident.kind != .group, !isWhole {
             incident.isSilenced = members.allSatisfy(\.isPaused)
+            incident.notePause(of: members, among: state.pauses)
             incident.summary += "; this alert is about \(counted(members.count, "node"))"
         }
         self.init(incident, members, severity: state.severity, isWhole: isWhole)

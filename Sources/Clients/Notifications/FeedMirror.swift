@@ -22,8 +22,10 @@ package struct FeedMirror: Sendable {
     private var verdicts: [String: [NodeIdentity: NodeVerdict]] = [:]
     /// The notices of forgotten nodes that came with the state.
     private var amendments: [EventMessage] = []
-    /// What detectors have answered before the state was complete.
+    /// What detectors have answered before the state was complete. Only the state says which nodes they still watch.
     private var presentLabels: [NodeIdentity: [String: String]] = [:]
+    private var pauses: Input?
+    private var droppedNodes: Input?
     /// False while the feed delivers its state.
     private var isLive = false
     /// Whether the tracker has a snapshot, and gets each event.
@@ -69,8 +71,9 @@ package struct FeedMirror: Sendable {
             }
         case .notice: break
         }
-        let endsNode = message.amendsVerdicts || message.isForgetting
-        if !isTracking, endsNode, amendments.count < IncidentTracker.maxDroppedNodes { amendments.append(message) }
+        if !isTracking, message.isForgetting, amendments.count < IncidentTracker.maxDroppedNodes {
+            amendments.append(message)
+        }
         return isTracking ? [.events([message])] : []
     }
 
@@ -90,6 +93,20 @@ package struct FeedMirror: Sendable {
         for (node, labels) in presentLabels { setLabels(labels, of: node) }
         return .labels(exchange(&presentLabels, with: [:]))
     }
+
+    /// - Parameter time: The present time.
+    package mutating func note(pauses all: [NodeIdentity: Incident.Pause], at time: Timestamp) -> [Input] {
+        pauses = .pauses(all, time)
+        return isTracking ? dequeueAnswers() : []
+    }
+
+    /// - Parameter time: The present time.
+    package mutating func note(dropped nodes: [DroppedNode], at time: Timestamp) -> [Input] {
+        droppedNodes = .droppedNodes(nodes, time)
+        return isTracking ? dequeueAnswers() : []
+    }
+
+    private mutating func dequeueAnswers() -> [Input] { [pauses.take(), droppedNodes.take()].compactMap(\.self) }
 
     /// Events were lost. The whole state follows.
     package mutating func noteGap() {
@@ -130,12 +147,15 @@ package struct FeedMirror: Sendable {
         let labels = dequeuePresentLabels()
         let snapshot = VerdictSnapshot(firstLevel: firstLevel) { [verdicts] in AnySequence((verdicts[$0] ?? [:]).values)
         }
-        return [.snapshot(snapshot), labels, .missedEvents(exchange(&amendments, with: []))]
+        return [.snapshot(snapshot), labels] + dequeueAnswers() + [.missedEvents(exchange(&amendments, with: []))]
     }
 }
 
 extension EventMessage {
     fileprivate var isForgetting: Bool {
-        if case .transition(let transition) = self { transition.to == .forgotten } else { false }
+        switch self {
+        case .transition(let transition): transition.to == .forgotten
+        case .notice(let notice): notice.code == NodeNotice.forgottenCode
+        }
     }
 }

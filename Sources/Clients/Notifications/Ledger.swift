@@ -18,7 +18,7 @@ struct Ledger: Sendable {
     /// rejects ends can reach this limit.
     private static let maxAnnounced = 10_000
 
-    private let traits: Receiver.Traits
+    private let traits: Traits
     private var selection: Selection
     private var every: Duration
     private var alerts: [Alert.ID: Alert] = [:]
@@ -33,8 +33,17 @@ struct Ledger: Sendable {
     }
 
     var pending: Int { alerts.values.count(where: \.record.isPending) }
-    var hasRejections: Bool { alerts.values.contains { $0.rejections > 0 } }
+    var hasFailedPages: Bool { alerts.values.contains { $0.retries.failures > 0 && $0.record.phase == .firing } }
+    /// Whether an alert waits that has failed while the receiver accepted others.
+    var hasPostponedAlerts: Bool { alerts.values.contains { $0.retries.ownFailures > 0 } }
     var saved: [AlertRecord] { alerts.values.sorted { $0.number < $1.number }.map(\.record) }
+
+    /// By the id of each incident that is firing, whether an attempt to tell the receiver of it has failed, and none has succeeded.
+    var firingIncidents: [(id: String, hasFailed: Bool)] {
+        alerts.values.filter { $0.record.phase == .firing }.map {
+            ($0.id.incident, $0.record.isPending && $0.retries.failures > 0)
+        }
+    }
 
     // MARK: Inputs
 
@@ -55,7 +64,7 @@ struct Ledger: Sendable {
     mutating func change(to receiver: Receiver, selecting selection: Selection) {
         self.selection = selection
         every = receiver.every
-        for index in alerts.indices { alerts.values[index].notBefore = nil }
+        for index in alerts.indices { alerts.values[index].retries.notBefore = nil }
     }
 
     /// - Parameter changed: Incidents that opened, changed, or ended. One of them may be the successor of another.
@@ -69,7 +78,7 @@ struct Ledger: Sendable {
             let id = Alert.ID(incident: view.incident.id, group: view.group)
             let before = alerts[id]?.record
             if before == nil { add(AlertRecord(incident: view.incident, group: view.group), at: now) }
-            alerts[id]?.follow(view, departures: departures, at: now)
+            alerts[id]?.follow(view, departures: departures, at: now, time: time)
             hasChanged = hasChanged || alerts[id]?.record != before
             seen.insert(id)
         }
@@ -131,7 +140,7 @@ struct Ledger: Sendable {
         for var alert in lost {
             alert.end(
                 .forgotten, "no longer reported after a restart: \(alert.record.incident.summary)", at: now, time: time)
-            alert.notBefore = now + IncidentTiming.changeDelay
+            alert.retries.notBefore = now + IncidentTiming.changeDelay
             keep(alert, at: now)
         }
         let hasEnded = endTakenOverAlerts(departures: [:], at: now, time: time)
@@ -195,16 +204,16 @@ struct Ledger: Sendable {
     // MARK: The difference
 
     /// The alerts that need a message now, the most urgent first; and when the next one will.
-    func due(at now: Instant) -> (ids: [Alert.ID], next: Instant?) {
+    func queue(at now: Instant) -> (due: [QueueEntry], next: Instant?) {
         let waiting = alertsAwaitingSuccessors()
-        var due: [(rank: Rank, id: Alert.ID)] = []
+        var due: [QueueEntry] = []
         var next: Instant?
         for (id, alert) in alerts where !waiting.contains(id) {
             guard let earliest = alert.dueTime(traits, every: every) else { continue }
-            let time = max(earliest, alert.notBefore ?? earliest)
-            if time <= now { due.append((Rank(alert), id)) } else { next = min(time, next ?? time) }
+            let time = max(earliest, alert.retries.notBefore ?? earliest)
+            if time <= now { due.append(QueueEntry(alert)) } else { next = min(time, next ?? time) }
         }
-        return (due.sorted { $0.rank < $1.rank }.map(\.id), next)
+        return (due.sorted(), next)
     }
 
     /// The alerts that would end, or fall silent, while the receiver has not been told of their nodes elsewhere.
@@ -220,27 +229,6 @@ struct Ledger: Sendable {
         }
         let waiting = leaving.filter { hasUnknownNodes || !untold.isEmpty && $0.mayCover(anyOf: untold) }
         return Set(waiting.map(\.id))
-    }
-
-    /// The lower rank goes first. Each field decides only if those before it are equal.
-    private struct Rank: Comparable {
-        let rejections: Int
-        /// 0 for a beginning, a silence, or an end, and 1 for an update.
-        let step: Int
-        /// In a storm, a rack or a blind detector does not wait behind single nodes.
-        let breadth: Int
-        let number: Int
-
-        init(_ alert: Alert) {
-            rejections = alert.rejections
-            step = alert.record.isPending ? 0 : 1
-            breadth = [.node, .unstable].contains(alert.record.incident.kind) ? 1 : 0
-            number = alert.number
-        }
-
-        static func < (a: Rank, b: Rank) -> Bool {
-            (a.rejections, a.step, a.breadth, a.number) < (b.rejections, b.step, b.breadth, b.number)
-        }
     }
 
     /// The messages for these alerts, which count as sent from now on.
@@ -277,26 +265,27 @@ struct Ledger: Sendable {
     }
 
     /// - Returns: Whether a record has changed.
-    mutating func acknowledge(_ message: Message, at now: Instant) -> Bool {
-        guard var alert = alerts[message.alertID] else { return false }
-        let before = alert.record
-        alert.acknowledge(message, at: now)
-        keep(alert, at: now)
-        return alerts[alert.id]?.record != before
+    mutating func acknowledge(_ delivery: Delivery, at now: Instant) -> Bool {
+        let thread = traits.memory == .log ? delivery.id : nil
+        var hasChanged = false
+        for message in delivery.messages {
+            guard var alert = alerts[message.alertID] else { continue }
+            let before = alert.record
+            alert.acknowledge(message, in: thread, at: now)
+            keep(alert, at: now)
+            hasChanged = hasChanged || alerts[alert.id]?.record != before
+        }
+        return hasChanged
     }
 
-    /// Lets other alerts pass one that the receiver rejects.
-    /// - Parameter until: Is given the number of rejections in a row.
-    mutating func postpone(_ message: Message, until: (Int) -> Instant) {
-        guard var alert = alerts[message.alertID] else { return }
-        alert.rejections += 1
-        alert.notBefore = until(alert.rejections)
-        alerts[alert.id] = alert
+    mutating func noteFailure(of messages: [Message]) {
+        for message in messages { alerts[message.alertID]?.retries.failures += 1 }
     }
-}
 
-extension Message {
-    fileprivate var alertID: Alert.ID {
-        Alert.ID(incident: incident.id, group: group, lacksScope: key != nil && key?.scope == nil)
+    /// Lets other alerts pass those of a request that has failed although the receiver works.
+    ///
+    /// - Parameter until: Is given the number of such failures in a row.
+    mutating func postpone(_ ids: [Alert.ID], until: (Int) -> Instant) {
+        for id in ids { alerts[id]?.retries.blame(inBatchOf: ids.count, until: until) }
     }
 }

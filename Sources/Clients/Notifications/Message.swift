@@ -11,13 +11,29 @@ struct Message: Hashable, Sendable {
     var key: AlertKey?
     /// Whether it only keeps the alert alive at Alertmanager, and tells its people nothing.
     var isRepeat = false
+    /// Whether it fires again after the receiver was told of a pause.
+    var isReopened = false
+    /// Whether it is the end of an incident whose opening the receiver has not acknowledged.
+    var wasMissed = false
+    /// When the step happened.
+    var time: Timestamp
+    /// The id of the delivery that first told the receiver of the alert; nil until one was accepted.
+    var thread: String?
 
     init(_ step: IncidentChange.Step, _ incident: Incident) {
         self.step = step
         self.incident = incident
+        time = incident.ended ?? incident.began
     }
 
     var phase: Alert.Phase { Alert.Phase(of: incident) }
+
+    var alertID: Alert.ID { Alert.ID(incident: incident.id, group: group, lacksScope: key != nil && key?.scope == nil) }
+}
+
+extension Incident {
+    /// In the words of Alertmanager and PagerDuty.
+    var severity: String { kind == .unstable ? "warning" : "critical" }
 }
 
 /// What PagerDuty and Alertmanager know an alert by, beside the kind and the subject of its incident.

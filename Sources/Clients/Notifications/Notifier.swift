@@ -28,7 +28,7 @@ package final class Notifier: Sendable {
     /// Sends nothing before an `IncidentLoop` runs with it. End it with `stop`.
     /// - Parameters:
     ///   - files: Nil without a state folder. The ledgers are saved at most five times a second.
-    ///   - canJudge: Whether the source of the incidents works. `alive` is called only then, and only while no incident is `blind`.
+    ///   - canJudge: Whether the source of the incidents works. A dead man's switch is called only then.
     /// - Throws: At the system's limits on threads and open files.
     package init(
         _ receivers: [Receiver], files: AlertFiles?, canJudge: @escaping @Sendable () -> Bool,
@@ -50,8 +50,8 @@ package final class Notifier: Sendable {
     }
 
     /// Nil until it is set.
-    package var scope: String? { state.withLock { $0.reconciler.scope } }
-    package var receivers: [ReceiverState] { state.withLock { $0.reconciler }.states }
+    package var scope: String? { state.withLock { $0.reconciler.origin?.scope } }
+    package var receivers: [ReceiverStatus] { state.withLock { $0.reconciler }.statuses }
 
     /// As `Reconciler.synchronize`.
     func synchronize(open: [Incident], closed: [Incident]) {
@@ -62,9 +62,9 @@ package final class Notifier: Sendable {
         if !update.states.isEmpty { change { $0.update(update, at: MonotonicClock.now, time: .present) } }
     }
 
-    /// Sets the scope in the keys of new alerts. PagerDuty and Alertmanager get nothing before the first call.
-    package func setScope(_ scope: String) {
-        if self.scope != scope { change { $0.scope = scope } }
+    /// Receivers get nothing before the first call.
+    package func setOrigin(_ origin: Origin) {
+        if state.withLock({ $0.reconciler.origin }) != origin { change { $0.origin = origin } }
     }
 
     package func reload(_ receivers: [Receiver]) {
@@ -108,7 +108,7 @@ package final class Notifier: Sendable {
             switch turn {
             case .wait(let time): bell.wait(for: time.map { $0 - MonotonicClock.now })
             case .send(let delivery):
-                let outcome = sender.send(Request(delivery, at: .present), to: delivery.receiver)
+                let outcome = sender.send(delivery, at: .present)
                 let (entries, isStopped) = state.withLock { state in
                     let now = MonotonicClock.now
                     return (

@@ -1,87 +1,76 @@
 import Incidents
-
-/// One request or command.
-struct Delivery: Hashable, Sendable {
-    let receiver: Receiver
-    /// Empty for `alive`.
-    let messages: [Message]
-}
-
-/// How a delivery ended. Its texts have nothing of the receiver's target or answer.
-enum Outcome: Hashable, Sendable {
-    case accepted
-    /// The receiver may accept other messages.
-    case rejected(String)
-    /// The receiver accepts nothing at present.
-    case unavailable(String, retryAfter: Duration? = nil)
-    /// The receiver asks for no more messages.
-    case gone
-
-    init(status: Int, retryAfter: Duration?, of kind: Receiver.Kind) {
-        let answer = "it answered with status \(status)"
-        switch status {
-        case 200..<300: self = .accepted
-        case 300..<400: self = .unavailable("\(answer), a redirect: configure the final URL")
-        case 400, 413, 422: self = kind == .alive ? .unavailable(answer) : .rejected(answer)
-        case 401, 403: self = .unavailable("\(answer): check the secret")
-        case 404, 405: self = .unavailable("\(answer): check the URL")
-        case 410 where kind == .webhook: self = .gone
-        default: self = .unavailable(answer, retryAfter: retryAfter)
-        }
-    }
-
-    var failure: String? {
-        switch self {
-        case .accepted: nil
-        case .rejected(let reason), .unavailable(let reason, _): reason
-        case .gone: "it answered with status 410, so it gets nothing until a reload or a restart"
-        }
-    }
-}
+import PhiAccrual
 
 /// Decides when one receiver gets what its ledger says it lacks.
+///
+/// The most urgent message goes first. If it fails, the cause may be the receiver or the message, and an answer rarely says which. So
+/// the outbox at once makes a second attempt, with the message that has failed least:
+///
+/// - If that one is accepted, the fault was the first message's. That message waits for its own back-off, while the others go on.
+/// - If that one fails too, the fault is the receiver's. The outbox waits, and then begins again with the most urgent message.
+///
+/// So no message blocks another, and a receiver that has come back gets what is firing first, however much else has piled up.
 struct Outbox: Sendable {
+    /// What the last attempts say about the receiver.
+    private enum Health {
+        case working
+        /// These messages have just failed, and another one is tried at once.
+        case doubtful(failed: [Alert.ID])
+        case failing
+        case gone
+    }
+
     private(set) var receiver: Receiver
     var ledger: Ledger
-    private var tally: ReceiverState
+    private var tally: ReceiverStatus
     private var reportedDrops = 0
-    /// When the allowance of a burst is full again.
-    private var restedAt: Instant
-    /// Nil: the receiver is gone.
-    private var notBefore: Instant?
-    /// How often in a row it was unavailable.
+    private var health = Health.working
+    /// How often in a row it was found failing.
     private var failures = 0
+    /// A token bucket: when the allowance of a burst is full again.
+    private var bucketFullAt: Instant
+    /// No request is sent before this, because the receiver has asked for a rest, or has just failed.
+    private var notBefore: Instant
+    /// The end of the back-off. A new page does not wait for it.
+    private var nextRetry: Instant
+    /// The factor for the next back-off.
+    private var jitter = 1.0
 
-    /// A receiver that is back waits at most this long.
-    private static let maxBackoff = Duration.seconds(30)
+    /// A receiver that is back waits at most this long, and so does a message that has failed.
+    static let maxBackoff = Duration.seconds(10)
     private static let maxRetryAfter = Duration.seconds(3600)
     /// People get more incidents than this in one message.
     private static let maxSingleMessages = 3
-    private static let maxAlertsPerRequest = 200
 
     init(_ receiver: Receiver, at now: Instant) {
-        (self.receiver, ledger, restedAt, notBefore) = (receiver, Ledger(receiver), now, now)
-        tally = ReceiverState(name: receiver.name, kind: receiver.kind.rawValue)
+        self.receiver = receiver
+        ledger = Ledger(receiver)
+        tally = ReceiverStatus(name: receiver.name, kind: receiver.kind.name)
+        bucketFullAt = now
+        notBefore = now
+        nextRetry = now
     }
 
-    var state: ReceiverState {
-        var state = tally
-        (state.name, state.pending, state.dropped) = (receiver.name, ledger.pending, ledger.dropped)
-        return state
-    }
+    var traits: Traits { receiver.kind.traits }
+    /// Whether its last attempt has failed, or a message that it has refused still waits.
+    var isFailing: Bool { tally.failure != nil }
 
-    /// The sustained time between two deliveries, and how many may follow each other at once.
-    private var rate: (interval: Duration, burst: Int) {
-        switch receiver.kind {
-        case .alertmanager, .webhook, .alive: (.milliseconds(100), 50)
-        case .pagerduty: (.milliseconds(600), 20)  // it accepts 120 events a minute
-        case .exec: (.seconds(1), 20)
-        case .slack, .ntfy: (.seconds(10), 10)
-        }
+    var hasUndeliveredMessages: Bool { ledger.pending > 0 }
+
+    var status: ReceiverStatus {
+        var status = tally
+        status.name = receiver.name
+        status.pending = ledger.pending
+        status.dropped = ledger.dropped
+        return status
     }
 
     mutating func change(to new: Receiver, selecting selection: Selection, at now: Instant) {
-        if failures > 0 || notBefore == nil || new != receiver { notBefore = now }
+        if failures > 0 || new != receiver {
+            notBefore = now
+            nextRetry = now
+        }
+        if case .gone = health { health = .failing }
         receiver = new
         ledger.change(to: new, selecting: selection)
     }
@@ -92,54 +81,133 @@ struct Outbox: Sendable {
         ledger.retire(at: now, time: time)
     }
 
-    /// - Parameter scope: For the keys of new alerts.
-    mutating func next(scope: String, at now: Instant) -> Reconciler.Turn {
-        guard let notBefore else { return .wait(until: nil) }
-        let (interval, burst) = rate
-        let allowed = max(notBefore, restedAt - interval * (burst - 1))
+    // MARK: What to send
+
+    mutating func next(from origin: Origin, at now: Instant) -> Reconciler.Turn {
+        if case .gone = health { return .wait(until: nil) }
+        let limit = traits.rateLimit
+        let allowed = max(notBefore, bucketFullAt - limit.interval * (limit.burst - 1))
         guard now >= allowed else { return .wait(until: allowed) }
-        let (due, later) = ledger.due(at: now)
-        guard !due.isEmpty || receiver.kind == .alive else { return .wait(until: later) }
-        let allowance = burst - Int((max(.zero, restedAt - now) / interval).rounded(.up))
-        let count =
-            switch receiver.kind {
-            case .alertmanager: Self.maxAlertsPerRequest
-            case .slack, .ntfy: due.count > min(Self.maxSingleMessages, allowance) ? due.count : 1
-            case .webhook, .pagerduty, .exec, .alive: 1
-            }
-        restedAt = max(restedAt, now) + interval
-        return .send(Delivery(receiver: receiver, messages: ledger.begin(due.prefix(count), scope: scope, at: now)))
+        guard traits.getsIncidents else {
+            return now < nextRetry
+                ? .wait(until: nextRetry) : .send(Delivery(receiver: receiver, origin: origin, messages: []))
+        }
+        let queue = ledger.queue(at: now)
+        let chosen = choose(from: queue.due, at: now)
+        guard !chosen.isEmpty else {
+            return .wait(until: queue.due.isEmpty ? queue.next : min(nextRetry, queue.next ?? nextRetry))
+        }
+        let messages = ledger.begin(chosen.map(\.id), scope: origin.scope, at: now)
+        return .send(Delivery(receiver: receiver, origin: origin, messages: messages))
     }
 
-    /// - Parameter jitter: A factor for the backoff, so that several senders do not retry in step.
+    /// - Parameter due: The most urgent first.
+    private mutating func choose(from due: [QueueEntry], at now: Instant) -> [QueueEntry] {
+        switch health {
+        case .working: return batch(from: due, at: now)
+        case .doubtful(let failed):
+            let others = due.filter { !failed.contains($0.id) }
+            let candidates = others.isEmpty && failed.count > 1 ? due : others
+            if let second = candidates.min(by: { $0.failures < $1.failures }) { return [second] }
+            backOff(from: now)
+            return []
+        case .failing:
+            let leastFailedFirst = due.sorted { ($0.urgency, $0.failures) < ($1.urgency, $1.failures) }
+            let hasNewPage = leastFailedFirst.first.map { $0.urgency == .page && $0.failures == 0 } ?? false
+            return now >= nextRetry || hasNewPage ? batch(from: leastFailedFirst, at: now) : []
+        case .gone: return []
+        }
+    }
+
+    /// The first entry, and those that share its request.
+    private func batch(from due: [QueueEntry], at now: Instant) -> [QueueEntry] {
+        guard let first = due.first else { return [] }
+        let candidates: [QueueEntry] =
+            switch traits.batching {
+            case .none: [first]
+            case .upTo(let count): Array(due.prefix(count))
+            case .summaries: summary(from: due, at: now)
+            }
+        let size = min(candidates.count, first.maxBatchSize)
+        return Array(candidates.filter { $0.maxBatchSize >= size }.prefix(size))
+    }
+
+    /// What is firing is not buried among ends, unless the rate limit leaves only one message.
+    private func summary(from due: [QueueEntry], at now: Instant) -> [QueueEntry] {
+        let limit = traits.rateLimit
+        let allowance = limit.burst - Int((max(.zero, bucketFullAt - now) / limit.interval).rounded(.up))
+        guard allowance > 1 else { return due }
+        let alike = due.filter { $0.urgency == due[0].urgency }
+        let isSummary = due[0].urgency == .missed || alike.count > min(Self.maxSingleMessages, allowance - 1)
+        return isSummary ? alike : [due[0]]
+    }
+
+    // MARK: What became of it
+
+    /// - Parameter jitter: A factor for the back-off, so that several senders do not retry in step.
     /// - Returns: Whether the ledger changed in what is saved.
-    mutating func finish(
-        _ delivery: Delivery, with outcome: Outcome, jitter: Double, at now: Instant, time: Timestamp
-    ) -> Bool {
+    mutating func finish(_ delivery: Delivery, with outcome: Outcome, jitter: Double, at now: Instant, time: Timestamp)
+        -> Bool
+    {
+        self.jitter = jitter
+        var hasChanged = false
+        switch outcome {
+        case .accepted, .acceptedInPart:
+            hasChanged = noteSuccess(of: delivery, at: now)
+            tally.sent += 1
+            tally.lastSent = time
+        case .rejected:
+            ledger.noteFailure(of: delivery.messages)
+            let isSecondAttempt = if case .doubtful = health { true } else { false }
+            health = .doubtful(failed: delivery.messages.map(\.alertID))
+            if isSecondAttempt || delivery.messages.isEmpty { backOff(from: now) }
+        case .unavailable(_, let retryAfter):
+            ledger.noteFailure(of: delivery.messages)
+            backOff(from: now)
+            notBefore = max(notBefore, now + min(retryAfter ?? .zero, Self.maxRetryAfter))
+        case .gone:
+            health = .gone
+            failures += 1
+        }
+        count(outcome, at: time)
+        return hasChanged
+    }
+
+    /// Only what is accepted counts against the rate limit. The back-off limits the rest.
+    private mutating func noteSuccess(of delivery: Delivery, at now: Instant) -> Bool {
+        if case .doubtful(let failed) = health {
+            ledger.postpone(failed) { [jitter] in now + Self.backoff(afterFailures: $0) * jitter }
+        }
+        health = .working
+        failures = 0
+        bucketFullAt = max(bucketFullAt, now) + traits.rateLimit.interval
+        nextRetry = traits.getsIncidents ? now : now + receiver.every
+        return ledger.acknowledge(delivery, at: now)
+    }
+
+    private mutating func backOff(from now: Instant) {
+        health = .failing
+        failures += 1
+        let pause = min(
+            Self.backoff(afterFailures: failures) * jitter, traits.needsRepeats ? receiver.every : Self.maxBackoff)
+        nextRetry = now + pause
+        notBefore = now + min(pause, Self.backoff(afterFailures: 1))
+    }
+
+    private mutating func count(_ outcome: Outcome, at time: Timestamp) {
         if let failure = outcome.failure {
             tally.failed += 1
-            (tally.failure, tally.failingSince) = (failure, tally.failingSince ?? time)
+            tally.failure = failure
+            tally.failingSince = tally.failingSince ?? time
+        } else if !ledger.hasFailedPages, !ledger.hasPostponedAlerts {
+            tally.failure = nil
+            tally.failingSince = nil
         }
-        switch outcome {
-        case .accepted:
-            let isNews = delivery.messages.count { ledger.acknowledge($0, at: now) } > 0
-            tally.delivered += 1
-            (tally.lastDelivery, failures) = (time, 0)
-            if !ledger.hasRejections { (tally.failure, tally.failingSince) = (nil, nil) }
-            if receiver.kind == .alive { notBefore = now + receiver.every }
-            return isNews
-        case .rejected:
-            for message in delivery.messages {
-                ledger.postpone(message) { now + backoff(afterFailures: $0) * jitter }
-            }
-        case .unavailable(_, let retryAfter):
-            failures += 1
-            let isRegular = receiver.kind == .alertmanager || receiver.kind == .alive
-            let pause = min(backoff(afterFailures: failures) * jitter, isRegular ? receiver.every : Self.maxBackoff)
-            notBefore = now + max(pause, min(retryAfter ?? .zero, Self.maxRetryAfter))
-        case .gone: notBefore = nil
-        }
-        return false
+    }
+
+    /// 1, 2, 4, 8, and then 10 seconds.
+    private static func backoff(afterFailures count: Int) -> Duration {
+        min(.seconds(1 << min(max(0, count - 1), 4)), maxBackoff)
     }
 
     /// How many incidents were dropped since the last call.
@@ -148,6 +216,3 @@ struct Outbox: Sendable {
         return ledger.dropped - reportedDrops
     }
 }
-
-/// 1, 2, 4, 8, 16, and then 32 seconds.
-private func backoff(afterFailures count: Int) -> Duration { .seconds(1 << min(max(0, count - 1), 5)) }

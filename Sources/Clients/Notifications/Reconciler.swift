@@ -18,8 +18,10 @@ struct Reconciler: Sendable {
     private var outboxes: [String: Outbox] = [:]
     /// By id. Nil until the first complete list, since restored incidents may have ended.
     private var open: [String: OpenIncident]?
-    /// The scope in the keys of new alerts. Receivers that keep alerts wait until it is known.
-    var scope: String?
+    /// Each message names it, so none is sent until it is known.
+    var origin: Origin?
+    /// Whether the log last said that incidents reach no one.
+    private var wasCutOff = false
     private var random: SplitMix64
     /// Whether `saved` has changed since this was reset.
     var isUnsaved = false
@@ -36,7 +38,7 @@ struct Reconciler: Sendable {
     }
 
     var keys: [String] { configured + leaving.keys.sorted() }
-    var states: [ReceiverState] { configured.compactMap { outboxes[$0]?.state } }
+    var statuses: [ReceiverStatus] { configured.compactMap { outboxes[$0]?.status } }
     var saved: SavedLedgers {
         let kept = outboxes.filter { leaving[$0.key] == nil }
         return SavedLedgers(receivers: kept.mapValues(\.ledger.saved), roles: kept.mapValues(\.receiver.role))
@@ -105,10 +107,10 @@ struct Reconciler: Sendable {
     /// Nil if the receiver was removed, and gets nothing more.
     /// - Parameter canJudge: Whether the source of the incidents works.
     mutating func next(for key: String, canJudge: Bool = true, at now: Instant) -> Turn? {
-        guard let kind = outboxes[key]?.receiver.kind else { return nil }
-        guard let scope = scope ?? (kind.traits.keepsAlerts ? nil : "") else { return .wait(until: nil) }
+        guard let traits = outboxes[key]?.traits else { return nil }
+        guard let origin else { return .wait(until: nil) }
         if let end = leaving[key] {
-            guard now < end, outboxes[key]?.ledger.pending != 0, let turn = outboxes[key]?.next(scope: scope, at: now)
+            guard now < end, outboxes[key]?.ledger.pending != 0, let turn = outboxes[key]?.next(from: origin, at: now)
             else {
                 (outboxes[key], leaving[key]) = (nil, nil)
                 return nil
@@ -117,17 +119,28 @@ struct Reconciler: Sendable {
             return turn
         }
         guard let open else { return .wait(until: nil) }
-        if kind == .alive, !canJudge || open.values.contains(where: { $0.state.incident.kind == .blind }) {
+        if !traits.getsIncidents,
+            !canJudge || isCutOff || open.values.contains(where: { $0.state.incident.kind == .blind })
+        {
             return .wait(until: now + .seconds(1))
         }
-        return outboxes[key]?.next(scope: scope, at: now)
+        return outboxes[key]?.next(from: origin, at: now)
+    }
+
+    /// Whether incidents wait and no receiver accepts them: all receivers fail, or all those that should know of one that is firing.
+    private var isCutOff: Bool {
+        let all = configured.compactMap { outboxes[$0] }.filter(\.traits.getsIncidents)
+        guard all.contains(where: \.isFailing) else { return false }
+        if all.allSatisfy(\.isFailing), all.contains(where: \.hasUndeliveredMessages) { return true }
+        let hasFailedEverywhere = Dictionary(all.flatMap(\.ledger.firingIncidents)) { $0 && $1 }
+        return hasFailedEverywhere.values.contains(true)
     }
 
     /// - Returns: What there is to log.
     mutating func finish(
         _ delivery: Delivery, for key: String, with outcome: Outcome, at now: Instant, time: Timestamp
     ) -> [LogEntry] {
-        guard let before = outboxes[key]?.state else { return [] }
+        guard let before = outboxes[key]?.status else { return [] }
         let jitter = Double.random(in: 0.75...1, using: &random)
         if outboxes[key]?.finish(delivery, with: outcome, jitter: jitter, at: now, time: time) == true {
             isUnsaved = true
@@ -137,13 +150,23 @@ struct Reconciler: Sendable {
             let incidents = counted(dropped, "ended incident")
             entries.append(LogEntry("receiver \(before.name) is too far behind: \(incidents) dropped", isProblem: true))
         }
-        let failure = outboxes[key]?.state.failure
+        let failure = outboxes[key]?.status.failure
         if let failure, before.failure == nil {
             entries.append(LogEntry("receiver \(before.name) fails: \(failure)", isProblem: true))
         } else if failure == nil, before.failure != nil {
             entries.append(LogEntry("receiver \(before.name) works again", isProblem: false))
         }
-        return entries
+        return entries + noteCutOff()
+    }
+
+    private mutating func noteCutOff() -> [LogEntry] {
+        guard outboxes.values.contains(where: { !$0.traits.getsIncidents }), isCutOff != wasCutOff else { return [] }
+        wasCutOff.toggle()
+        let sentence =
+            wasCutOff
+            ? "incidents wait and no receiver accepts them, so the calls of alive stop"
+            : "incidents are delivered again, so alive is called"
+        return [LogEntry(sentence, isProblem: wasCutOff)]
     }
 }
 

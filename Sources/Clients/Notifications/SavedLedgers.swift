@@ -27,6 +27,14 @@ struct AlertRecord: Hashable, Sendable {
     var loss: Incident.EndReason?
     /// The keys of its nodes, while it goes on firing after a wider incident has taken them.
     var takenOverNodes: [UInt64]?
+    /// An earlier version that had more nodes. The end repeats these nodes, and not only the one that came back last.
+    var largest: Incident?
+    /// The version in the first attempt to open it, until that is acknowledged. Only for a receiver that deduplicates.
+    var opening: Incident?
+    /// When `incident` got its revision; nil for the first one.
+    var changed: Timestamp?
+    /// As in `Message`.
+    var thread: String?
 
     var id: Alert.ID { Alert.ID(incident: incident.id, group: group, lacksScope: key != nil && key?.scope == nil) }
     var phase: Alert.Phase { end == nil ? Alert.Phase(of: incident) : .ended }
@@ -48,6 +56,7 @@ struct AlertRecord: Hashable, Sendable {
 extension AlertRecord: Codable {
     private enum CodingKeys: String, CodingKey {
         case incident, end, wasSent, acknowledged, group, key, digest, severity, hasNews, loss, takenOverNodes
+        case largest, opening, changed, thread
     }
 
     /// Version 1 has only the first four keys.
@@ -64,6 +73,12 @@ extension AlertRecord: Codable {
         hasNews = try object.decodeIfPresent(Bool.self, forKey: .hasNews) ?? false
         loss = try object.decodeIfPresent(Incident.EndReason.self, forKey: .loss)
         takenOverNodes = try object.decodeIfPresent([UInt64].self, forKey: .takenOverNodes)
+        largest = try object.decodeIfPresent(Incident.self, forKey: .largest)
+        opening = try object.decodeIfPresent(Incident.self, forKey: .opening)
+        changed = try object.decodeIfPresent(Timestamp.self, forKey: .changed)
+        thread = try object.decodeIfPresent(String.self, forKey: .thread)
+        // The thread goes into the header of a mail.
+        if thread?.utf8.allSatisfy(\.isLetterOrDigit) == false { thread = nil }
         guard key.map({ 0 < $0.firstNumber && $0.firstNumber <= $0.lastNumber && $0.lastNumber < .max / 2 }) ?? true
         else {
             throw DecodingError.dataCorruptedError(forKey: .key, in: object, debugDescription: "invalid numbers")

@@ -7,14 +7,26 @@ import Platform
 
 /// Carries out deliveries. Each blocks its caller until it has ended.
 final class Sender: Sendable {
+    /// systemd's variables that describe our own process. With them, a command could report to systemd in our name.
+    ///
+    /// Source: systemd.exec(5), “Environment variables in spawned processes”.
+    private static let serviceVariables: Set<String> = [
+        "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "MAINPID", "MANAGERPID", "SYSTEMD_EXEC_PID", "INVOCATION_ID",
+        "JOURNAL_STREAM", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES",
+    ]
+    /// The most bytes that are read of an answer.
+    private static let maxAnswerSize = 32 << 10
+    /// The most bytes of an HTTP answer that are searched for its reason.
+    private static let maxQuotedSize = 4096
+
     private let commands = RunningCommands()
     private let cancellation: WakeUp
-
     private let output: @Sendable ([UInt8]) -> Void
 
     /// - Parameter output: Gets what commands print. It belongs in no log, because they may repeat a URL with its secret.
     init(output: @escaping @Sendable ([UInt8]) -> Void = { _ in }) throws {
-        (cancellation, self.output) = (try WakeUp(), output)
+        cancellation = try WakeUp()
+        self.output = output
     }
 
     /// Ends all deliveries, also later ones.
@@ -23,62 +35,93 @@ final class Sender: Sendable {
         commands.endAll()
     }
 
-    func send(_ request: Request, to receiver: Receiver) -> Outcome {
-        guard receiver.kind != .exec else {
-            let command = TimedCommand(line: request.target, timeLimit: receiver.timeout)
-            let pipe: CommandOutput
-            do { pipe = try CommandOutput(receive: output) } catch { return .unavailable("\(error)") }
-            let ending = command.run(input: request.body ?? [], environment: request.fields, in: commands, output: pipe)
-            return ending.isGood ? .accepted : .rejected("its command \(ending)")
+    func send(_ delivery: Delivery, at time: Timestamp) -> Outcome {
+        let request = delivery.request(at: time)
+        return switch request.transport {
+        case .shell: run(request, of: delivery.receiver)
+        case .http: post(request, to: delivery.receiver)
+        case .smtp(let envelope): mail(request, in: envelope, to: delivery.receiver)
         }
-        var settings = HTTPTransfers.Settings()
-        (settings.caFile, settings.usesProxy) = (receiver.caFile, !Self.isLoopback(request.target))
-        let transfers = HTTPTransfers(settings)
+    }
+
+    private func run(_ request: Request, of receiver: Receiver) -> Outcome {
+        var command = TimedCommand(line: request.target, timeLimit: receiver.timeout)
+        command.hiddenVariables = Self.serviceVariables
+        let pipe: CommandOutput
+        do { pipe = try CommandOutput(receive: output) } catch { return .unavailable("\(error)") }
+        let ending = command.run(input: request.body ?? [], environment: request.fields, in: commands, output: pipe)
+        return ending.isGood ? .accepted : .rejected("its command \(ending)")
+    }
+
+    private func post(_ request: Request, to receiver: Receiver) -> Outcome {
+        // For a URL on loopback, a proxy would reach its own machine.
+        let transfers = transfers(for: receiver, usesProxy: URLParts(request.target)?.isLoopback != true)
         let headers = request.fields.map { "\($0): \($1)" } + ["User-Agent: phi/\(ProgramVersion.current)"]
         let transfer = transfers.begin(request.target, body: request.body, headers: headers, timeout: receiver.timeout)
-        while transfer.outcome == nil, !cancellation.isSignalled {
-            transfers.proceed(within: receiver.timeout, orOn: [cancellation])
-        }
+        wait(for: transfer, of: transfers)
+        if transfer.proxyStatus >= 300 { return .unavailable("the proxy answered with status \(transfer.proxyStatus)") }
         // The status is the answer, even if the rest of it never came.
-        if transfer.status >= 200 {
-            return Outcome(status: transfer.status, retryAfter: transfer.retryAfter, of: receiver.kind)
+        guard transfer.status >= 200 else { return Self.outcome(ofUnanswered: transfer) }
+        let body = String(decoding: transfer.received.prefix(Self.maxQuotedSize), as: UTF8.self)
+        let answer = HTTPAnswer(
+            status: transfer.status, retryAfter: transfer.retryAfter,
+            body: Quotation.of(body, hidingSecretsOf: receiver))
+        return receiver.kind.channel.outcome(of: answer)
+    }
+
+    private func mail(_ request: Request, in envelope: MailEnvelope, to receiver: Receiver) -> Outcome {
+        let transfers = transfers(for: receiver, usesProxy: false)
+        let transfer = transfers.begin(
+            request.target, mail: request.body ?? [], in: envelope, timeout: receiver.timeout)
+        wait(for: transfer, of: transfers)
+        let wasSent = if case .success = transfer.outcome { true } else { false }
+        if let refusal = SMTPAnswer(transfer.received).outcome(wasSent: wasSent, of: receiver) { return refusal }
+        return wasSent ? .accepted : Self.outcome(ofUnanswered: transfer)
+    }
+
+    private func transfers(for receiver: Receiver, usesProxy: Bool) -> Transfers {
+        var settings = Transfers.Settings()
+        settings.caFile = receiver.caFile
+        settings.usesProxy = usesProxy
+        settings.maxReceived = Self.maxAnswerSize
+        return Transfers(settings)
+    }
+
+    private func wait(for transfer: Transfers.Transfer, of transfers: Transfers) {
+        while transfer.outcome == nil, !cancellation.isSignalled {
+            transfers.proceed(within: .seconds(1), orOn: [cancellation])
         }
-        return switch transfer.outcome {
-        case .failure(.unreachable(let reason)): .unavailable(reason)
+    }
+
+    private static func outcome(ofUnanswered transfer: Transfers.Transfer) -> Outcome {
+        switch transfer.outcome {
+        case .failure(.unreachable(let reason)): transfer.wasConnected ? .rejected(reason) : .unavailable(reason)
         case .failure(.tls): .unavailable("TLS failed: check its certificate, and ca_file if its authority is your own")
         case .success, nil: .unavailable("it gave no answer")
         }
     }
-
-    /// A proxy would reach its own machine.
-    private static func isLoopback(_ url: String) -> Bool {
-        guard let match = url.prefixMatch(of: /\w+:\/\/(?:[^\/?#]*@)?(?:\[([^\]]*)\]|([^:\/?#]*))/) else {
-            return false
-        }
-        let host = String(match.1 ?? match.2 ?? "")
-        return host == "localhost" || InternetAddress(host)?.isLoopback == true
-    }
 }
 
 extension Receiver {
-    /// Sends a made-up incident and its end, in one attempt each. Alertmanager ends it by itself after two minutes, because it passes on
-    /// no alert that ends within its `group_wait`.
+    /// Sends a made-up incident and its end, in one attempt each. A receiver that ends an alert without repeats gets no end, because
+    /// Alertmanager passes on no alert that ends within its `group_wait`.
+    ///
     /// - Parameter output: Gets what a command prints.
     /// - Returns: Why it failed; nil if the receiver accepted it.
-    package func sendTest(output: @escaping @Sendable ([UInt8]) -> Void) throws -> String? {
-        let (sender, time) = (try Sender(output: output), Timestamp(unixNanoseconds: WallClock.now))
+    package func sendTest(from origin: Origin, output: @escaping @Sendable ([UInt8]) -> Void) throws -> String? {
+        let sender = try Sender(output: output)
+        let time = Timestamp(unixNanoseconds: WallClock.now)
         var incident = Incident()
-        (incident.id, incident.began) = ("test-\(fingerprint(["\(time)"]).prefix(16))", time)
-        (incident.subject, incident.summary) = ("test", "This is a test message from Phi")
-        var end = incident
-        (end.ended, end.endReason, end.revision, end.summary) = (
-            time, .recovered, 2, "The test message from Phi has ended"
-        )
-        let steps = [[Message(.opened, incident)], [Message(.closed, end)]]
-        for changes in kind == .alive ? [[]] : kind == .alertmanager ? [steps[0]] : steps {
-            let request = Request(Delivery(receiver: self, messages: changes), at: time, alertLifetime: .seconds(120))
-            if let failure = sender.send(request, to: self).failure { return failure }
-        }
-        return nil
+        incident.id = "test-\(fingerprint(["\(time)"]).prefix(16))"
+        incident.began = time
+        incident.subject = "test"
+        incident.summary = "This is a test message from Phi"
+        let messages = kind.traits.getsIncidents ? [Message(.opened, incident)] : []
+        let opening = Delivery(receiver: self, origin: origin, messages: messages, isTest: true)
+        if let failure = sender.send(opening, at: time).failure { return failure }
+        guard !kind.traits.needsRepeats else { return nil }
+        var end = Message(.closed, incident.ended(.recovered, summary: "The test message from Phi has ended", at: time))
+        end.thread = opening.id
+        return sender.send(Delivery(receiver: self, origin: origin, messages: [end], isTest: true), at: time).failure
     }
 }

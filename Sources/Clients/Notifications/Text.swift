@@ -1,43 +1,76 @@
 import HeartbeatProtocol
+import PhiAccrual
 
-/// A message for people, without markup.
+/// A delivery in words for people, without markup.
 struct Text: Hashable, Sendable {
+    /// How much of a delivery the text may have.
+    struct Size {
+        /// Of one incident.
+        let nodes: Int
+        /// Of a summary.
+        let incidents: Int
+        let bytesPerLine: Int
+
+        /// For a phone. It stays below 4,096 bytes without its link, beyond which ntfy takes a body for an attachment.
+        static let short = Size(nodes: 8, incidents: 10, bytesPerLine: 300)
+        static let long = Size(nodes: Incident.maxNamedNodes, incidents: 200, bytesPerLine: 20_000)
+    }
+
     /// In ASCII, and without anything that a node has chosen.
     let title: String
+    /// It ends with the sender and the link.
     let body: String
     /// Whether it says that something needs a person.
     let isAlarm: Bool
     let isRecovery: Bool
 
-    private static let maxLines = 10
-    /// ntfy takes a body of more than 4,096 bytes for an attachment.
-    private static let maxBytes = 3800
+    init(_ delivery: Delivery, size: Size = .short) {
+        let messages = delivery.messages
+        isAlarm = messages.contains { $0.phase == .firing }
+        isRecovery = messages.allSatisfy { $0.incident.endReason == .recovered }
+        let lines: [String]
+        if let message = messages.first, messages.count == 1 {
+            title = "Phi: incident \(message.word)"
+            // A job's own words about its failure are in the summary, so that line may be longer.
+            let summary = message.incident.summary.escapingControls.cut(toBytes: 3 * size.bytesPerLine)
+            lines = [summary] + message.incident.details(size)
+        } else {
+            title = Self.title(of: messages)
+            lines = Self.list(messages, size)
+        }
+        body = (lines + ["Sent by \(delivery.origin.scope)"] + [delivery.link].compactMap(\.self)).joined(
+            separator: "\n")
+    }
 
-    init(_ changes: [Message]) {
-        let firing = changes.filter { $0.phase == .firing }
-        isAlarm = !firing.isEmpty
-        isRecovery = changes.allSatisfy { $0.incident.endReason == .recovered }
-        if let change = changes.first, changes.count == 1 {
-            title = "Phi: incident \(change.word)"
-            let lines = [change.incident.summary.escapingControls, change.incident.nodeList, change.incident.times]
-            body = lines.compactMap(\.self).map { $0.cut(toBytes: Self.maxBytes / 3) }.joined(separator: "\n")
-            return
+    private static func title(of messages: [Message]) -> String {
+        if messages.allSatisfy(\.wasMissed) {
+            return "Phi: \(messages.count) incidents began and ended since the last message"
         }
-        let counts = Dictionary(grouping: changes, by: \.word).sorted { $0.key < $1.key }
-        title = "Phi: \(changes.count) incidents (\(counts.map { "\($1.count) \($0)" }.joined(separator: ", ")))"
-        let ordered = firing + changes.filter { $0.phase != .firing }
-        let lines = ordered.prefix(Self.maxLines).map {
-            "\($0.word): \($0.incident.summary.escapingControls)".cut(toBytes: Self.maxBytes / (Self.maxLines + 1))
+        let counts = Dictionary(grouping: messages, by: \.word).sorted { $0.key < $1.key }
+        return "Phi: \(messages.count) incidents (\(counts.map { "\($1.count) \($0)" }.joined(separator: ", ")))"
+    }
+
+    /// One line for each incident, the firing ones first.
+    private static func list(_ messages: [Message], _ size: Size) -> [String] {
+        let ordered = messages.filter { $0.phase == .firing } + messages.filter { $0.phase != .firing }
+        let lines = ordered.prefix(size.incidents).map { message in
+            let incident = message.incident
+            let cause = incident.cause.map { ". Cause: \($0)" } ?? ""
+            let since = incident.ended == nil ? "since" : "began"
+            return "\(message.word): \(incident.summary) (\(since) \(incident.began.forPeople))\(cause)"
+                .escapingControls
+                .cut(toBytes: size.bytesPerLine)
         }
-        let rest = changes.count - lines.count
-        body = (lines + (rest > 0 ? ["and \(rest) more: see 'phi incidents'"] : [])).joined(separator: "\n")
+        let rest = messages.count - lines.count
+        return lines + (rest > 0 ? ["and \(rest) more: see 'phi incidents'"] : [])
     }
 }
 
 extension Message {
     /// Only an incident whose trouble is over is called resolved.
-    fileprivate var word: String {
+    var word: String {
         switch phase {
+        case .firing where isReopened: "reopened"
         case .firing: step == .opened ? "opened" : "changed"
         case .silenced: "silenced"
         case .ended: incident.endReason == .recovered ? "resolved" : "closed"
@@ -46,19 +79,39 @@ extension Message {
 }
 
 extension Incident {
+    /// What a person needs to know beside the summary, one fact in each line.
+    func details(_ size: Text.Size) -> [String] {
+        let lines = [cause.map { "Cause: \($0)" }, pauseLine, nodeLine(naming: size.nodes), labelLine, timeLine]
+        return lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
+    }
+
+    private var pauseLine: String? {
+        pause.map { "Paused until \($0.until.forPeople)" + ($0.reason.isEmpty ? "" : ": \($0.reason)") }
+    }
+
     /// Nil if the summary names its only node.
-    var nodeList: String? {
+    private func nodeLine(naming limit: Int) -> String? {
         guard !nodes.isEmpty, nodes != [subject] else { return nil }
-        let named = nodes.prefix(8)
+        let named = nodes.prefix(limit)
         let rest = count > named.count ? ", and \(count - named.count) more" : ""
-        return "Nodes: \(named.joined(separator: ", ").escapingControls)\(rest)"
+        return "Nodes: \(named.joined(separator: ", "))\(rest)"
+    }
+
+    private var labelLine: String? {
+        labels.isEmpty ? nil : "Labels: " + labels.map { "\($0)=\($1)" }.sorted().joined(separator: ", ")
     }
 
     /// A message may arrive long after its event.
-    fileprivate var times: String {
-        func text(_ time: Timestamp) -> String { String(time.description.prefix(19)).replacing("T", with: " ") }
-        return ended.map { "From \(text(began)) to \(text($0)) UTC" } ?? "Since \(text(began)) UTC"
+    private var timeLine: String {
+        guard let ended else { return "Since \(began.forPeople)" }
+        let seconds = ended.unixNanoseconds.subtractingSaturated(began.unixNanoseconds).seconds
+        return "Lasted \(max(1, seconds.rounded()).spokenDuration), from \(began.forPeople) to \(ended.forPeople)"
     }
+}
+
+extension Timestamp {
+    /// Such as `2026-01-31 23:59:59 UTC`.
+    fileprivate var forPeople: String { String(description.prefix(19)).replacing("T", with: " ") + " UTC" }
 }
 
 extension String {

@@ -46,6 +46,8 @@ enum Finding {
         var members: [IncidentState.Member] = []
         var labelsOfOthers: [[String: String]] = []
         var isSilenced = false
+        /// The pauses of the members that have one.
+        var pauses: [NodeKey: Incident.Pause] = [:]
         var severity = 0
         /// Whether most of its nodes flap.
         var hasFlappingNodes = false
@@ -75,6 +77,10 @@ struct Moment {
 
     func time(of earlier: Instant) -> Timestamp {
         Timestamp(unixNanoseconds: time.unixNanoseconds.subtractingSaturated((now - earlier).nanoseconds))
+    }
+
+    func instant(of other: Timestamp) -> Instant {
+        now + .nanoseconds(other.unixNanoseconds.subtractingSaturated(time.unixNanoseconds))
     }
 
     /// For people: the time that has passed.

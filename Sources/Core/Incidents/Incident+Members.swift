@@ -19,6 +19,12 @@ extension Incident {
         }
     }
 
+    /// Sets the pause that silences the incident. Of several, it is the one that ends first, because the alert fires again then.
+    package mutating func notePause(of members: [IncidentState.Member], among pauses: [NodeKey: Pause]) {
+        let own = isSilenced ? members.compactMap { pauses[$0.key] } : []
+        pause = own.min { $0.until < $1.until }
+    }
+
     /// Lists the groups and label values of these nodes, by which `phi incidents` selects.
     ///
     /// - Parameter labelsOfOthers: Those of further nodes that the incident concerns.

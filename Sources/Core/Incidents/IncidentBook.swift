@@ -14,6 +14,8 @@ struct IncidentBook: Sendable {
         var incident: Incident
         /// The version in the last notice.
         var announced: Incident
+        /// The last of the versions with the most nodes.
+        var largest: Incident
         /// How it ends, if its trouble is over and it only waits because it flaps.
         var pendingEnd: Finding.End?
     }
@@ -37,6 +39,8 @@ struct IncidentBook: Sendable {
     var nextDeadline: Instant? { earliest(steadyTimers.next, noticeTimers.next) }
 
     subscript(subject: Subject) -> Incident? { entries[subject]?.incident }
+
+    func largestVersion(about subject: Subject) -> Incident? { entries[subject]?.largest }
 
     // MARK: Findings
 
@@ -79,10 +83,11 @@ struct IncidentBook: Sendable {
         let state = state(of: trouble, about: subject)
         update.states.append(state)
         guard let announced = entries[subject]?.announced else {
-            add(state.incident)
+            add(state.incident, largest: state.incident)
             return update.notices.append(IncidentChange(.opened, state.incident))
         }
         entries[subject]?.incident = state.incident
+        if state.replaces(largest: largestVersion(about: subject)) { entries[subject]?.largest = state.incident }
         if trouble.hasTakenOver || state.incident.isSilenced != announced.isSilenced {
             announceChange(of: subject)
         } else if state.incident != announced, noticeTimers[subject] == nil {
@@ -96,11 +101,13 @@ struct IncidentBook: Sendable {
         incident.summary = trouble.summary.escapingControls
         incident.isSilenced = trouble.isSilenced
         incident.name(trouble.members)
+        incident.notePause(of: trouble.members, among: trouble.pauses)
         incident.listValues(of: trouble.members, and: trouble.labelsOfOthers)
         if let earlier { incident.keepValues(of: earlier) }
         var state = IncidentState(incident)
         state.members = trouble.members
         state.labelsOfOthers = trouble.labelsOfOthers
+        state.pauses = trouble.pauses
         state.severity = trouble.severity
         state.wasRepaired = trouble.wasRepaired
         return state
@@ -131,17 +138,16 @@ struct IncidentBook: Sendable {
         update.notices.append(IncidentChange(.changed, entry.incident))
     }
 
-    /// The end repeats the nodes of the last notice. The last version may have only the node that came back last.
+    /// The end keeps the nodes and the summary of the largest version. The last version may have only the node that came back last.
     private mutating func close(_ subject: Subject, _ end: Finding.End, at moment: Moment) {
         guard let entry = entries.removeValue(forKey: subject) else { return }
         noticeTimers[subject] = nil
         steadyTimers[subject] = nil
-        var incident = entry.announced
-        incident.keepValues(of: entry.incident)
-        incident.advanceRevision()
-        incident.ended = max(moment.time, incident.began)
-        incident.endReason = end.reason
-        incident.summary = end.summary.escapingControls
+        var last = entry.largest
+        last.revision = entry.announced.revision
+        last.isSilenced = entry.announced.isSilenced
+        last.keepValues(of: entry.incident)
+        let incident = last.ended(end.reason, summary: end.summary.escapingControls, at: moment.time)
         restore(closed: incident)
         var state = IncidentState(incident)
         state.wasRepaired = end.wasRepaired
@@ -149,10 +155,11 @@ struct IncidentBook: Sendable {
         update.notices.append(IncidentChange(.closed, incident))
     }
 
-    private mutating func add(_ incident: Incident) {
+    private mutating func add(_ incident: Incident, largest: Incident) {
         lastNumber += 1
         ids.insert(incident.id)
-        entries[Subject(of: incident)] = Entry(number: lastNumber, incident: incident, announced: incident)
+        entries[Subject(of: incident)] = Entry(
+            number: lastNumber, incident: incident, announced: incident, largest: largest)
     }
 
     /// Keeps the memory bounded if names are ever new. It takes constant time on average.
@@ -180,10 +187,10 @@ struct IncidentBook: Sendable {
     // MARK: An earlier run
 
     /// - Returns: False if its subject has an incident already.
-    mutating func restore(open incident: Incident, flapping series: Flapping) -> Bool {
+    mutating func restore(open incident: Incident, largest: Incident, flapping series: Flapping) -> Bool {
         let subject = Subject(of: incident)
         guard entries[subject] == nil else { return false }
-        add(incident)
+        add(incident, largest: largest)
         flapping[subject] = series
         return true
     }

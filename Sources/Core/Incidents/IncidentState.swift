@@ -22,12 +22,20 @@ package struct IncidentState: Sendable {
     package var members: [Member] = []
     /// The labels of the healthy nodes of a group that has too few. Their receivers want to know of the shortage too.
     package var labelsOfOthers: [[String: String]] = []
+    /// The pauses of the members that have one.
+    package var pauses: [NodeKey: Incident.Pause] = [:]
     /// Rises if the trouble gets worse without a further member: a group loses a node, or what flapped stays down.
     package var severity = 0
     /// Whether its cause was repaired, so that only nodes that did not come back were left.
     package var wasRepaired = false
 
     package init(_ incident: Incident) { self.incident = incident }
+
+    /// Whether the end of the incident should repeat this version, and no longer the largest one so far.
+    func replaces(largest: Incident?) -> Bool {
+        let most = largest?.count ?? 0
+        return incident.count > most || incident.count == most && !wasRepaired
+    }
 }
 
 /// What has changed in one step of an `IncidentTracker`. Its parts belong together: a node that has left one incident for another

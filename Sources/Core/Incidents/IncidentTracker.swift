@@ -16,11 +16,12 @@ package struct IncidentTracker: Sendable {
         case snapshot(VerdictSnapshot)
         /// Events from before the last snapshot. They may tell why nodes were missing in it.
         case missedEvents([EventMessage])
-        /// All pauses, with the time that is left of each.
-        case pauses([NodeIdentity: Duration])
+        /// All pauses, and the present time. Apply it after the first snapshot, which says which nodes are still watched.
+        case pauses([NodeIdentity: Incident.Pause], Timestamp)
         /// The present labels of some nodes.
         case labels([NodeIdentity: [String: String]])
-        /// Nodes that are down, and that the source had dropped before this observer could see them. The time is that of now.
+        /// Nodes that are down, and that the source had dropped before this observer could see them, and the present time.
+        /// Apply it after the first snapshot too.
         case droppedNodes([DroppedNode], Timestamp)
         /// By group, the number of nodes that are learning. It is needed for a feed that shows only trusted nodes.
         case learningNodes([String: Int])
@@ -28,18 +29,6 @@ package struct IncidentTracker: Sendable {
         /// Why the observer cannot judge, as a sentence; nil if it can again.
         case blindness(Blindness, String?)
         case settings(IncidentSettings)
-    }
-
-    /// What detectors have answered before the first snapshot. Only the snapshot says which nodes they still watch.
-    private struct EarlyAnswers {
-        private var pauses: Input?
-        private var droppedNodes: Input?
-
-        var inputs: [Input] { [pauses, droppedNodes].compactMap(\.self) }
-
-        mutating func keepLast(_ input: Input) {
-            if case .pauses = input { pauses = input } else { droppedNodes = input }
-        }
     }
 
     /// Describing incidents with more nodes than these is followed by a rest, so that it takes a bounded share of the time.
@@ -60,7 +49,6 @@ package struct IncidentTracker: Sendable {
     private var book = IncidentBook()
     /// Subjects whose finding is due although none of their nodes has changed.
     private var subjectsToExamine: Set<Subject> = []
-    private var earlyAnswers = EarlyAnswers()
     private var restsUntil = Instant(nanoseconds: .min)
     private var repairsRestUntil = Instant(nanoseconds: .min)
     private var lastInput = Instant(nanoseconds: .min)
@@ -98,7 +86,7 @@ package struct IncidentTracker: Sendable {
         let nodes = troubles.dropped.keys.compactMap { troubles[$0] }.filter(\.isSuspected).map { node in
             DroppedNode(
                 node.identity, labels: node.labels, since: node.since,
-                pausedUntil: troubles.pauses[node.identity].map(moment.time))
+                pausedUntil: troubles.pauses.present(of: node.identity, at: moment)?.until)
         }
         return nodes.sorted { ($0.group, $0.node) < ($1.group, $1.node) }
     }
@@ -163,8 +151,16 @@ package struct IncidentTracker: Sendable {
                     troubles.shortages.finding(about: subject.name, hasIncident: open != nil, in: fleet, at: moment)
                 case .blind: nil
                 }
-            if let finding { book.record(finding, about: subject, at: moment) }
+            if let finding { book.record(addingPauses(to: finding), about: subject, at: moment) }
         }
+    }
+
+    private func addingPauses(to finding: Finding) -> Finding {
+        guard case .trouble(var trouble) = finding else { return finding }
+        for member in trouble.members where member.isPaused {
+            trouble.pauses[member.key] = troubles.pauses[member.identity]
+        }
+        return .trouble(trouble)
     }
 
     // MARK: Inputs
@@ -177,8 +173,7 @@ package struct IncidentTracker: Sendable {
             lastEventTime = events.last?.place.at ?? lastEventTime
         case .snapshot(let snapshot): apply(snapshot, at: now)
         case .missedEvents(let events): for event in events { applyToDroppedNode(event, at: now) }
-        case .pauses where !hasSnapshot, .droppedNodes where !hasSnapshot: earlyAnswers.keepLast(input)
-        case .pauses(let left): troubles.replacePauses(left, at: now)
+        case .pauses(let all, let time): troubles.replacePauses(all, at: Moment(now: now, time: time))
         case .droppedNodes(let nodes, let time): for node in nodes { apply(node, at: Moment(now: now, time: time)) }
         case .labels(let all): for (node, labels) in all { troubles.relabel(node, labels, at: now) }
         case .learningNodes(let counts): troubles.shortages.note(unseenNodes: counts)
@@ -195,15 +190,8 @@ package struct IncidentTracker: Sendable {
         let newLevel = settings.level ?? snapshot.firstLevel
         let endReason: Incident.EndReason = level ?? newLevel == newLevel ? .recovered : .reconfigured
         var missing = Set(troubles.fleet.slots.keys)
-        // The first level decides about jobs. It also keeps down what was down before another level came to count.
-        var decidedByFirstLevel: Set<NodeIdentity> = []
-        for verdict in newLevel == snapshot.firstLevel ? AnySequence([]) : snapshot.verdicts(snapshot.firstLevel) {
-            let staysDown = verdict.verdict == .suspected && troubles[verdict.node]?.isSuspected == true
-            guard staysDown || verdict.isJob && verdict.verdict != .new else { continue }
-            decidedByFirstLevel.insert(verdict.node)
-            missing.remove(verdict.node)
-            troubles.set(verdict, followsFirstLevel: verdict.verdict == .suspected, at: now)
-        }
+        let decidedByFirstLevel = newLevel == snapshot.firstLevel ? [] : applyFirstLevel(of: snapshot, at: now)
+        missing.subtract(decidedByFirstLevel)
         for verdict in snapshot.verdicts(newLevel)
         where verdict.verdict != .new && !decidedByFirstLevel.contains(verdict.node) {
             if !missing.isEmpty { missing.remove(verdict.node) }
@@ -214,7 +202,21 @@ package struct IncidentTracker: Sendable {
         if !hasSnapshot { subjectsToExamine.formUnion(book.subjects) }
         level = newLevel
         firstLevel = snapshot.firstLevel
-        for input in exchange(&earlyAnswers, with: EarlyAnswers()).inputs { apply(input, at: now) }
+    }
+
+    /// Even if another level counts, the first level decides about jobs. It also keeps down what was down before the other level
+    /// came to count.
+    ///
+    /// - Returns: The nodes about which it has decided.
+    private mutating func applyFirstLevel(of snapshot: VerdictSnapshot, at now: Instant) -> Set<NodeIdentity> {
+        var decided: Set<NodeIdentity> = []
+        for verdict in snapshot.verdicts(snapshot.firstLevel) {
+            let staysDown = verdict.verdict == .suspected && troubles[verdict.node]?.isSuspected == true
+            guard staysDown || verdict.isJob && verdict.verdict != .new else { continue }
+            decided.insert(verdict.node)
+            troubles.set(verdict, followsFirstLevel: verdict.verdict == .suspected, at: now)
+        }
+        return decided
     }
 
     private mutating func apply(_ node: DroppedNode, at moment: Moment) {
@@ -224,8 +226,9 @@ package struct IncidentTracker: Sendable {
                 NodeVerdict(identity, .suspected, since: node.since, labels: node.labels), at: moment.now)
         }
         guard troubles.dropped[identity] != nil else { return }
-        let left = node.pausedUntil?.unixNanoseconds.subtractingSaturated(moment.time.unixNanoseconds)
-        troubles.setPause(of: identity, until: left.map { moment.now + .nanoseconds($0) }, at: moment.now)
+        guard let end = node.pausedUntil else { return troubles.resume(identity, at: moment.now) }
+        troubles.pause(
+            identity, Incident.Pause(until: end, reason: troubles.pauses[identity]?.reason ?? ""), at: moment)
     }
 
     private mutating func apply(_ event: EventMessage, at now: Instant) {
@@ -247,9 +250,10 @@ package struct IncidentTracker: Sendable {
     private mutating func apply(_ notice: NoticeMessage, about node: NodeIdentity, at now: Instant) {
         switch notice.code {
         case Notice.Code.paused.rawValue:
-            troubles.setPause(
-                of: node, until: now + Duration(bounding: notice.numbers["seconds"] ?? .infinity), at: now)
-        case Notice.Code.resumed.rawValue: troubles.setPause(of: node, until: nil, at: now)
+            let moment = Moment(now: now, time: notice.place.at)
+            let end = moment.time(of: now + Duration(bounding: notice.numbers["seconds"] ?? .infinity))
+            troubles.pause(node, Incident.Pause(until: end, reason: notice.reason ?? ""), at: moment)
+        case Notice.Code.resumed.rawValue: troubles.resume(node, at: now)
         case Notice.Code.restarted.rawValue: troubles.noteRestart(of: node, labels: notice.labels, at: now)
         case Notice.Code.flapping.rawValue: troubles.noteDamping(of: node, at: now)
         case NodeNotice.relabelledCode: troubles.relabel(node, notice.labels, at: now)
@@ -278,9 +282,7 @@ package struct IncidentTracker: Sendable {
     /// The open incidents with their nodes, and the recently closed ones. A snapshot supplies the rest after a restart.
     package func saved(at now: Instant, time: Timestamp) -> [UInt8] {
         let moment = Moment(now: now, time: time)
-        let open = book.open.map {
-            SavedIncidents.Open($0, flapping: book.flapping[Subject(of: $0)], troubles, at: moment)
-        }
+        let open = book.open.map { SavedIncidents.Open($0, in: book, troubles, at: moment) }
         return SavedIncidents(level: level, lastEventTime: lastEventTime, closed: book.closed, open: open).bytes
     }
 
@@ -305,7 +307,7 @@ package struct IncidentTracker: Sendable {
     private mutating func restore(_ open: SavedIncidents.Open, at moment: Moment) -> Bool {
         let incident = open.incident
         let series = Flapping(failures: open.failures, longestPhase: open.longestPhase, isFailing: true, at: moment.now)
-        guard book.restore(open: incident, flapping: series) else { return false }
+        guard book.restore(open: incident, largest: open.largest ?? incident, flapping: series) else { return false }
         switch incident.kind {
         case .node, .domain:
             guard let cause = Outage.Cause(Subject(of: incident)) else { return false }

@@ -16,8 +16,8 @@ struct NodeTroubles: Sendable {
     var unstable = UnstableNodes()
     var shortages: Shortages
     private var after: Duration
-    /// The end of each pause. A node may be paused before its first verdict.
-    private(set) var pauses = Timers<NodeIdentity>()
+    /// A node may be paused before its first verdict.
+    private(set) var pauses = NodePauses()
     /// When the detector dropped each node that is still followed here.
     private(set) var dropped = Timers<NodeIdentity>()
     /// Rises whenever the dropped nodes, or their pauses, change.
@@ -39,7 +39,7 @@ struct NodeTroubles: Sendable {
 
     var nextDeadline: Instant? {
         earliest(
-            pauses.next, steadyTimers.next, assumptionTimers.next, rejoinTimers.next, outages.nextDeadline,
+            pauses.nextEnd, steadyTimers.next, assumptionTimers.next, rejoinTimers.next, outages.nextDeadline,
             unstable.nextDeadline,
             shortages.nextDeadline)
     }
@@ -66,7 +66,7 @@ struct NodeTroubles: Sendable {
             let labels = self[identity]?.labels ?? [:]
             setDropped(NodeVerdict(identity, .suspected, since: moment.time, cause: cause, labels: labels), at: now)
         }
-        while let node = pauses.popDue(at: now) { setPause(of: node, until: nil, at: now) }
+        while let node = pauses.popEnded(at: now) { resume(node, at: now) }
         while let node = assumptionTimers.popDue(at: now) {
             guard var verdict = assumed[node] else { continue }
             verdict.cause = nil
@@ -185,7 +185,7 @@ struct NodeTroubles: Sendable {
 
     mutating func forget(_ identity: NodeIdentity, _ reason: Incident.EndReason = .forgotten, at now: Instant) {
         noteWatched(identity)
-        pauses[identity] = nil
+        pauses.remove(identity)
         guard let slot = fleet.slots[identity] else { return }
         outages.clear(slot, reason, in: &fleet, at: now)
         unstable.remove(slot, reason, in: fleet)
@@ -249,25 +249,32 @@ struct NodeTroubles: Sendable {
         noteChange(of: slot)
     }
 
-    mutating func setPause(of identity: NodeIdentity, until end: Instant?, at now: Instant) {
-        pauses[identity] = end
+    mutating func pause(_ identity: NodeIdentity, _ pause: Incident.Pause, at moment: Moment) {
+        if pauses.set(pause, of: identity, at: moment) { notePause(of: identity, at: moment.now) }
+    }
+
+    mutating func resume(_ identity: NodeIdentity, at now: Instant) {
+        pauses.remove(identity)
+        if dropped[identity] != nil || self[identity]?.isPaused == true { notePause(of: identity, at: now) }
+    }
+
+    private mutating func notePause(of identity: NodeIdentity, at now: Instant) {
         if dropped[identity] != nil { droppedRevision += 1 }
-        guard let slot = fleet.slots[identity], fleet[slot].isPaused != (end != nil) else { return }
-        fleet.change(slot, at: now) { node in
-            node.isPaused = end != nil
-            node.isBackInPause = false
+        guard let slot = fleet.slots[identity] else { return }
+        let isPaused = pauses[identity] != nil
+        if fleet[slot].isPaused != isPaused {
+            fleet.change(slot, at: now) { node in
+                node.isPaused = isPaused
+                node.isBackInPause = false
+            }
         }
         noteChange(of: slot)
     }
 
     /// Replaces the pauses of all nodes that the detector watches.
-    ///
-    /// - Parameter left: The time that is left of each pause.
-    mutating func replacePauses(_ left: [NodeIdentity: Duration], at now: Instant) {
-        for node in Array(pauses.keys) where left[node] == nil && dropped[node] == nil {
-            setPause(of: node, until: nil, at: now)
-        }
-        for (node, time) in left { setPause(of: node, until: now + time, at: now) }
+    mutating func replacePauses(_ all: [NodeIdentity: Incident.Pause], at moment: Moment) {
+        for node in pauses.nodes where all[node] == nil && dropped[node] == nil { resume(node, at: moment.now) }
+        for (node, new) in all { pause(node, new, at: moment) }
     }
 
     // MARK: An earlier run
@@ -282,8 +289,7 @@ struct NodeTroubles: Sendable {
         fleet.flapping[slot] = Flapping(
             failures: saved.failures, longestPhase: saved.longestPhase, isFailing: isDown, at: moment.now)
         steadyTimers[slot] = fleet.flapping[slot]?.steadyAt
-        let left = saved.pausedUntil?.unixNanoseconds.subtractingSaturated(moment.time.unixNanoseconds)
-        setPause(of: verdict.node, until: left.map { moment.now + .nanoseconds($0) }, at: moment.now)
+        if let kept = saved.pause { pause(verdict.node, kept, at: moment) }
         return slot
     }
 }

@@ -8,13 +8,15 @@ struct SavedIncidents {
     /// A node of an open incident.
     struct Node {
         var verdict: NodeVerdict
-        var pausedUntil: Timestamp?
+        var pause: Incident.Pause?
         /// Its series of failures, as `Flapping` counts them.
         var failures = 0
         var longestPhase = Duration.zero
     }
     struct Open {
         var incident: Incident
+        /// The version with the most nodes; nil if that is the present one.
+        var largest: Incident?
         var nodes: [Node] = []
         /// The series of failures of its subject.
         var failures = 1
@@ -43,6 +45,7 @@ struct SavedIncidents {
             writer.write(open.hasLostCause)
             writer.write(open.failures)
             writer.write(open.longestPhase.nanoseconds)
+            writer.write(open.largest) { $0.write(incident: $1) }
         }
         return writer.bytes
     }
@@ -79,6 +82,7 @@ extension SavedIncidents {
                 entry.hasLostCause = try reader.bool()
                 entry.failures = try reader.tally()
                 entry.longestPhase = try reader.duration()
+                if try reader.bool() { entry.largest = try reader.incident() }
             }
             open.append(entry)
         }
@@ -87,11 +91,15 @@ extension SavedIncidents {
 }
 
 extension SavedIncidents.Open {
-    init(_ incident: Incident, flapping: Flapping?, _ troubles: NodeTroubles, at moment: Moment) {
+    init(_ incident: Incident, in book: IncidentBook, _ troubles: NodeTroubles, at moment: Moment) {
         self.init(incident: incident)
+        let subject = Subject(of: incident)
+        let flapping = book.flapping[subject]
+        largest = book.largestVersion(about: subject).flatMap {
+            $0.summary == incident.summary && $0.count == incident.count ? nil : $0
+        }
         failures = flapping?.failures ?? 1
         longestPhase = flapping?.longestPhase ?? .zero
-        let subject = Subject(of: incident)
         let outage = Outage.Cause(subject).flatMap { troubles.outages.table.outages[$0] }
         losses = outage?.losses ?? [:]
         hasLostCause = outage?.hasLostCause ?? false
@@ -103,7 +111,7 @@ extension SavedIncidents.Open {
             verdict.timeout = .nanoseconds(node.timeout)
             let series = troubles.fleet.flapping[slot]
             return SavedIncidents.Node(
-                verdict: verdict, pausedUntil: node.isPaused ? troubles.pauses[node.identity].map(moment.time) : nil,
+                verdict: verdict, pause: node.isPaused ? troubles.pauses.present(of: node.identity, at: moment) : nil,
                 failures: series?.failures ?? 0, longestPhase: series?.longestPhase ?? .zero)
         }
     }
@@ -129,7 +137,10 @@ extension BinaryWriter {
         }
         write(verdict.failure) { $0.write($1) }
         write(verdict.timeout.nanoseconds)
-        write(node.pausedUntil?.unixNanoseconds)
+        write(node.pause) {
+            $0.write($1.until.unixNanoseconds)
+            $0.write($1.reason)
+        }
         write(node.failures)
         write(node.longestPhase.nanoseconds)
     }
@@ -172,7 +183,7 @@ extension BinaryReader {
         var node = SavedIncidents.Node(verdict: try verdict())
         if try bool() { node.verdict.failure = try text() }
         node.verdict.timeout = try duration()
-        node.pausedUntil = try optionalTime()
+        if let end = try optionalTime() { node.pause = Incident.Pause(until: end, reason: try text()) }
         node.failures = try tally()
         node.longestPhase = try duration()
         return node
@@ -181,7 +192,8 @@ extension BinaryReader {
     fileprivate mutating func nodeOfVersion1(at time: Timestamp) throws(CorruptData) -> SavedIncidents.Node {
         var node = SavedIncidents.Node(verdict: try verdict())
         if try bool() {
-            node.pausedUntil = Timestamp(unixNanoseconds: time.unixNanoseconds.addingSaturated(try integer()))
+            let end = Timestamp(unixNanoseconds: time.unixNanoseconds.addingSaturated(try integer()))
+            node.pause = Incident.Pause(until: end, reason: "")
         }
         if try bool() { _ = try integer(Int64.self) }  // how long it was still to be kept without a verdict
         guard try bool() else { return node }

@@ -136,9 +136,18 @@ extension Exposition {
         for kind in Incident.Kind.allCases {
             for isSilenced in [false, true] {
                 add(
-                    incidents.open.map { $0[.init(kind: kind, isSilenced: isSilenced)] ?? 0 },
+                    incidents.open?.count { $0.kind == kind && $0.isSilenced == isSilenced },
                     ["kind": kind.rawValue, "silenced": "\(isSilenced)"])
             }
+        }
+        gauge("phi_incident_nodes", "Number of nodes of each open incident. Its summary changes while it is open.")
+        for incident in incidents.open ?? [] {
+            add(
+                incident.count,
+                [
+                    "incident": incident.id, "kind": incident.kind.rawValue, "subject": incident.subject,
+                    "group": incident.group ?? "", "silenced": "\(incident.isSilenced)", "summary": incident.summary,
+                ])
         }
         let receivers = incidents.receivers
         guard !receivers.isEmpty else { return }

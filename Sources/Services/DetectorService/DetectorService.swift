@@ -91,7 +91,7 @@ package final class DetectorService: Service {
         do {
             let incidents = try IncidentService(
                 configuration, scope: Self.alertScope(at: endpoints, agent: source?.agent, folder: configuration.state),
-                log: log, labels: labels, pauses: recovered.nodePauses, links, failure: failure)
+                http: http, log: log, labels: labels, pauses: recovered.nodePauses, links, failure: failure)
             (self.incidents, started) = (incidents, incidents)
             monitor = ServiceMonitor(
                 levels: configuration.levels.map(\.name), bounds: configuration.limits, feed: feed, cluster: cluster,

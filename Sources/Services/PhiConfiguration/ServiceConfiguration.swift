@@ -38,6 +38,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
     /// With the `min_trusted` of groups.
     package var incidents = IncidentSettings()
     package var notify: [Receiver] = []
+    package var externalURL = ExternalURL.automatic
     /// The folder of the state store; nil persists nothing.
     package var state: String?
     /// Where all inputs of the detector are recorded; nil records nothing.

@@ -5,6 +5,8 @@ import PhiAccrual
 
 /// A reconciler in virtual time, with receivers that answer at once.
 struct Bench {
+    static let origin = Origin(scope: "here", page: "https://ops.invalid/phi")
+
     var reconciler: Reconciler
     var now = Instant(nanoseconds: 0)
     var answer: (Delivery) -> Outcome = { _ in .accepted }
@@ -15,7 +17,7 @@ struct Bench {
     init(_ kinds: Receiver.Kind...) { self.init(kinds.map { Receiver($0, "http://receiver.invalid/topic") }) }
     init(_ receivers: [Receiver]) {
         reconciler = Reconciler(receivers, seed: 1, at: now)
-        reconciler.scope = "here"
+        reconciler.origin = Self.origin
         reconciler.synchronize(open: [], at: now, time: time)
     }
 
@@ -23,7 +25,7 @@ struct Bench {
     var accepted: [Delivery] { attempts.filter { $0.outcome == .accepted }.map(\.delivery) }
     /// Such as `opened a`.
     var messages: [String] { accepted.flatMap(\.messages).map { "\($0.step) \($0.incident.id)" } }
-    var state: ReceiverState { reconciler.states[0] }
+    var state: ReceiverStatus { reconciler.statuses[0] }
 
     mutating func update(_ incidents: Incident...) { update(incidents.map(IncidentState.init(named:))) }
 
@@ -37,7 +39,7 @@ struct Bench {
 
     mutating func restart(with receivers: [Receiver], open: [Incident]) throws {
         reconciler = Reconciler(receivers, restoring: try SavedLedgers(reconciler.saved.bytes), seed: 2, at: now)
-        reconciler.scope = "here"
+        reconciler.origin = Self.origin
         reconciler.synchronize(open: open, at: now, time: time)
         update(open.map(IncidentState.init(named:)))
     }
@@ -114,6 +116,7 @@ extension IncidentState {
         incident.subject = "rack=2"
         incident.summary = "\(members.count) nodes with rack=2 are down"
         incident.name(members)
+        incident.isSilenced = members.allSatisfy(\.isPaused)
         var state = IncidentState(incident)
         state.members = members
         return state

@@ -72,7 +72,7 @@ import Testing
     @Test mutating func `learns of a node that was dropped before its start, and of the node's pause`() throws {
         let end = Timestamp(unixNanoseconds: 100_000_000_000)
         let node = DroppedNode(try NodeIdentity(group: "db", name: "b"), labels: [:], since: time, pausedUntil: end)
-        apply([.droppedNodes([node], time), .pauses([:])])
+        apply(mirror.note(dropped: [node], at: time) + mirror.note(pauses: [:], at: time))
         try connect(.trusted)
         #expect(changes() == ["opened node"] && tracker.open.map(\.isSilenced) == [true])
         #expect(changes() == ["changed node"] && tracker.open.map(\.isSilenced) == [false])

@@ -117,7 +117,7 @@ import Testing
             """
         bench.reconciler = Reconciler(
             [receiver], restoring: try SavedLedgers(Array(saved.utf8)), seed: 1, at: bench.now)
-        bench.reconciler.scope = "here"
+        bench.reconciler.origin = Bench.origin
         bench.reconciler.synchronize(open: [.down("a")], at: bench.now, time: bench.time)
         bench.update(.down("a"))
         bench.run(for: .seconds(100))

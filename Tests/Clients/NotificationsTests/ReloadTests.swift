@@ -29,7 +29,7 @@ import Testing
         bench.update(a)
         bench.run(for: .zero)
         bench.reload([])
-        #expect(bench.reconciler.states.isEmpty)
+        #expect(bench.reconciler.statuses.isEmpty)
         bench.run(for: .seconds(3600))
         #expect(Set(bench.attempts.dropFirst().map { $0.delivery.messages[0].step }) == [.closed])
         #expect((570...600).contains(bench.attempts.last?.at.components.seconds ?? 0) && bench.reconciler.keys.isEmpty)

@@ -12,7 +12,7 @@ import Testing
         var receiver = Receiver(kind, url)
         receiver.secret = Array("key".utf8)
         let changes = incidents.map { Message($0.ended == nil ? .opened : .closed, $0) }
-        return Request(Delivery(receiver: receiver, messages: changes), at: time)
+        return Delivery(receiver: receiver, origin: Bench.origin, messages: changes).request(at: time)
     }
     private func text(_ request: Request) -> String { String(decoding: request.body ?? [], as: UTF8.self) }
 
@@ -25,7 +25,7 @@ import Testing
     }
 
     @Test func `is signed as the package standardwebhooks signs it`() {
-        let signature = Request.signature(
+        let signature = Webhook.signature(
             of: Array(#"{"type":"node.suspected"}"#.utf8), id: "1797802351344-5", seconds: "1800000000",
             key: Array(0...31))
         #expect(signature == "v1,97WM+zxaT7H4zvYMX3uSUZDoEN0hjsIU2EYCXmGSB3I=")
@@ -33,7 +33,9 @@ import Testing
 
     @Test func `to a webhook names its step`() {
         let request = request(.webhook, .down("a").closed())
-        #expect(request.fields["webhook-id"] == "a-closed" && request.fields["webhook-timestamp"] == "1800000000")
+        #expect(
+            request.fields["webhook-id"]?.hasPrefix("a-closed-") == true
+                && request.fields["webhook-timestamp"] == "1800000000")
         #expect(text(request).contains(#""type":"incident.closed""#) && text(request).contains(#""nodes":["db/a"]"#))
         #expect(request.fields["Authorization"] == nil)
     }
@@ -44,12 +46,20 @@ import Testing
         #expect(labelled.labels["node"] == "a" && labelled.annotations["label_app_io_n_me"] == "x")
     }
 
+    @Test func `to Alertmanager keeps labels with like names apart`() throws {
+        let annotations = try alert(.down("a", labels: ["a.b/c": "1", "a_b_c": "2", "a-b-c": "3", "é": "4", "ü": "5"]))
+            .annotations
+        #expect(annotations.filter { $0.key.hasPrefix("label_") }.values.sorted() == ["1", "2", "3", "4", "5"])
+        #expect(annotations["label_a_b_c"] == "2")
+    }
+
     @Test func `to Alertmanager has an alert for each piece of news, of which at most ten fire`() throws {
         var message = Message(.changed, .down("a"))
         message.key = AlertKey(scope: "here")
         message.key?.lastNumber = 13
-        let request = Request(
-            Delivery(receiver: Receiver(.alertmanager, "http://a.invalid"), messages: [message]), at: time)
+        let request = Delivery(
+            receiver: Receiver(.alertmanager, "http://a.invalid"), origin: Bench.origin, messages: [message]
+        ).request(at: time)
         let alerts = try WireJSON.decode([Alert].self, from: request.body ?? [])
         #expect(
             alerts.filter { $0.endsAt > time }.map { $0.labels["phi_update"] } == [nil] + (2...9).map { "\($0)" } + [
@@ -60,7 +70,8 @@ import Testing
 
     @Test func `to Alertmanager ends no alert before its start, even after the clock was set back`() throws {
         let early = Incident.down("a").changed { $0.began = Timestamp(unixNanoseconds: .max) }
-        #expect(try alert(early).endsAt.unixNanoseconds == time.unixNanoseconds + Receiver.alertLifetime.nanoseconds)
+        #expect(
+            try alert(early).endsAt.unixNanoseconds == time.unixNanoseconds + Alertmanager.alertLifetime.nanoseconds)
         #expect(try alert(early.changed { $0.isSilenced = true }).endsAt == time)
         for incident in [early, early.closed()] { #expect(try alert(incident).startsAt <= alert(incident).endsAt) }
     }
@@ -94,7 +105,8 @@ import Testing
         let changes = (0..<count).map {
             Message(.opened, .down("\($0)", node: String(repeating: "ü\r\n", count: 2000)))
         }
-        let request = Request(Delivery(receiver: Receiver(.ntfy, "http://a.invalid/t"), messages: changes), at: time)
+        let request = Delivery(receiver: Receiver(.ntfy, "http://a.invalid/t"), origin: Bench.origin, messages: changes)
+            .request(at: time)
         #expect((1..<4096).contains(request.body?.count ?? 0))
         #expect(request.fields.values.joined().utf8.allSatisfy { (32..<127).contains($0) })
     }

@@ -45,10 +45,12 @@ import Testing
         change.failure = "status 503"
         let message = EventMessage.transition(change)
         #expect(try names(in: ["Fields of all events", "Fields of transitions"]) == keys(of: message))
-        let notice = EventMessage(IncidentChange(.opened, Incident())) { _ in place }
+        var notice = NoticeMessage(code: "paused", about: nil, at: place)
+        notice.incident = Incident()
+        notice.reason = "new disk"
         let incident = try JSONSerialization.jsonObject(with: Data(WireJSON.encode(Incident())))
         #expect(try names(in: ["Fields of incidents"]) == Set(#require(incident as? [String: Any]).keys))
-        #expect(try names(in: ["Fields of all events", "Fields of notices"]) == keys(of: notice))
+        #expect(try names(in: ["Fields of all events", "Fields of notices"]) == keys(of: .notice(notice)))
     }
 
     @Test func `has all codes`() throws {

@@ -24,6 +24,14 @@ import Testing
         #expect(headline([:]) == "waiting: No node has sent a heartbeat yet")
     }
 
+    @Test func `warns of a receiver that fails, even while all nodes are up`() {
+        var failing = ReceiverStatus(name: "slack", kind: "slack")
+        failing.failure = "it is away"
+        var headline = Headline(incidents: OpenIncidents()) { $0 == .up ? 2 : 0 }
+        headline.mention([ReceiverStatus(name: "mail", kind: "email"), failing])
+        #expect(headline.severity == .warning && headline.text == "All 2 nodes are up; the receiver slack fails")
+    }
+
     @Test func `tells a fresh suspicion from an outage`() {
         #expect(headline([.up: 9, .suspected: 1]) == "warning: 1 of 10 nodes is suspected")
         #expect(headline([.up: 8, .suspected: 2], incident(.domain)) == "outage: 2 of 10 nodes are down or suspected")

@@ -105,7 +105,7 @@ private func racks() -> Watch {
         watch.set(["db/db-1"], .forgotten, at: 100, cause: "retention")
         watch.pause(["db/db-1"], at: 200, for: 1000)
         try watch.restart(at: 300)
-        watch.apply(.pauses([:]))
+        watch.apply(.pauses([:], Timestamp(unixNanoseconds: 0)))
         watch.run(to: 9999)
         #expect(
             watch.messages.map(\.at) == [10, 200, 1200]

@@ -118,18 +118,18 @@ extension FuzzTarget {
         var reconciler = Reconciler(receivers, restoring: saved, seed: 1, at: Instant(nanoseconds: 0))
         let open = saved.receivers.values.joined().filter(\.wasSent).map(\.incident)
         reconciler.synchronize(open: open, at: Instant(nanoseconds: 0), time: time)
-        reconciler.scope = "a"
+        reconciler.origin = Origin(scope: "a", page: "http://localhost")
         reconciler.update(IncidentUpdate(states: open.map(IncidentState.init)), at: Instant(nanoseconds: 0), time: time)
         for key in reconciler.keys {
             let now = Instant(nanoseconds: 100_000_000_000)
             guard case .send(let delivery)? = reconciler.next(for: key, at: now) else { continue }
-            _ = Request(delivery, at: time)
+            _ = delivery.request(at: time)
             _ = reconciler.finish(delivery, for: key, with: .accepted, at: now, time: time)
         }
         try require((try? SavedLedgers(reconciler.saved.bytes)) != nil, "the state can be saved and restored again")
     }
 
-    private static let receivers = [Receiver.Kind.alertmanager, .webhook, .slack, .pagerduty].map {
+    private static let receivers = [Receiver.Kind.alertmanager, .webhook, .slack, .pagerduty, .email].map {
         Receiver($0, "http://127.0.0.1:1")
     }
 

@@ -45,7 +45,7 @@ import Testing
             "nodes: {a/b: {levels: suspect=phi=3}}",
             "maintenance: [{group: a, cron: 0 3 * * 0, for: 1h}]",
             "hold: off", "on_close: off", "damping: {}", "trust_again_after: 2", "incidents: {after: 1m}",
-            "notify: [{exec: cat}]",
+            "notify: [{exec: cat}]", "external_url: off",
             "state: s", "record: r",
             "limits: {events: 1}",
             "http: off", "cluster: {replicas: 3}", "security: {ipc_mode: 0660}", "insecure: true", "log: json",

@@ -26,7 +26,7 @@ import Testing
         Mistake(
             "colour: red",
             #"phi.yaml:1: unknown key "colour": expected one of heartbeats, connect, probe, shard, events, control, detector, profile, "#
-                + "levels, retention, join_within, interval, groups, nodes, maintenance, hold, on_close, damping, trust_again_after, incidents, notify, state, record, limits, http, cluster, security, insecure, log, log_level"
+                + "levels, retention, join_within, interval, groups, nodes, maintenance, hold, on_close, damping, trust_again_after, incidents, notify, external_url, state, record, limits, http, cluster, security, insecure, log, log_level"
         ),
         Mistake("limits:\n  node: 5", #"phi.yaml:2: unknown key "node": did you mean "nodes"?"#),
         Mistake("hold: {sahre: 1}", #"phi.yaml:1: unknown key "sahre": did you mean "share"?"#),

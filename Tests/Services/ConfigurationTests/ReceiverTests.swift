@@ -1,6 +1,7 @@
 import Foundation
 import Notifications
 import PhiConfiguration
+import Platform
 import Testing
 
 @Suite struct `Receivers in a configuration` {
@@ -44,6 +45,14 @@ import Testing
         ("{exec: cat, name: 'https://a.invalid/SECRET'}", "name is invalid"),
         ("{exec: cat, group: 'https://a.invalid/SECRET'}", "group is invalid"),
         ("{alive: 'https://a.invalid', every: 'https://a.invalid/SECRET'}", "every must be a duration"),
+        ("{email: 'https://a.invalid/SECRET', from: a@b, to: c@d}", "the URL of a mail server"),
+        ("{email: 'smtp://me:SECRET@a.invalid', from: a@b, to: c@d}", "use user and password_file"),
+        ("{email: 'smtp://a.invalid', from: a@b}", "email needs 'to'"),
+        ("{email: 'smtp://a.invalid', from: a@b, to: []}", "to must be an address"),
+        ("{email: 'smtp://a.invalid', from: a@b, to: 'c@d, e@f'}", "to must be an address, or a list"),
+        (#"{email: 'smtp://a.invalid', from: "a@b\r\nBcc: SECRET@d", to: c@d}"#, "from must be an address"),
+        ("{email: 'smtp://a.invalid', from: a@b, to: c@d, user: me}", "user needs password_file"),
+        ("{email: 'smtp://a.invalid', from: a@b, to: c@d, password: SECRET}", "password_file"),
         ("{exec: SECRET, name: first}", "two receivers are called first"),
     ])
     func `are refused with their line, and without their secret`(item: String, sentence: String) throws {
@@ -52,6 +61,20 @@ import Testing
         }
         let text = error?.description ?? ""
         #expect(text.hasPrefix("phi.yaml:3: ") && text.contains(sentence) && !text.contains("SECRET"), "\(text)")
+    }
+
+    @Test(
+        arguments: [
+            ("auto", "0.0.0.0:80", "http://HOST:80/"), ("auto", "[::1]:80", "http://[::1]:80/"),
+            ("off", "[::1]:80", nil),
+            ("auto", nil, nil), ("'https://ops.invalid/phi'", nil, "https://ops.invalid/phi"),
+        ] as [(String, String?, String?)])
+    func `link to the page that the configuration names, or to their own`(
+        value: String, address: String?, page: String?
+    ) throws {
+        let found = try read("external_url: \(value)").configuration.externalURL.resolved(servingAt: address)
+        #expect(found == page?.replacing("HOST", with: Machine.name))
+        #expect(problems("external_url: ops.invalid/phi").count == 1)
     }
 
     @Test func `are warned of without a state folder, unless they get no incidents`() throws {

@@ -27,6 +27,9 @@ import Testing
             policies: watch.detector.policies,
             gossip: GossipStatus(
                 cluster: "c", agents: 1, configuredIntervalSeconds: 1, intervalSeconds: 2, refused: [:]))
+        var rack = Incident()
+        (rack.id, rack.kind, rack.subject) = ("domain-1", .domain, "rack=2")
+        (rack.summary, rack.count) = ("3 of 3 nodes with rack=2 are down", 3)
         let service = ServiceMeasurements(
             levels: ["suspect"], listening: .yes, sinceLastTurn: .milliseconds(50), holds: 0,
             limits: [.init(name: "limits.nodes", limit: 10, used: 1, refused: 0, isRefusing: false)], subscribers: 1,
@@ -35,7 +38,7 @@ import Testing
                 status: status, census: watch.census(at: watch.lastArrival + .milliseconds(100)), pendingRequests: 0,
                 wallOffset: .seconds(1000)), cluster: ClusterStatus(name: "c", detector: "d"),
             incidents: IncidentStatistics(
-                open: [.init(kind: .domain, isSilenced: false): 1], receivers: [.init(name: "ops", kind: "slack")]))
+                open: [rack], receivers: [.init(name: "ops", kind: "slack")]))
         return Metrics(process: Self.process, http: .init(), service: service)
     }
 
@@ -63,7 +66,7 @@ import Testing
 
     @Test func `include all that the alerts and the dashboard use`() throws {
         let known = Set(metrics().text(in: .text).matches(of: /\n(\w+)/).map(\.1))
-        for file in ["alerts.yml", "dashboard.json"] {
+        for file in ["alerts.yml", "incidents.yml", "dashboard.json"] {
             let text = try String(
                 contentsOf: Self.folder.appending(path: "../../../tools/prometheus/\(file)"), encoding: .utf8)
             let used = Set(text.matches(of: /phi_\w+/).map(\.0))

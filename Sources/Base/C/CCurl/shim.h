@@ -14,6 +14,19 @@ static inline CURLcode phi_curl_set_write(CURL *transfer, curl_write_callback ca
     curl_easy_setopt(transfer, CURLOPT_WRITEDATA, context);
     return curl_easy_setopt(transfer, CURLOPT_WRITEFUNCTION, callback);
 }
+static inline CURLcode phi_curl_set_read(CURL *transfer, curl_read_callback callback, void *context) {
+    curl_easy_setopt(transfer, CURLOPT_READDATA, context);
+    return curl_easy_setopt(transfer, CURLOPT_READFUNCTION, callback);
+}
+// In SMTP, each line of the server counts as a header.
+static inline CURLcode phi_curl_set_header(CURL *transfer, curl_write_callback callback, void *context) {
+    curl_easy_setopt(transfer, CURLOPT_HEADERDATA, context);
+    return curl_easy_setopt(transfer, CURLOPT_HEADERFUNCTION, callback);
+}
+// Before version 8.2, the name of this option had a third L. Later versions keep that name too.
+static inline CURLcode phi_curl_allow_refused_recipients(CURL *transfer) {
+    return curl_easy_setopt(transfer, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);
+}
 // A program that is started meanwhile must not keep the connection open.
 static inline curl_socket_t phi_curl_open(void *context, curlsocktype purpose, struct curl_sockaddr *address) {
 #ifdef SOCK_CLOEXEC

@@ -57,6 +57,8 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
     /// Nil from a detector before version 0.3, as is `incidents`.
     package var headline: Headline?
     package var incidents: OpenIncidents?
+    /// The receivers of notifications; nil without any.
+    package var receivers: [ReceiverStatus]?
     package var summary = ""
     package var warnings: [String] = []
     /// Numbers of nodes.
@@ -71,6 +73,7 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
     package init(at: Timestamp) { self.at = at }
     private enum CodingKeys: String, CodingKey {
         case at, epoch, sequence, headline, incidents, summary, warnings, states, mistakes, selected, problems, nodes
+        case receivers
         case budgetPerDay = "budget_per_day"
     }
 

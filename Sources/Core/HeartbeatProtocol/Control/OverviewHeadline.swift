@@ -11,9 +11,9 @@ package struct Headline: Codable, Hashable, Sendable {
         /// Nodes are down.
         case outage
     }
-    package let severity: Severity
+    package private(set) var severity: Severity
     /// One sentence, without a full stop.
-    package let text: String
+    package private(set) var text: String
 
     /// The worst fact wins. Nodes that are paused or said goodbye do not count.
     /// - Parameter count: The number of nodes in a condition.
@@ -46,6 +46,14 @@ package struct Headline: Codable, Hashable, Sendable {
             } else {
                 (.waiting, all > 0 ? "Every node is paused or said goodbye" : "No node has sent a heartbeat yet")
             }
+    }
+
+    /// Adds the receivers that fail. They matter most while all nodes are up, because the next failure may reach no one.
+    package mutating func mention(_ receivers: [ReceiverStatus]) {
+        let failing = receivers.filter { $0.failure != nil }
+        guard let first = failing.first else { return }
+        text += failing.count == 1 ? "; the receiver \(first.name) fails" : "; \(failing.count) receivers fail"
+        if severity != .outage { severity = .warning }
     }
 }
 

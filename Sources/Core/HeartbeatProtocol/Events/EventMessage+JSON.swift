@@ -104,6 +104,7 @@ extension NoticeMessage: JSONObject {
         try fields.field("node", &node)
         try fields.field("numbers", &numbers)
         try fields.field("prev", &place.previous)
+        if reason != nil || Fields.self == JSONFieldReader.self { try fields.field("reason", &reason) }
         try fields.field("scope", &scope)
         try fields.field("sequence", &place.sequence)
     }

@@ -341,6 +341,8 @@ public struct NoticeMessage: Hashable, Sendable {
     public var by: String?
     /// Of `incident-opened`, `incident-changed`, and `incident-closed`: the incident.
     public var incident: Incident?
+    /// Of `paused`: why the node is paused, and by whom. Nil if no reason was given.
+    public var reason: String?
     /// Further figures by name, such as `silence_seconds`.
     public var numbers: [String: Double] = [:]
     /// The event in sentences, for people.
@@ -384,6 +386,7 @@ extension NoticeMessage {
         }
         if let silence = notice.silence { numbers["silence_seconds"] = silence.seconds }
         if let pause = notice.pause { numbers["seconds"] = max(0, (pause.until - notice.at).nanoseconds.seconds) }
+        if notice.code == .paused, notice.pause?.reason.isEmpty == false { reason = notice.pause?.reason }
         explanation = Explanation.of(notice, level: notice.level.map { levels[$0].name })
     }
 

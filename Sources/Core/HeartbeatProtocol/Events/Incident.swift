@@ -30,6 +30,19 @@ public struct Incident: Hashable, Sendable {
         case reconfigured
     }
 
+    /// The pause that silences an incident.
+    package struct Pause: Hashable, Sendable {
+        package var until = Timestamp(unixNanoseconds: 0)
+        /// Why it was set, and by whom, as the operator's command has put it. It may be empty.
+        package var reason = ""
+
+        package init() {}
+        package init(until: Timestamp, reason: String) {
+            self.until = until
+            self.reason = reason
+        }
+    }
+
     /// The kind and 16 hexadecimal digits, such as `node-5f0c9a7be3d1a246`. It depends on no label.
     public package(set) var id = ""
     /// What happens, in one sentence without a full stop; at the end, how it ended.
@@ -38,7 +51,7 @@ public struct Incident: Hashable, Sendable {
     public package(set) var began = Timestamp(unixNanoseconds: 0)
     /// Nil while it is open.
     public package(set) var ended: Timestamp?
-    /// Number of its nodes. The end repeats the last one that was published.
+    /// Number of its nodes. At the end, the most that it had at once.
     public package(set) var count = 0
     /// The first 100 of them, as `group/name`.
     public package(set) var nodes: [String] = []
@@ -49,6 +62,10 @@ public struct Incident: Hashable, Sendable {
     /// Counts its published versions, from 1.
     package var revision = 1
     package var endReason: EndReason?
+    /// At the end, the summary of the version that had the most nodes. Nil while it is open, and if version 0.3 ended it.
+    package var cause: String?
+    /// While it is silenced, the pause that ends first.
+    package var pause: Pause?
     /// What it is about, for its whole life: `db/db-1`, `rack=2`, a group, `all`, or a cause of blindness.
     package var subject = ""
     /// The group that it is about; nil if it may have nodes of several. Fixed for its life.
@@ -66,6 +83,18 @@ public struct Incident: Hashable, Sendable {
     package init() {}
 
     package mutating func advanceRevision() { revision = min(revision, .max - 1) + 1 }
+
+    /// The end of this version. It keeps the nodes, and its present summary becomes the cause.
+    package func ended(_ reason: EndReason, summary: String, at time: Timestamp) -> Incident {
+        var end = self
+        end.advanceRevision()
+        end.ended = max(time, began)
+        end.endReason = reason
+        end.cause = self.summary
+        end.summary = summary
+        end.pause = nil
+        return end
+    }
 
     /// Whether it may have had a node with these labels. A blind observer concerns all nodes.
     package func concerns(labels wanted: [String: String]) -> Bool {
@@ -112,6 +141,7 @@ extension EventMessage {
 extension Incident: JSONObject, Codable {
     mutating func visit<Fields: JSONFields>(_ fields: inout Fields) throws(Fields.Failure) {
         try fields.field("began", &began)
+        try fields.field("cause", &cause)
         try fields.field("count", &count)
         try fields.field("end_reason", &endReason)
         try fields.field("ended", &ended)
@@ -123,6 +153,7 @@ extension Incident: JSONObject, Codable {
         try fields.field("labels", &labels)
         try fields.field("node", &node)
         try fields.field("nodes", &nodes)
+        try fields.field("pause", &pause)
         try fields.field("revision", &revision)
         try fields.field("silenced", &isSilenced)
         try fields.field("subject", &subject)
@@ -132,6 +163,13 @@ extension Incident: JSONObject, Codable {
     public func encode(to encoder: any Encoder) throws { try JSONFieldEncoder.encode(self, to: encoder) }
     public init(from decoder: any Decoder) throws {
         self = try JSONFieldReader.read(from: decoder.container(keyedBy: JSONFieldKey.self))
+    }
+}
+
+extension Incident.Pause: JSONObject {
+    mutating func visit<Fields: JSONFields>(_ fields: inout Fields) throws(Fields.Failure) {
+        try fields.field("reason", &reason)
+        try fields.field("until", &until)
     }
 }
 

@@ -8,7 +8,7 @@ package struct NodeNotice: Hashable, Sendable {
         /// An operator has forgotten a node that the detector does not watch. A subscriber may still count it as down.
         case forgotten
         /// An operator has paused a `DroppedNode` for this time.
-        case paused(Duration)
+        case paused(Duration, reason: String)
         case resumed
     }
     package static let relabelledCode = "relabelled"
@@ -36,8 +36,9 @@ extension NoticeMessage {
         case .forgotten:
             code = NodeNotice.forgottenCode
             explanation = "An operator has forgotten the node, so it no longer counts as down."
-        case .paused(let time):
+        case .paused(let time, let reason):
             code = Notice.Code.paused.rawValue
+            self.reason = reason.isEmpty ? nil : reason
             numbers["seconds"] = time.nanoseconds.seconds
             explanation =
                 "The node is paused for \(Explanation.formatted(time.nanoseconds)). It is down, and no longer watched."

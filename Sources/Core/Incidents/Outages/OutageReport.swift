@@ -76,7 +76,8 @@ struct OutageReport {
         let losses = outage.losses
         // At a tie the later reason wins, so that a recovery is never claimed lightly.
         let mostFrequent = Incident.EndReason.allCases.reversed().max { losses[$0] ?? 0 < losses[$1] ?? 0 }
-        let reason = outage.endOfNode ?? mostFrequent ?? .recovered
+        // An outage without losses was restored while its incident only waited until it was steady.
+        let reason = outage.endOfNode ?? (losses.isEmpty ? nil : mostFrequent) ?? .recovered
         // A single node that is still dead forbids to claim a recovery.
         let objection =
             reason == .recovered ? [Incident.EndReason.merged, .forgotten].first { losses[$0] != nil } : nil

@@ -44,29 +44,13 @@ struct HistoryCommand: ParsableCommand {
     func validate() throws { _ = try request(at: .now) }
 
     func request(at now: Timestamp) throws -> HistoryRequest {
-        let from = try time(since, "--since", now) { time throws(InvalidTime) in try time.before(now, in: times.zone) }
-        let to = try until.map {
-            try time($0, "--until", now) { time throws(InvalidTime) in try time.after(from, at: now, in: times.zone) }
-        }
-        // Two dates beyond the range of timestamps are equal.
-        if let to, to < from || to == from && to != .earliest && to != .latest {
-            throw ValidationError("--until \(until ?? "") is not after --since \(since)")
-        }
+        let period = try Period(since: since, until: until, at: now, in: times.zone)
         return HistoryRequest(
-            from: from, to: to ?? .latest,
+            from: period.from, to: period.to,
             nodes: try Parsing.explained {
                 try NodeSelection(groups: group.map { [$0] } ?? [], nodes: node.map { [$0] } ?? [])
             },
             level: level)
-    }
-
-    private func time(
-        _ text: String, _ option: String, _ now: Timestamp, resolve: (TimeArgument) throws(InvalidTime) -> Timestamp
-    ) throws -> Timestamp {
-        do throws(InvalidTime) { return try resolve(TimeArgument(text, at: now, in: times.zone)) } catch {
-            throw ValidationError(
-                error.sentence(about: text, of: option, examples: "22:00, '2026-12-19 22:00', or 2h (ago)"))
-        }
     }
 
     func run() throws {

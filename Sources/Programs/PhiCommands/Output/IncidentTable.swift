@@ -10,19 +10,28 @@ struct IncidentTable {
     let times: TimeText
     let now: Timestamp
     var listsAll = false
+    /// Whether it lists each ended incident of its answer, and not only the last ones.
+    var listsPeriod = false
 
-    /// For `phi incidents`: the open ones, and then the ended ones, the latest first.
+    /// For `phi incidents`: the open ones, and then the ended ones. Of those, the one that began last comes first.
     func lines(_ answer: IncidentsAnswer) -> [String] {
-        let closed = answer.closed.reversed().prefix(listsAll ? .max : Self.maxListed)
+        let closed = answer.closed.reversed().prefix(listsAll || listsPeriod ? .max : Self.maxListed).sorted {
+            $0.began > $1.began
+        }
         let listed = Self.byUrgency(answer.open) + closed
-        let head = answer.open.isEmpty ? ["no open incident"] : []
+        let head =
+            answer.open.isEmpty
+            ? [listsPeriod && closed.isEmpty ? "no incident in this period" : "no open incident"] : []
         guard !listed.isEmpty else { return head }
         let rows = listed.flatMap { incident in
             let row = [
                 Self.state(of: incident), times.format(incident.began), duration(of: incident), incident.id,
-                incident.summary,
+                incident.cause ?? incident.summary,
             ]
-            return [row] + (nodes(of: incident).map { [["", "", "", "", $0]] } ?? [])
+            let remarks = [
+                nodes(of: incident), pause(of: incident), incident.cause.map { _ in "ended: \(incident.summary)" },
+            ]
+            return [row] + remarks.compactMap(\.self).map { ["", "", "", "", $0] }
         }
         let table = aligned(
             [["STATE", "BEGAN", "DURATION", "ID", "SUMMARY"]] + rows.map { $0.map(\.escapingControls) })
@@ -73,6 +82,10 @@ struct IncidentTable {
         case ..<172_800: "\(seconds / 3600) h"
         default: "\(seconds / 86_400) d"
         }
+    }
+
+    private func pause(of incident: Incident) -> String? {
+        incident.pause.map { "paused until \(times.format($0.until))" + ($0.reason.isEmpty ? "" : ": \($0.reason)") }
     }
 
     /// Nil if the summary names them all.

@@ -41,7 +41,11 @@ struct DetectCommand: AsyncParsableCommand {
             try options.read(adding: cluster.settings + member.settings, secretsMayBeHidden: isCheckBeforeReload)
         }
         let effective = try InvalidConfiguration.reported(read)
-        if testNotify { return try effective.configuration.notify.sendTests() }
+        if testNotify {
+            let configuration = effective.configuration
+            let page = configuration.externalURL.resolved(servingAt: configuration.http?.description)
+            return try configuration.notify.sendTests(scope: configuration.incidents.scope, page: page)
+        }
         let targets = try InvalidConfiguration.reported { try effective.configuration.probe.map(ProbeFile.read) }
         if checkConfig {
             for warning in effective.warnings + (targets?.warnings ?? []) { Console.note("phi: \(warning)") }

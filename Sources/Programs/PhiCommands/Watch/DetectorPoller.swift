@@ -1,5 +1,6 @@
 import EventLoop
 import HeartbeatProtocol
+import Incidents
 import PhiAccrual
 import PhiClient
 import Platform
@@ -13,11 +14,11 @@ final class DetectorPoller: Sendable {
         var levels: [String]?
         /// By detector. Nil for one that did not answer, or is too old to have a scope.
         var scopes: [String?] = []
-        /// The time that is left of each pause; nil if they were not asked for.
-        var pauses: [NodeIdentity: Duration]?
+        /// Nil if they were not asked for.
+        var pauses: [NodeIdentity: Incident.Pause]?
         /// By group, the nodes that a quorum hears but does not trust yet; nil if they were not asked for.
         var learning: [String: Int]?
-        /// The nodes that all detectors have dropped while they were down; nil if they were not asked for.
+        /// The nodes that all detectors that answered have dropped while they were down; nil if they were not asked for.
         var dropped: [DroppedNode]?
         /// The present labels of the suspected and the paused nodes; nil if they were not asked for.
         var labels: [NodeIdentity: [String: String]]?
@@ -98,10 +99,15 @@ final class DetectorPoller: Sendable {
                 let status = try client.status(within: .seconds(2))
                 answers.levels = answers.levels ?? status.levels.map(\.name)
                 answers.scopes[index] = status.alertScope
+                let needsLabels = wanted.needsLabels && answers.labels == nil
+                let paused = wanted.needsPauses || needsLabels ? try Self.nodes(in: .paused, at: &client) : []
                 if wanted.needsPauses {
-                    answers.pauses = try Self.pauses(at: &client).merging(answers.pauses ?? [:], uniquingKeysWith: max)
+                    answers.pauses = Self.pauses(of: paused).merging(
+                        answers.pauses ?? [:], uniquingKeysWith: Incident.Pause.later)
                 }
-                if wanted.needsLabels, answers.labels == nil { answers.labels = try Self.labels(at: &client) }
+                if needsLabels {
+                    answers.labels = Self.labels(of: try Self.nodes(in: .suspected, at: &client) + paused)
+                }
                 if wanted.needsDropped { dropped.append(try Self.droppedNodes(status, at: &client)) }
                 if wanted.needsLearning, quorum != nil {
                     for (node, _) in try Self.nodes(in: .learning, at: &client) { hearing[node, default: 0] += 1 }
@@ -115,7 +121,8 @@ final class DetectorPoller: Sendable {
         }
         if wanted.needsPauses, answers.pauses == nil { wishes.withLock { $0.needsPauses = true } }
         if wanted.needsLabels, answers.labels == nil { wishes.withLock { $0.needsLabels = true } }
-        if dropped.count == detectors.count {
+        // As many detectors as make a verdict are enough. One that stays away must not hide a dead node.
+        if dropped.count >= quorum?.required ?? 1 {
             answers.dropped = Self.common(dropped)
         } else if wanted.needsDropped {
             wishes.withLock { $0.needsDropped = true }
@@ -127,8 +134,7 @@ final class DetectorPoller: Sendable {
         return answers
     }
 
-    private static func labels(at client: inout ControlClient) throws -> [NodeIdentity: [String: String]] {
-        let found = try nodes(in: .suspected, at: &client) + nodes(in: .paused, at: &client)
+    private static func labels(of found: [(NodeIdentity, NodesAnswer.Node)]) -> [NodeIdentity: [String: String]] {
         // A detector knows no labels of a node that it has never heard.
         return Dictionary(found.map { ($0, $1.labels) }) { $1 }.filter { !$0.value.isEmpty }
     }
@@ -147,11 +153,14 @@ final class DetectorPoller: Sendable {
         }
     }
 
-    private static func pauses(at client: inout ControlClient) throws -> [NodeIdentity: Duration] {
-        let paused = try nodes(in: .paused, at: &client).compactMap { identity, node in
-            node.pause.map { (identity, Duration.nanoseconds(Int64(saturating: $0.secondsLeft * 1e9))) }
+    private static func pauses(of paused: [(NodeIdentity, NodesAnswer.Node)]) -> [NodeIdentity: Incident.Pause] {
+        var pauses: [NodeIdentity: Incident.Pause] = [:]
+        for (identity, node) in paused {
+            guard let pause = node.pause else { continue }
+            let end = WallClock.now.addingSaturated(Int64(saturating: pause.secondsLeft * 1e9))
+            pauses[identity] = Incident.Pause(until: Timestamp(unixNanoseconds: end), reason: pause.reason)
         }
-        return Dictionary(paused, uniquingKeysWith: max)
+        return pauses
     }
 
     private static func nodes(in state: NodeStatus.State, at client: inout ControlClient) throws -> [(

@@ -4,6 +4,7 @@ import Comparison
 import Notifications
 import PhiAccrual
 import PhiConfiguration
+import Platform
 
 /// The options of `phi watch` that make it send incidents to receivers.
 struct NotifyOptions: ParsableArguments {
@@ -43,7 +44,10 @@ extension ArgumentHelp {
 
 extension [Receiver] {
     /// Carries out `--test-notify`.
-    func sendTests() throws {
+    ///
+    /// - Parameter scope: The setting `incidents.scope`. Without it, the host name stands in for the scope of a running process.
+    func sendTests(scope: String?, page: String?) throws {
+        let origin = Origin(scope: scope ?? Machine.name, page: page)
         guard !isEmpty else {
             Console.error(
                 "the configuration has no receiver: add, for example, notify: [{alertmanager: 'http://localhost:9093'}]"
@@ -51,7 +55,7 @@ extension [Receiver] {
             throw ExitCode(2)
         }
         let failures = try count { receiver in
-            let failure = try receiver.sendTest(output: Console.passOn)
+            let failure = try receiver.sendTest(from: origin, output: Console.passOn)
             Console.print("\(receiver.name.escapingControls): \(failure.map { "failed: \($0)" } ?? "delivered")")
             return failure != nil
         }

@@ -4,6 +4,7 @@ import HeartbeatProtocol
 import Incidents
 import Notifications
 import PhiAccrual
+import PhiConfiguration
 import Platform
 import Synchronization
 
@@ -12,6 +13,8 @@ final class SubscriberIncidentHost: IncidentHost {
     private struct State {
         var mirror: FeedMirror
         var scope: SubscriberScope
+        /// The setting `external_url`.
+        var page: String?
         var lastTurn = MonotonicClock.now
     }
     /// Inputs are put into the mailbox while this is locked, so that a snapshot keeps its place among the events.
@@ -21,9 +24,10 @@ final class SubscriberIncidentHost: IncidentHost {
     /// It is set once, right after the start.
     let notifier = Mutex<Notifier?>(nil)
 
-    init(_ feed: VerdictFeed, settings: IncidentSettings, scope: SubscriberScope) throws {
-        state = Mutex(
-            State(mirror: FeedMirror(source: feed.name, level: settings.level, at: MonotonicClock.now), scope: scope))
+    init(_ feed: VerdictFeed, file: NotifyFile, scope: SubscriberScope) throws {
+        let settings = file.incidents
+        let mirror = FeedMirror(source: feed.name, level: settings.level, at: MonotonicClock.now)
+        state = Mutex(State(mirror: mirror, scope: scope, page: file.page))
         inputs = try Mailbox()
         poller = DetectorPoller(feed)
         poller.setNeedsLearning(!settings.minTrusted.isEmpty)
@@ -61,18 +65,21 @@ final class SubscriberIncidentHost: IncidentHost {
             state.scope.note(scopes: answers.scopes)
             var inputs = answers.labels.map { state.mirror.note(labels: $0) } ?? []
             inputs += state.mirror.note(levels: answers.levels ?? [])
-            if let pauses = answers.pauses { inputs.append(.pauses(pauses)) }
-            if let dropped = answers.dropped { inputs.append(.droppedNodes(dropped, time(of: MonotonicClock.now))) }
+            let time = time(of: MonotonicClock.now)
+            if let pauses = answers.pauses { inputs += state.mirror.note(pauses: pauses, at: time) }
+            if let dropped = answers.dropped { inputs += state.mirror.note(dropped: dropped, at: time) }
             if let learning = answers.learning { inputs.append(.learningNodes(learning)) }
             if !answers.missedEvents.isEmpty { inputs.append(.missedEvents(answers.missedEvents)) }
             return inputs
         }
     }
 
-    func reload(_ settings: IncidentSettings) {
+    func reload(_ file: NotifyFile) {
+        let settings = file.incidents
         poller.setNeedsLearning(!settings.minTrusted.isEmpty)
         change { state in
             state.scope.named = settings.scope
+            state.page = file.page
             return state.mirror.change(settings)
         }
     }
@@ -84,16 +91,16 @@ final class SubscriberIncidentHost: IncidentHost {
     }
 
     func checkSource(silence: Duration, at now: Instant) -> [IncidentTracker.Input] {
-        updateScope(at: now)
+        updateOrigin(at: now)
         return state.withLock { state in
             state.lastTurn = now
             return state.mirror.checkSource(at: now)
         }
     }
 
-    private func updateScope(at now: Instant) {
-        guard let scope = state.withLock({ $0.scope.scope(at: now) }) else { return }
-        notifier.withLock { $0 }?.setScope(scope)
+    private func updateOrigin(at now: Instant) {
+        let origin = state.withLock { state in state.scope.scope(at: now).map { Origin(scope: $0, page: state.page) } }
+        if let origin { notifier.withLock { $0 }?.setOrigin(origin) }
     }
 
     /// The mirror sends a snapshot together with the settings that need one.
@@ -102,7 +109,7 @@ final class SubscriberIncidentHost: IncidentHost {
     func requestEvents(since time: Timestamp) { poller.requestEvents(since: time) }
 
     func publish(_ notices: [IncidentChange], of tracker: IncidentTracker, at now: Instant) {
-        updateScope(at: now)
+        updateOrigin(at: now)
         for notice in notices where notice.step != .changed {
             Console.note("incident \(notice.step.rawValue): \(notice.incident.summary)")
         }

@@ -193,7 +193,9 @@ struct WatchCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        if notify.testNotify { return try (InvalidConfiguration.reported(notify.read)?.receivers ?? []).sendTests() }
+        if notify.testNotify, let file = try InvalidConfiguration.reported(notify.read) {
+            return try file.receivers.sendTests(scope: file.incidents.scope, page: file.page)
+        }
         let signals = await trapStopSignals()  // before the first command starts
         if command != nil || notify.file != nil { Console.neverBlock() }
         var quorum = try detectors.detectors(cluster.cluster == nil ? keys.secured : { $0 })

@@ -35,7 +35,7 @@ final class WatchNotifier: Sendable {
         }
         let scopeFile = folder.map { DurableFile(path: "\($0)/watch.scope", layout: .text) }
         let scope = SubscriberScope(named: file.incidents.scope, feed: feed, file: scopeFile, at: MonotonicClock.now)
-        let host = try SubscriberIncidentHost(feed, settings: file.incidents, scope: scope)
+        let host = try SubscriberIncidentHost(feed, file: file, scope: scope)
         let notifier = try Notifier(
             file.receivers, files: files, canJudge: { host.canJudge }, log: { sentence, _ in Console.note(sentence) })
         host.notifier.withLock { $0 = notifier }
@@ -69,7 +69,7 @@ final class WatchNotifier: Sendable {
     private static func reload(_ options: NotifyOptions, _ host: SubscriberIncidentHost, _ notifier: Notifier) {
         do {
             guard let file = try options.read() else { return }
-            host.reload(file.incidents)
+            host.reload(file)
             notifier.reload(file.receivers)
             Console.note("configuration reloaded: \(file.receivers.map(\.name).joined(separator: ", "))")
         } catch {

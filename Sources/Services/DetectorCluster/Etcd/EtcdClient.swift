@@ -8,11 +8,11 @@ import Platform
 /// Uses etcd through its JSON gateway, one member at a time. It belongs to one thread, and each request blocks that for at most two seconds.
 final class EtcdClient {
     private let access: EtcdAccess
-    private let transfers: HTTPTransfers
+    private let transfers: Transfers
     private let stop: WakeUp
     private var member = 0
     private var token: String?
-    private var watch: (transfer: HTTPTransfers.Transfer, after: Int64, searched: Int)?
+    private var watch: (transfer: Transfers.Transfer, after: Int64, searched: Int)?
     /// Members that failed in a row.
     private var failures = 0
 
@@ -22,10 +22,10 @@ final class EtcdClient {
 
     /// - Parameter stop: Ends each wait.
     init(_ access: EtcdAccess, stop: WakeUp) {
-        var settings = HTTPTransfers.Settings()
+        var settings = Transfers.Settings()
         (settings.caFile, settings.certFile, settings.keyFile) = (access.caFile, access.certFile, access.keyFile)
         settings.maxReceived = 256 << 20
-        (self.access, transfers, self.stop) = (access, HTTPTransfers(settings), stop)
+        (self.access, transfers, self.stop) = (access, Transfers(settings), stop)
     }
 
     var isStopped: Bool { stop.isSignalled }
@@ -192,7 +192,7 @@ final class EtcdClient {
 }
 
 extension EtcdError.Reason {
-    fileprivate init(_ failure: HTTPTransfers.Failure) {
+    fileprivate init(_ failure: Transfers.Failure) {
         switch failure {
         case .tls(let detail): self = .tls(detail)
         case .unreachable(let detail): self = .unreachable(detail)

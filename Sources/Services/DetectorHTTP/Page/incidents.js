@@ -9,7 +9,10 @@ import { eventRow, fold, literally } from './events.js';
  * @property {string} id
  * @property {string} kind
  * @property {number} revision
+ * @property {string} subject
  * @property {string} summary
+ * @property {?string} cause
+ * @property {?{until: string, reason: string}} pause
  * @property {string} began
  * @property {?string} ended
  * @property {?string} end_reason
@@ -140,17 +143,28 @@ function when({ began, ended }) {
 }
 
 /**
+ * How it ended, or why it is silenced.
+ * @param {Incident} incident
+ */
+function remark({ ended, cause, summary, silenced, pause }) {
+  if (ended) return cause ? [element('span', { class: 'remark pale' }, 'Ended: ', marked(summary))] : [];
+  if (!silenced) return [];
+  const until = pause ? ` until ${time(pause.until, { seconds: false })}` : '';
+  return [element('span', { class: 'remark pale' }, `Paused${until}, so no alerts`, ...(pause?.reason ? [': ', marked(pause.reason)] : []))];
+}
+
+/**
  * @param {HTMLElement} list
  * @param {Incident[]} incidents
  */
-function showList(list, incidents) {
+export function showList(list, incidents) {
   updateList(list, incidents, (/** @type {Incident} */ { id }) => id, makeCard).forEach((item, index) => {
     const [details, incident] = [item.firstElementChild, incidents[index]];
     const isRevised = incidentOf.get(details)?.revision !== incident.revision;
     incidentOf.set(details, incident);
     item.className = `incident ${look(incident)}`;
     update(details.firstElementChild, sign(look(incident)),
-      element('span', { class: 'cause' }, marked(incident.summary), incident.silenced && !incident.ended ? element('span', { class: 'pale' }, ' (paused: no alerts)') : ''),
+      element('span', { class: 'cause' }, marked(incident.cause ?? incident.summary), ...remark(incident)),
       element('span', { class: 'when' }, ...when(incident)));
     if (isRevised && details.open) showBody(details);
   });
@@ -186,7 +200,8 @@ export async function openHistory(cursor) {
     }
     closed.reverse();
     past = [...new Map((cursor == null ? [...closed, ...past] : [...past, ...closed]).map((incident) => [incident.id, incident])).values()];
-    showList($('past-incidents'), [...open.reverse().slice(0, 10 * PAGE), ...past]);
+    const byBeginning = [...past].sort((a, b) => Date.parse(b.began) - Date.parse(a.began));
+    showList($('past-incidents'), [...open.reverse().slice(0, 10 * PAGE), ...byBeginning]);
     update($('incidents-note'), open.length + past.length ? '' : paragraph('No incident so far. One opens when a node stays suspected, or a group has too few nodes.'));
   } catch (error) {
     if (!signal.aborted) update($('incidents-note'), paragraph(`Cannot read the incidents: ${error.message}.`));

@@ -8,15 +8,18 @@ import * as events from './events.js';
 import * as headline from './headline.js';
 import * as history from './history.js';
 import * as incidents from './incidents.js';
+import * as linked from './linked.js';
 import * as node from './node.js';
 import * as outages from './outages.js';
 import * as problems from './problems.js';
+import * as receivers from './receivers.js';
 import * as roster from './roster.js';
 
 const PAUSE_SHOWN_MS = 15_000;
 const GLANCE_MS = 5000;
 const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
 const pastIncidents = new Refresher(() => incidents.openHistory().then(() => 60_000));
+const linkedIncident = new Refresher(() => linked.open(route().parameters).then(() => 15_000));
 let subscription = {};
 let lastPause, lastBeacon;
 
@@ -47,13 +50,14 @@ const stream = new Stream({
     if (event.code === 'detector-paused') lastPause = event;
     events.add(event);
     if (event.kind === 'transition') roster.hurry();
-    if (event.incident) pastIncidents.hurry();
+    if (event.incident) for (const refresher of [pastIncidents, linkedIncident]) refresher.hurry();
     outages.notice(event);
   },
   overview(overview) {
     headline.show(overview.headline);
     incidents.show(overview);
     problems.show(overview);
+    receivers.show(overview);
     $('empty').hidden = overview.selected > 0;
     const { count, seconds } = overview.mistakes;
     update($('mistakes'), `${counted(count, 'false suspicion')} in the last ${duration(Math.max(60, seconds))}.`);
@@ -80,7 +84,7 @@ const stream = new Stream({
 /** The history of a period has the address of the incidents, with parameters. */
 function route() {
   const [, name, query] = /^#?([^?]*)(.*)$/s.exec(location.hash);
-  const view = name === 'history' && query ? 'period' : ['node', 'events', 'history'].includes(name) ? name : 'fleet';
+  const view = name === 'history' && query ? 'period' : ['node', 'events', 'history', 'incident'].includes(name) ? name : 'fleet';
   return { view, parameters: Object.fromEntries(new URLSearchParams(query)) };
 }
 
@@ -103,15 +107,17 @@ function navigate() {
   const { view, parameters } = route();
   document.body.dataset.view = view;
   for (const part of document.querySelectorAll('[data-views]')) part.hidden = !part.dataset.views.split(' ').includes(view);
-  for (const link of document.querySelectorAll('nav a')) link.ariaCurrent = link.hash === `#${view === 'period' ? 'history' : view}` ? 'page' : null;
-  headline.setSubject({ node: parameters.name, events: 'Events', history: 'History', period: 'History' }[view]);
-  for (const part of [roster, outages, history]) part.close();
+  for (const link of document.querySelectorAll('nav a')) link.ariaCurrent = link.hash === `#${['period', 'incident'].includes(view) ? 'history' : view}` ? 'page' : null;
+  headline.setSubject({ node: parameters.name, events: 'Events', history: 'History', period: 'History', incident: 'Incident' }[view]);
+  for (const part of [roster, outages, history, linked]) part.close();
   pastIncidents.stop();
+  linkedIncident.stop();
   incidents.closeHistory();
   if (view === 'fleet') roster.open(parameters);
   if (view === 'node') node.open(parameters.name ?? '');
   if (view === 'node') outages.open(parameters);
   if (view === 'history') pastIncidents.restart();
+  if (view === 'incident') linkedIncident.restart();
   if (view === 'period' && hasClock()) history.open(parameters);
   subscription = { ...events.open(view === 'events' ? parameters : null), view: view === 'fleet' ? view : 'overview' };
   if (view === 'node') subscription.follow = parameters.name;
@@ -123,7 +129,7 @@ function tick() {
   setTimeout(() => requestAnimationFrame(tick), reducedMotion.matches ? 1000 : 100);
   if (!hasClock()) return;
   update($('clock'), time(now(), { date: true }));
-  if (!document.body.classList.contains('offline')) for (const part of [problems, roster, outages, pastIncidents]) part.tick();
+  if (!document.body.classList.contains('offline')) for (const part of [problems, roster, outages, pastIncidents, linkedIncident]) part.tick();
   events.draw();
 }
 

@@ -559,6 +559,11 @@ components:
         kind: {enum: [node, domain, group, unstable, blind]}
         subject: {type: string, examples: [db/db-1, rack=2]}
         summary: {type: string}
+        cause: {type: [string, "null"], description: "At the end, the summary of the version that had the most nodes"}
+        pause:
+          type: [object, "null"]
+          description: While it is silenced, the pause that ends first
+          properties: {until: {$ref: "#/components/schemas/Time"}, reason: {type: string}}
         began: {$ref: "#/components/schemas/Time"}
         ended: {type: [string, "null"], format: date-time}
         end_reason: {enum: [recovered, left, forgotten, merged, reconfigured, null]}
@@ -609,6 +614,7 @@ components:
         epoch: {type: integer}
         sequence: {type: integer, description: Of the last event}
         summary: {type: string}
+        receivers: {type: array, description: As in the status, items: {type: object, required: [name, kind, pending, sent, failed, dropped]}}
         headline:
           type: object
           description: The answer to "is something wrong?"

@@ -39,6 +39,17 @@ const troubled = (section) => section.members.reduce((sum, node) => sum + Number
 /** @param {Member} node */
 const isUp = (node) => ['up', 'late'].includes(conditionOf(view.codes[node.slot]));
 
+/** @param {Member} node */
+const isDown = (node) => conditionOf(view.codes[node.slot]) === 'down';
+
+/**
+ * Only a node that is down moves up. A mere suspicion is often over before the pointer arrives.
+ * @template Item
+ * @param {Item[]} items
+ * @param {(item: Item) => boolean} hasDown
+ */
+const downFirst = (items, hasDown) => [...items.filter(hasDown), ...items.filter((item) => !hasDown(item))];
+
 /** Of too many sections, those with the most suspected nodes. */
 function listed() {
   if (view.hasRows || view.sections.length <= MAX_SECTIONS) return view.sections;
@@ -143,9 +154,9 @@ const makeRow = ({ section }) => element('tr', { class: section ? 'section' : 'n
 /** @param {View} newest */
 export function show(newest) {
   view = newest;
-  const sections = listed();
+  const sections = downFirst(listed(), ({ members }) => members.some(isDown));
   /** @type {{section?: Section, member?: Member}[]} */
-  const items = sections.flatMap((section) => [{ section }, ...(view.hasRows ? section.members.map((member) => ({ member })) : [])]);
+  const items = sections.flatMap((section) => [{ section }, ...(view.hasRows ? downFirst(section.members, isDown).map((member) => ({ member })) : [])]);
   const rows = updateList($('rows').querySelector('tbody'), items, ({ section, member }) => (section ? `/${section.title}` : member.name), makeRow);
   items.forEach(({ section, member }, index) => (section ? showSection(rows[index], section) : showNode(rows[index], member)));
   $('table').hidden = !items.length;

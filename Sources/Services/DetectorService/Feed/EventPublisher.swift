@@ -152,7 +152,11 @@ struct EventPublisher: ~Copyable {
             Reply(content: .answer { try WireJSON.encode(answer) }, sink: sink).deliver()
         case .reading(let read):
             let worst = incidents.link.report.worst
-            read(FeedState(log: log, levels: levels, mistakes: counter.recentMistakes, incidents: worst))
+            let notifier = incidents.link.notifier
+            read(
+                FeedState(log: log, levels: levels, mistakes: counter.recentMistakes, incidents: worst) {
+                    notifier.receivers
+                })
         case .request(let request): answer(request)
         case .reply(let reply): reply.deliver()
         }
@@ -375,7 +379,7 @@ struct EventPublisher: ~Copyable {
             overrides: status.policies.overrides, gossip: status.gossip, httpFailure: endpoints.http.failure,
             security: sockets.access.status, cluster: cluster?.link.status)
         let statistics = incidents.link.statistics
-        answer.openIncidents = statistics.open?.values.reduce(0, +)
+        answer.openIncidents = statistics.open?.count
         answer.receivers = statistics.receivers.isEmpty ? nil : statistics.receivers
         answer.alertScope = incidents.link.notifier.scope
         return answer

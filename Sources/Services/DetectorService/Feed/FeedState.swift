@@ -7,6 +7,8 @@ struct FeedState: ~Copyable {
     let levels: [Level]
     let mistakes: MistakeCount
     let incidents: OpenIncidents
+    /// Asking costs time in proportion to the alerts, so only an overview does it.
+    let receivers: () -> [ReceiverStatus]
 
     func complete(_ node: inout NodesAnswer.Node) {
         log.complete(&node, levels: levels)

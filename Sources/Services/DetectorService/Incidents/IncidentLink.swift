@@ -25,7 +25,7 @@ final class IncidentLink: Sendable {
     }
 
     var statistics: IncidentStatistics {
-        IncidentStatistics(open: report.open, receivers: notifier.receivers.map(ReceiverStatus.init))
+        IncidentStatistics(open: report.open, receivers: notifier.receivers)
     }
 
     /// - Parameter publisher: It sends the answer.
@@ -59,7 +59,7 @@ final class IncidentReport: Sendable {
     static let maxBeaconAge: Duration = .seconds(5)
 
     let waitingRequests = Atomic(0)
-    private let counts = Mutex<[IncidentStatistics.Class: Int]?>(nil)
+    private let all = Mutex<[Incident]?>(nil)
     private let listed = Mutex(OpenIncidents())
     private let lastJudgement: Mutex<Instant>
     private let lastTurn: Mutex<Instant>
@@ -69,13 +69,12 @@ final class IncidentReport: Sendable {
         lastTurn = Mutex(now)
     }
 
-    var open: [IncidentStatistics.Class: Int]? { counts.withLock { $0 } }
+    var open: [Incident]? { all.withLock { $0 } }
     /// For the overview.
     var worst: OpenIncidents { listed.withLock { $0 } }
 
     func note(open: [Incident]) {
-        let classes = open.map { (IncidentStatistics.Class(kind: $0.kind, isSilenced: $0.isSilenced), 1) }
-        counts.withLock { $0 = Dictionary(classes, uniquingKeysWith: +) }
+        all.withLock { $0 = open }
         let worst = OpenIncidents(open)
         listed.withLock { $0 = worst }
     }
@@ -97,13 +96,8 @@ final class IncidentReport: Sendable {
 
 /// What status and metrics say about incidents and notifications.
 package struct IncidentStatistics: Sendable {
-    package struct Class: Hashable, Sendable {
-        package var kind: Incident.Kind
-        package var isSilenced: Bool
-        package init(kind: Incident.Kind, isSilenced: Bool) { (self.kind, self.isSilenced) = (kind, isSilenced) }
-    }
-    /// Numbers of open incidents; nil until those of an earlier run are restored.
-    package var open: [Class: Int]?
+    /// Nil until those of an earlier run are restored.
+    package var open: [Incident]?
     package var receivers: [ReceiverStatus] = []
 }
 
@@ -120,13 +114,5 @@ struct IncidentOutbox {
     /// Call it when the events are persisted.
     mutating func flush() {
         if !events.isEmpty { link.put(.events(exchange(&events, with: []))) }
-    }
-}
-
-extension ReceiverStatus {
-    fileprivate init(_ state: ReceiverState) {
-        self.init(name: state.name, kind: state.kind)
-        (pending, sent, failed, dropped) = (state.pending, state.delivered, state.failed, state.dropped)
-        (failure, failingSince, lastSent) = (state.failure, state.failingSince, state.lastDelivery)
     }
 }

@@ -14,13 +14,15 @@ struct IncidentService: Sendable {
     let link: IncidentLink
     /// The scope of alerts unless the configuration names one.
     private let ownScope: String
+    /// Where the detector serves the live page.
+    private let httpAddress: String?
     private let stopLoop: WakeUp
     private let threads: [SocketThread]
 
-    /// - Parameter pauses: Of nodes, with the time that is left of each.
     init(
-        _ configuration: ServiceConfiguration, scope ownScope: String, log: EventLog, labels: NodeLabels,
-        pauses: [NodeIdentity: Duration], _ links: ServiceLinks, failure: ThreadFailure
+        _ configuration: ServiceConfiguration, scope ownScope: String, http: HTTPBinding, log: EventLog,
+        labels: NodeLabels,
+        pauses: [NodeIdentity: Incident.Pause], _ links: ServiceLinks, failure: ThreadFailure
     ) throws {
         let logger = links.logger
         let report = IncidentReport(at: MonotonicClock.now)
@@ -31,14 +33,16 @@ struct IncidentService: Sendable {
             configuration.notify, files: files, canJudge: { report.canJudge(at: MonotonicClock.now) },
             log: { sentence, isProblem in logger.log(level: isProblem ? .warning : .info, "\(sentence)") })
         let now = links.clocks.wall()
+        let systemTime = Timestamp(unixNanoseconds: WallClock.now)
         let restored = AvailabilityLoop.Restored(
-            labels: labels, pauses: pauses.mapValues { now.addingSaturated($0.nanoseconds) })
+            labels: labels,
+            pauses: pauses.mapValues { now.addingSaturated($0.until.unixNanoseconds - systemTime.unixNanoseconds) })
         var threads: [SocketThread] = []
         do {
             let link = try IncidentLink(notifier, report)
             let host = DetectorIncidentHost(link: link, links: links, firstLevel: configuration.levels[0].name)
             link.put(.snapshot(VerdictSnapshot(of: log, firstLevel: host.firstLevel, labels: labels)))
-            link.put(.pauses(pauses))
+            link.put(.pauses(pauses, systemTime))
             threads.append(
                 try SocketThread(name: "phi-incidents") {
                     var loop = IncidentLoop(
@@ -60,23 +64,25 @@ struct IncidentService: Sendable {
             throw error
         }
         self.ownScope = ownScope
+        httpAddress = http.address
         self.threads = threads
         stopLoop = stop
-        setScope(configuration)
+        setOrigin(configuration)
     }
 
     func reload(_ configuration: ServiceConfiguration) {
-        setScope(configuration)
+        setOrigin(configuration)
         link.notifier.reload(configuration.notify)
         link.put(.settings(configuration.incidentsOfDetector))
         link.availability.inputs.put(.defaultLevel(configuration.levelOfIncidents))
     }
 
     /// Shards often share one configuration file, so a name from the file gets the shard too.
-    private func setScope(_ configuration: ServiceConfiguration) {
+    private func setOrigin(_ configuration: ServiceConfiguration) {
         let shard = configuration.shard
         let name = configuration.incidents.scope ?? ownScope
-        link.notifier.setScope(shard == .whole ? name : "\(name)-shard-\(shard.number)-of-\(shard.count)")
+        let scope = shard == .whole ? name : "\(name)-shard-\(shard.number)-of-\(shard.count)"
+        link.notifier.setOrigin(Origin(scope: scope, page: configuration.externalURL.resolved(servingAt: httpAddress)))
     }
 
     /// Open incidents stay open: a detector that stops says nothing about its nodes.

@@ -1,5 +1,6 @@
 import EventLoop
 import HeartbeatProtocol
+import Incidents
 import Logging
 import PhiAccrual
 import PhiConfiguration
@@ -92,11 +93,14 @@ struct RecoveredState {
         }
     }
 
-    /// The time that is left of each planned absence of a node.
-    var nodePauses: [NodeIdentity: Duration] {
+    /// The planned absences of nodes that are not over.
+    var nodePauses: [NodeIdentity: Incident.Pause] {
         let now = WallClock.now
         let pauses = (kept?.found.pauses ?? []).filter { $0.until > now }
-        return Dictionary(pauses.map { ($0.node, .nanoseconds($0.until - now)) }, uniquingKeysWith: max)
+        let shown = pauses.map {
+            ($0.node, Incident.Pause(until: Timestamp(unixNanoseconds: $0.until), reason: $0.reason))
+        }
+        return Dictionary(shown, uniquingKeysWith: Incident.Pause.later)
     }
 
     /// The planned absences of selections. Removes those that are over.

@@ -90,7 +90,7 @@ struct BulkChange: Sendable {
         switch action {
         case .pause(let announced):
             if sink == nil, let end = node.pausedUntil, end >= fleet.civilTime(of: announced.until) { return false }
-            change = .paused(announced.until - now)
+            change = .paused(announced.until - now, reason: announced.request.reason)
         case .resume where node.pausedUntil != nil: change = .resumed
         case .forget: change = .forgotten
         case .resume, .release: return false

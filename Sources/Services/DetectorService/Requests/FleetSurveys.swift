@@ -29,6 +29,7 @@ struct OverviewSurvey: FleetSurvey {
 
     /// Between a paused node and one that was never heard.
     private static let urgencyWithoutTimeout = 1.5
+    private static let urgencyOfDown = 1000.0
 
     /// - Parameters:
     ///   - cells: Of the last survey, to be updated; nil if none are wanted.
@@ -49,7 +50,7 @@ struct OverviewSurvey: FleetSurvey {
             cells?.add(glance, condition) { fleet.labels[glance.identity] }
             guard selectsAll || fleet.isSelected(glance.identity, by: request.nodes) else { continue }
             selected += 1
-            let urgency = condition == .withoutTimeout ? Self.urgencyWithoutTimeout : glance.urgency
+            let urgency = Self.urgency(of: glance, condition)
             if urgency > 0 { problems += 1 }
             let candidate = (
                 score(glance, urgency: urgency) { fleet.detector.phi(of: glance.key, at: now) } ?? -1, glance
@@ -58,6 +59,15 @@ struct OverviewSurvey: FleetSurvey {
         }
         if !found.isEmpty { first = Array((first + found).sorted(by: Self.precedes).prefix(request.limit)) }
         return nil
+    }
+
+    /// A node that is down comes before one that is only suspected.
+    private static func urgency(of glance: NodeGlance, _ condition: NodeCondition) -> Double {
+        switch condition {
+        case .withoutTimeout: urgencyWithoutTimeout
+        case .down: urgencyOfDown + min(urgencyOfDown, glance.urgency)
+        default: min(urgencyOfDown, glance.urgency)
+        }
     }
 
     private mutating func count(_ glance: NodeGlance, _ condition: NodeCondition) {
@@ -113,6 +123,9 @@ struct OverviewSurvey: FleetSurvey {
                 overview.summarize(young: young)
                 overview.incidents = feed.incidents
                 overview.headline = Headline(incidents: feed.incidents) { conditions[$0.rawValue] }
+                let receivers = feed.receivers()
+                overview.receivers = receivers.isEmpty ? nil : receivers
+                overview.headline?.mention(receivers)
                 for case (let glance, var node, let condition, let failure) in rows {
                     feed.complete(&node)
                     let left = node.levels[feed.levels[0].name]?.secondsLeft

@@ -5,7 +5,7 @@ import PhiAccrual
 struct UnwatchedNodeRequest {
     private enum Action {
         case forget, resume, explain
-        case pause(Duration)
+        case pause(Duration, reason: String)
     }
     private let action: Action
     private let node: NodeIdentity
@@ -26,7 +26,7 @@ struct UnwatchedNodeRequest {
             node = identity
         case .pause(let pause):
             guard case .node(let identity) = pause.target else { return nil }
-            action = .pause(pause.duration)
+            action = .pause(pause.duration, reason: pause.reason)
             node = identity
         default: return nil
         }
@@ -51,8 +51,8 @@ struct UnwatchedNodeRequest {
         case .forget:
             fleet.report(.forgotten, of: node, labels: dropped.labels)
             return .answer(ForgetAnswer(node: node.description), to: sink)
-        case .pause(let time):
-            fleet.report(.paused(time), of: node, labels: dropped.labels)
+        case .pause(let time, let reason):
+            fleet.report(.paused(time, reason: reason), of: node, labels: dropped.labels)
             return .answer(PauseAnswer(node: node.description, until: fleet.civilTime(of: now + time)), to: sink)
         case .resume:
             if dropped.pausedUntil != nil { fleet.report(.resumed, of: node, labels: dropped.labels) }

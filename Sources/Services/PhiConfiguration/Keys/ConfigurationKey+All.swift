@@ -4,7 +4,7 @@ extension ConfigurationKey {
     /// Every top-level key, in the order in which a configuration is printed and documented.
     package static let all: [ConfigurationKey] =
         endpoints + detection + [levels, retention, joinWithin, interval, groups, nodes, maintenance]
-        + suspicion + [incidents, notify] + storage + operation
+        + suspicion + [incidents, notify, externalURL] + storage + operation
 
     private static let endpoints: [ConfigurationKey] = [
         .init(

@@ -17,6 +17,19 @@ extension ConfigurationKey {
             "notify now lists \(new.isEmpty ? "no receiver" : new.map(\.name).joined(separator: ", "))"
         },
         meaning: "The [receivers](notifications.md) that get the incidents.", default: "none")
+
+    static let externalURL = ConfigurationKey(
+        "external_url",
+        .text(
+            \.externalURL, expected: "auto, off, or the URL of the live page, such as 'https://ops.example.org/phi/'",
+            parse: { text in
+                guard let url = ExternalURL(text) else { throw Unexpected() }
+                return url
+            }, notation: \.description),
+        reload: .applied(\.externalURL) { new, _ in "external_url is now \(new)" },
+        meaning:
+            "The URL under which people reach the live page. Messages link to their incidents there. `auto`: the address of `http`."
+    )
 }
 
 extension ServiceConfiguration {
@@ -26,14 +39,7 @@ extension ServiceConfiguration {
 extension Receiver {
     /// For a printed configuration.
     fileprivate var withoutSecrets: [(key: String, value: String)] {
-        func text(_ labels: [String: String]) -> String? {
-            labels.isEmpty ? nil : labels.map { "\($0)=\($1)" }.sorted().joined(separator: ",")
-        }
-        let values: [(String, String?)] = [
-            (kind.rawValue, "(hidden)"), ("name", name), ("group", group), ("labels", text(labels)),
-            ("alert_labels", text(alertLabels)), ("every", kind.keys.contains("every") ? every.notation : nil),
-            ("timeout", timeout.notation), ("ca_file", caFile),
-        ]
-        return values.compactMap { key, value in value.map { (key, $0) } }
+        let others = kind.options.compactMap { option in option.printed(self).map { (key: option.key, value: $0) } }
+        return [(kind.name, "(hidden)")] + others
     }
 }

@@ -5,6 +5,8 @@ import Notifications
 package struct NotifyFile: Hashable, Sendable {
     package let receivers: [Receiver]
     package let incidents: IncidentSettings
+    /// The URL of a detector's live page; nil unless the file names one.
+    package let page: String?
     /// The state folder.
     package let state: String?
 
@@ -21,6 +23,7 @@ package struct NotifyFile: Hashable, Sendable {
         }
         guard builder.problems.isEmpty else { throw InvalidConfiguration(builder.problems) }
         (receivers, incidents) = (builder.configuration.notify, builder.configuration.incidents)
+        page = builder.configuration.externalURL.resolved(servingAt: nil)
         state = builder.configuration.state
     }
 }

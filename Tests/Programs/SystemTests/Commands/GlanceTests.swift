@@ -16,7 +16,7 @@ extension SystemTests {
                 if: FileManager.default.fileExists(atPath: "/usr/bin/chromium")
                     && TestBed.hasPythonProgram("playwright"), "needs Chromium: run tools/setup --all-tests"))
         func `is shown in a browser, for the keyboard and over restarts`() async throws {
-            try await TestBed.run("browser", parts: ["operator", "recovery", "rack", "sizes", "proxy"])
+            try await TestBed.run("browser", parts: ["operator", "recovery", "rack", "sizes", "proxy", "links"])
         }
 
         @Test(

@@ -4,6 +4,7 @@ import re
 import shutil
 import signal
 import sys
+import urllib.parse
 import urllib.request
 from datetime import datetime
 from pathlib import Path
@@ -240,15 +241,19 @@ def sizes(run):
     assert not page.errors, page.errors
 
 
-def proxy(run):
-    """behind nginx without TLS, under another name and a sub-path, the page works, and a page of another site gets nothing"""
-    detector, port = Detector(run, tokens={"admin": "*"}), free_port()
-    detector.announce(["edge/a"])
+def start_proxy(run, port, detector):
     folders = "".join(f"{kind}_temp_path temp; " for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     (run.folder / "nginx.conf").write_text(f"""daemon off; master_process off; pid nginx.pid; events {{}} http {{ access_log access; {folders}
         server {{ listen 127.0.0.1:{port}; location /phi/ {{ proxy_pass http://{detector.address}/; }} location / {{ default_type text/html; return 200 other; }} }} }}""")
     nginx = run.start(require("/usr/sbin/nginx", "nginx-light"), "-p", run.folder, "-e", "stderr", "-c", "nginx.conf")
     until("nginx", lambda: get(f"127.0.0.1:{port}", "/")[0] == 200, nginx)
+
+
+def proxy(run):
+    """behind nginx without TLS, under another name and a sub-path, the page works, and a page of another site gets nothing"""
+    detector, port = Detector(run, tokens={"admin": "*"}), free_port()
+    detector.announce(["edge/a"])
+    start_proxy(run, port, detector)
     script = f"if (location.hostname === 'status.test') sessionStorage.setItem('token', '{detector.tokens['admin']}')"
     page = open_page(run, f"status.test:{port}/phi", script, arguments=["--host-resolver-rules=MAP *.test 127.0.0.1", "--no-proxy-server"])
     expect(page.locator("#rows .node .bar")).to_be_visible()
@@ -271,4 +276,38 @@ def proxy(run):
     assert requests() == [("GET", "403"), ("OPTIONS", "403"), ("POST", "403")], requests()
 
 
-Run(__doc__).main(operator, recovery, rack, sizes, proxy)
+def links(run):
+    """the link in a message opens its incident behind a proxy, and the page shows a receiver that fails"""
+    port, name = free_port(), "z/a&b=#ü"
+    notify = f"[{{exec: 'echo $PHI_INCIDENT_URL >> links', name: script}}, {{slack: 'http://127.0.0.1:{free_port()}'}}]"
+    detector = Detector(run, PHI_INCIDENTS="{after: 0s}", PHI_NOTIFY=notify, PHI_EXTERNAL_URL=f"http://127.0.0.1:{port}/phi")
+    start_proxy(run, port, detector)
+    detector.announce(["a/a", "z/a"])
+    job = f"http://{detector.address}/beat/z/{urllib.parse.quote(name[2:])}"
+    urllib.request.urlopen(f"{job}?every=1d").close()
+    urllib.request.urlopen(f"{job}/fail", b"disk full").close()
+    link = until("the link", lambda: (run.folder / "links").exists() and (run.folder / "links").read_text().strip())
+
+    page = open_page(run, f"127.0.0.1:{port}/phi")
+    expect_headline(page, "outage", "✕", "1 of 3 nodes is down; the receiver slack fails")
+    expect(page.locator("#failing-receivers li")).to_have_text(re.compile("slack.*fails.*connect.*1 message waiting"))
+    expect(page.locator("#working-receivers li")).to_have_text(re.compile("script.*works"))
+    assert page.locator("#rows .node").first.get_attribute("data-key") == name
+    check_accessibility(page)
+
+    incident = page.locator("#linked-incident details[open]")
+    page.goto("about:blank")
+    page.goto(link)
+    expect(incident).to_contain_text(f"{name} is down: disk full")
+    expect(incident.locator(".events")).to_contain_text("suspected")
+    urllib.request.urlopen(job).close()
+    expect(incident.locator(".cause")).to_contain_text(f"{name} is down: disk fullEnded: {name} is back")
+    check_accessibility(page)
+    page.goto(re.sub("id=node-[0-9a-f]+", "id=node-of-a-subscriber", link))
+    expect(incident).to_contain_text("disk full")
+    page.goto(link.replace("id=node-", "id=domain-"))
+    expect(page.locator("#linked-note")).to_contain_text("does not have that incident")
+    assert not page.errors, page.errors
+
+
+Run(__doc__).main(operator, recovery, rack, sizes, proxy, links)

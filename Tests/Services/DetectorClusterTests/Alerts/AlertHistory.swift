@@ -134,9 +134,13 @@ struct AlertHistory {
         life.after(time) { forget(old) }
     }
 
-    /// The operator waits until all parts run.
-    private func forget(_ node: Int) {
-        guard life.installation.isComplete else { return life.after(20) { forget(node) } }
+    /// The operator waits until all parts run. A cluster goes on expecting a node that it trusts, so there the operator checks
+    /// again later.
+    private func forget(_ node: Int, isFirstTime: Bool = true) {
+        guard life.installation.isComplete else { return life.after(20) { forget(node, isFirstTime: isFirstTime) } }
+        if isFirstTime, life.installation.isTrustedByCluster(life.fleet[node]) {
+            life.after(120) { forget(node, isFirstTime: false) }
+        }
         life.note("\(life.fleet[node].name) is forgotten")
         life.installation.forget(life.fleet[node])
         life.fleet[node].isRetired = true
@@ -154,8 +158,9 @@ struct AlertHistory {
     private func breakReceiver(for time: Int) {
         let model = life.pick(life.judges).model
         model.failsUntil = max(model.failsUntil, life.now + time)
-        model.losesAnswers = life.number(0...1) == 0
-        life.note("\(model.receiver.name) fails for \(time) s\(model.losesAnswers ? ", and gets the requests" : "")")
+        model.failure =
+            life.number(0...1) == 0 ? .losesAnswers : [.refusesConnections, .answersWithErrors][life.now % 2]
+        life.note("\(model.receiver.name) fails for \(time) s: it \(model.failure)")
         life.after(time) {}
     }
 

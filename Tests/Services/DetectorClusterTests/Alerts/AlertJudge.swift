@@ -5,7 +5,7 @@ import HeartbeatProtocol
 /// Compares the alerts at one receiver with the true state of the fleet. It uses nothing of Phi's own rules.
 struct AlertJudge {
     enum Property: String, CaseIterable {
-        /// A node that is down for longer than the bound is covered by an open alert.
+        /// A node that is down for longer than the bound is covered by an open alert, soon after the receiver is back.
         case told = "Told"
         /// An alert ends only if its nodes were heard, left, were paused or forgotten, or are covered by another alert.
         case noEarlyEnd = "No early end"
@@ -13,6 +13,8 @@ struct AlertJudge {
         case noStrangers = "No strangers"
         /// One cause is one page, flapping pages a bounded number of times, and a healthy node pages no one.
         case quiet = "Quiet"
+        /// The same id always has the same body.
+        case sameBody = "Same body"
     }
     struct Violation {
         let property: Property
@@ -40,10 +42,14 @@ struct AlertJudge {
         var incarnation: UInt32 = 1
         /// Reasons for an end that no end has used up. A message may arrive long after its reason.
         var reasonsToEnd = 0
+        /// When it last lost its cover. Several alerts that end in one second need only one reason.
+        var lastEnd = Int.min / 2
     }
 
     /// A hold, `incidents.after`, the wait for a domain, the wait of a change, a back-off, and a chat's rate limit, with some slack.
     static let delay = 35 + 10 + 10 + 30 + 32 + 10 + 8
+    /// A receiver that is back gets what is firing within this time, however many other messages wait.
+    static let catchingUp = 15
     /// An alert about something that flaps may stay open for so long after the last failure.
     static let calm = 300
     static let firstTimeoutIntervals = 3
@@ -61,6 +67,8 @@ struct AlertJudge {
     private var lastShortage = Int.min / 2
     /// When the last delay that Phi or the receiver can have built up was over.
     private var lastCaughtUp = 0
+    /// Likewise without the receiver's delays.
+    private var lastKnownToPhi = 0
 
     init(_ model: ModelReceiver) { self.model = model }
 
@@ -70,8 +78,11 @@ struct AlertJudge {
         let steadySince = max(circumstances.workingSince ?? now, model.failsUntil)
         if now - steadySince > Self.delay { lastCaughtUp = now - Self.delay }
         records += Array(repeating: Record(), count: fleet.nodes.count - records.count)
-        for index in records.indices { follow(index, in: fleet, steadySince: steadySince, circumstances) }
+        for index in records.indices { follow(index, in: fleet, circumstances) }
         followGroup(in: fleet, steadySince: steadySince, circumstances)
+        let reusedIDs = model.reusedIDs
+        expect(reusedIDs.isEmpty, .sameBody, "\(reusedIDs) have several bodies", at: now)
+        if now - (circumstances.workingSince ?? now) > Self.delay { lastKnownToPhi = now - Self.delay }
         for effect in model.dequeueEffects() {
             switch effect {
             case .opened(let alert) where alert.kind == .blind: break
@@ -102,7 +113,7 @@ struct AlertJudge {
             && receiver.labels.allSatisfy { labels[$0.key] == $0.value }
     }
 
-    private mutating func follow(_ index: Int, in fleet: TrueFleet, steadySince: Int, _ circumstances: Circumstances) {
+    private mutating func follow(_ index: Int, in fleet: TrueFleet, _ circumstances: Circumstances) {
         let (node, now) = (fleet[index], circumstances.now)
         var record = records[index]
         defer { records[index] = record }
@@ -129,8 +140,11 @@ struct AlertJudge {
         let intervals = node.isJob ? Self.firstTimeoutIntervals + 1 : circumstances.timeoutIntervals
         // After the repair of its rack or its parent, a node gets its timeout once more.
         let bound = (record.beganWithFailure ? 0 : 2 * node.interval * intervals) + Self.delay
-        guard node.timesHeard >= 4 || node.isKnownToSubscriber, now - max(since, steadySince) > bound else { return }
-        record.reasonsToEnd = 0
+        guard node.timesHeard >= 4 || node.isKnownToSubscriber,
+            now - max(since, circumstances.workingSince ?? now) > bound,
+            now - model.failsUntil > Self.catchingUp
+        else { return }
+        if now - model.failsUntil > bound { record.reasonsToEnd = 0 }
         expect(model.covers(node.name), .told, "no alert covers \(node.name), which is down since \(since) s", at: now)
     }
 
@@ -161,13 +175,20 @@ struct AlertJudge {
             let record = records[index]
             expect(
                 record.lastSelected >= lastCaughtUp, .noStrangers, "it does not select \(fleet[index].name)", at: now)
-            expect(record.lastTrouble + Self.calm >= lastCaughtUp, .quiet, "\(fleet[index].name) is healthy", at: now)
+            // A pager that was away is not woken for what is over.
+            let isPager = model.receiver.kind == .pagerduty || model.receiver.kind == .alertmanager
+            let present = isPager ? lastKnownToPhi : lastCaughtUp
+            expect(record.lastTrouble + Self.calm >= present, .quiet, "\(fleet[index].name) is healthy", at: now)
+            // The alert of something that flaps may name a node that is back already. That is a reason for its end.
+            if record.owedSince == nil { records[index].reasonsToEnd = max(1, record.reasonsToEnd) }
         }
     }
 
     private mutating func judgeEnd(of alert: ModelReceiver.Alert, in fleet: TrueFleet, at now: Int) {
         for index in alert.nodes.compactMap(fleet.index).sorted() where !model.covers(fleet[index].name) {
             let record = records[index]
+            guard record.lastEnd < now else { continue }
+            records[index].lastEnd = now
             let isUnheard = record.owedSince.map { fleet[index].lastReached < $0 } ?? false
             let isEarly = isUnheard && record.reasonsToEnd == 0
             expect(!isEarly, .noEarlyEnd, "the alert for \(fleet[index].name) ends, and the node is down", at: now)

@@ -27,7 +27,7 @@ final class AlertLife {
         let layout = Installation.Layout.allCases[Int(seed % 4)]
         settings.level = seed / 4 % 3 == 0 ? "evict" : nil
         if layout != .shards { settings.minTrusted = ["api": 3] }
-        let receivers = Self.receivers(using: &random)
+        let receivers = Self.receivers(seed: seed, using: &random)
         judges = receivers.map { AlertJudge(ModelReceiver($0)) }
         installation = try Installation(layout, holds: seed / 12 % 2 == 0, settings: settings, receivers: receivers)
         for rack in Self.racks {
@@ -44,8 +44,9 @@ final class AlertLife {
         note("\(layout), at the level \(settings.level ?? "suspect")")
     }
 
-    private static func receivers(using random: inout SplitMix64) -> [Receiver] {
-        let kinds = [Receiver.Kind.pagerduty, .pagerduty, .alertmanager, .slack, .webhook]
+    private static func receivers(seed: UInt64, using random: inout SplitMix64) -> [Receiver] {
+        let chat = [Receiver.Kind.slack, .email, .ntfy][Int(seed % 3)]
+        let kinds = [.pagerduty, .pagerduty, .alertmanager, chat, seed % 5 == 0 ? .exec : .webhook]
         return kinds.enumerated().map { index, kind in
             var receiver = Receiver(kind, "http://receiver-\(index).invalid")
             receiver.secret = kind == .pagerduty ? Array("key-\(index)".utf8) : nil

@@ -39,7 +39,7 @@ final class AlertSender {
             ?? IncidentTracker(settings)
         var reconciler = Reconciler(
             receivers, restoring: try savedLedgers.map(SavedLedgers.init) ?? SavedLedgers(), seed: 1, at: now)
-        reconciler.scope = scope
+        reconciler.origin = Origin(scope: scope, page: nil)
         reconciler.synchronize(open: tracker.open, closed: tracker.recentlyClosed, at: now, time: time)
         let mirror = run == nil ? FeedMirror(source: "the source", level: settings.level, at: now) : nil
         process = Process(tracker: tracker, reconciler: reconciler, run: run, mirror: mirror)
@@ -72,8 +72,12 @@ final class AlertSender {
 
     /// What detectors say when they are asked for their pauses.
     func noteAnswers(of runs: [DetectorRun], at now: Instant) {
-        let pauses = runs.flatMap { $0.pauses(at: now).map { ($0.key, $0.value.until - now) } }
-        apply([.pauses(Dictionary(pauses, uniquingKeysWith: max))], at: now)
+        let time = Timestamp(virtual: now)
+        let pauses = runs.flatMap { $0.pauses(at: now) }.map { node, pause in
+            (node, Incident.Pause(until: Timestamp(virtual: pause.until), reason: pause.reason))
+        }
+        let all = Dictionary(pauses, uniquingKeysWith: Incident.Pause.later)
+        apply(process?.mirror?.note(pauses: all, at: time) ?? [.pauses(all, time)], at: now)
     }
 
     func reload(_ settings: IncidentSettings, _ receivers: [Receiver], at now: Instant) {

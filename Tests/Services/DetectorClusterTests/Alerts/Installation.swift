@@ -131,6 +131,11 @@ final class Installation {
         for index in detectors(of: node.key) { runs[index]?.forget(node.identity, at: now) }
     }
 
+    func isTrustedByCluster(_ node: TrueFleet.Node) -> Bool {
+        let record = server.data.keys[ClusterLife.keys.node(node.identity)]?.value
+        return record.flatMap { try? WireJSON.decode(NodeRecord.self, from: $0) }?.verdicts.contains(.trusted) == true
+    }
+
     // MARK: Time
 
     /// Lets a second pass, and gives each sender the verdicts of that second.

@@ -20,10 +20,17 @@ final class ModelReceiver {
         case added(nodes: Set<String>)
         case ended(Alert)
     }
+    enum Failure {
+        case refusesConnections, answersWithErrors
+        /// A request arrives although its answer is lost.
+        case losesAnswers
+    }
     var receiver: Receiver
     var failsUntil = 0
-    /// Whether a request arrives although its answer is lost.
-    var losesAnswers = false
+    var failure = Failure.refusesConnections
+    /// The ids under which it has got two different bodies.
+    private(set) var reusedIDs: [String] = []
+    private var bodies: [String: [UInt8]?] = [:]
     private(set) var alerts: [String: Alert] = [:]
     private var effects: [Effect] = []
 
@@ -35,18 +42,27 @@ final class ModelReceiver {
 
     func receive(_ delivery: Delivery, second: Int, time: Timestamp) throws -> Outcome {
         let isWorking = second >= failsUntil
-        guard isWorking || losesAnswers else { return .unavailable("it is away") }
+        guard isWorking || failure == .losesAnswers else {
+            return failure == .refusesConnections
+                ? .unavailable("it is away") : .rejected("it answered with status 500")
+        }
+        if receiver.kind == .webhook { noteID(of: delivery.request(at: time)) }
         let incidents = delivery.messages.map(\.incident)
         switch receiver.kind {
-        case .pagerduty: try receiveAsPagerDuty(Request(delivery, at: time), about: incidents[0])
-        case .alertmanager: try receiveAsAlertmanager(Request(delivery, at: time), about: incidents, at: time)
+        case .pagerduty: try receiveAsPagerDuty(delivery.request(at: time), about: incidents[0])
+        case .alertmanager: try receiveAsAlertmanager(delivery.request(at: time), about: incidents, at: time)
         default:
             // A chat only appends, so its last message about an incident counts.
             for incident in incidents {
                 note(incident, as: incident.id, isFiring: incident.ended == nil && !incident.isSilenced)
             }
         }
-        return isWorking ? .accepted : .unavailable("it gave no answer")
+        return isWorking ? .accepted : .rejected("it gave no answer")
+    }
+
+    private func noteID(of request: Request) {
+        let id = request.fields["webhook-id"] ?? ""
+        if let earlier = bodies.updateValue(request.body, forKey: id), earlier != request.body { reusedIDs.append(id) }
     }
 
     /// PagerDuty keeps one alert for each key, and adds further triggers to its log.

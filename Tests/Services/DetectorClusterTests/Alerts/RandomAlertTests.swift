@@ -4,7 +4,9 @@ import Testing
 /// Random histories from the nodes to the receivers: with one detector, two shards, a quorum, and a cluster.
 @Suite struct `Alerts in a random life` {
     /// Seeds that have failed once.
-    private static let kept: [UInt64] = [27, 154, 172, 215, 274, 511, 551, 806, 1070, 1932, 2023, 2182]
+    private static let kept: [UInt64] = [
+        27, 154, 172, 215, 274, 511, 551, 806, 1070, 1932, 2023, 2182, 3087, 3240, 3328, 4143,
+    ]
     private static let count: UInt64 = Soak.isFull ? 2000 : 36
 
     /// The first violation of each property at each receiver, and then the history.

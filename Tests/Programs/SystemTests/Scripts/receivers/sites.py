@@ -21,7 +21,7 @@ class Receiver(http.server.ThreadingHTTPServer):
 
     def __init__(self, run):
         super().__init__(("127.0.0.1", 0), Handler)
-        self.status, self.messages, self.calls = 200, [], 0
+        self.status, self.text, self.messages, self.calls = 200, "", [], 0
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.notify = f"notify: [{{webhook: '{self.url}/{SECRET}'}}]"
         threading.Thread(target=self.serve_forever, daemon=True).start()
@@ -42,8 +42,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif status == 200:
             self.server.messages.append(json.loads(body))
         self.send_response(status)
-        self.send_header("Content-Length", "0")
+        self.send_header("Content-Length", str(len(self.server.text)))
         self.end_headers()
+        self.wfile.write(self.server.text.encode())
 
     do_GET = do_POST
 

@@ -2,10 +2,10 @@ import Basics
 import CCurl
 import EventLoop
 
-/// HTTP requests of one thread, as transfers of libcurl that keep their connections. They proceed only within `proceed`.
+/// HTTP requests and mails of one thread, as transfers of libcurl that keep their connections. They proceed only within `proceed`.
 ///
 /// Redirects are not followed.
-package final class HTTPTransfers {
+package final class Transfers {
     /// How to connect. The files are paths.
     package struct Settings: Sendable {
         package var caFile: String?
@@ -29,23 +29,30 @@ package final class HTTPTransfers {
         /// Nil while it runs.
         package fileprivate(set) var outcome: Result<Void, Failure>?
         fileprivate let easy = curl_easy_init()
-        fileprivate var headers: UnsafeMutablePointer<curl_slist>?
+        /// The headers of a request, or the recipients of a mail.
+        fileprivate var list: UnsafeMutablePointer<curl_slist>?
+        /// What is still to be sent of a mail.
+        fileprivate var unsent: ArraySlice<UInt8> = []
         fileprivate let errorText = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
-        fileprivate let owner: HTTPTransfers
+        fileprivate let owner: Transfers
 
-        fileprivate init(of owner: HTTPTransfers) {
+        fileprivate init(of owner: Transfers) {
             self.owner = owner
             errorText.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
         }
         deinit {
             curl_multi_remove_handle(owner.handle, easy)
             curl_easy_cleanup(easy)
-            curl_slist_free_all(headers)
+            curl_slist_free_all(list)
             errorText.deallocate()
         }
 
         /// The status of the answer; 0 before it has arrived.
         package var status: Int { number(CURLINFO_RESPONSE_CODE) }
+        /// Whether the server has accepted the connection, and any TLS or login, so that it may have seen the request.
+        package var wasConnected: Bool { number(CURLINFO_PRETRANSFER_TIME_T) > 0 }
+        /// The status with which a proxy has answered the request for a tunnel; 0 without one.
+        package var proxyStatus: Int { number(CURLINFO_HTTP_CONNECTCODE) }
         /// What the header `Retry-After` asks for, in seconds or as a date.
         package var retryAfter: Duration? {
             let seconds = number(CURLINFO_RETRY_AFTER)
@@ -71,10 +78,53 @@ package final class HTTPTransfers {
     ///   - body: Nil for GET.
     ///   - timeout: Nil for a stream.
     package func begin(_ url: String, body: [UInt8]?, headers: [String], timeout: Duration?) -> Transfer {
+        let transfer = prepare(url, timeout: timeout)
+        let easy = transfer.easy
+        transfer.list = (headers + ["Expect:"]).reduce(nil) { curl_slist_append($0, $1) }
+        phi_curl_set_pointer(easy, CURLOPT_HTTPHEADER, transfer.list)
+        phi_curl_set(easy, CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1)
+        if let body {
+            phi_curl_set(easy, CURLOPT_POSTFIELDSIZE, body.count)
+            phi_curl_set_pointer(easy, CURLOPT_COPYPOSTFIELDS, body)
+        }
+        return start(transfer)
+    }
+
+    /// Sends a mail. The transfer receives the lines of the server, and succeeds if at least one recipient was accepted.
+    ///
+    /// - Parameter mail: Its headers and its body, with CRLF at the ends of lines.
+    package func begin(_ url: String, mail: [UInt8], in envelope: MailEnvelope, timeout: Duration) -> Transfer {
+        let transfer = prepare(url, timeout: timeout)
+        let easy = transfer.easy
+        let context = Unmanaged.passUnretained(transfer).toOpaque()
+        transfer.list = envelope.recipients.reduce(nil) { curl_slist_append($0, "<\($1)>") }
+        transfer.unsent = mail[...]
+        phi_curl_set_pointer(easy, CURLOPT_MAIL_FROM, "<\(envelope.sender)>")
+        phi_curl_set_pointer(easy, CURLOPT_MAIL_RCPT, transfer.list)
+        phi_curl_allow_refused_recipients(easy)
+        let level: curl_usessl =
+            switch envelope.startTLS {
+            case .never: CURLUSESSL_NONE
+            case .ifOffered: CURLUSESSL_TRY
+            case .required: CURLUSESSL_ALL
+            }
+        phi_curl_set(easy, CURLOPT_USE_SSL, Int(level.rawValue))
+        if let login = envelope.login {
+            phi_curl_set_pointer(easy, CURLOPT_USERNAME, login.user)
+            phi_curl_set_pointer(easy, CURLOPT_PASSWORD, login.password)
+        }
+        phi_curl_set(easy, CURLOPT_UPLOAD, 1)
+        // libcurl blocks while it waits for the answer to QUIT. Only these two options put a limit on that.
+        phi_curl_set(easy, CURLOPT_FORBID_REUSE, 1)
+        phi_curl_set(easy, CURLOPT_SERVER_RESPONSE_TIMEOUT, max(1, Int(timeout.components.seconds)))
+        phi_curl_set_header(easy, Self.receive, context)
+        phi_curl_set_read(easy, Self.send, context)
+        return start(transfer)
+    }
+
+    private func prepare(_ url: String, timeout: Duration?) -> Transfer {
         let transfer = Transfer(of: self)
         let easy = transfer.easy
-        transfer.headers = (headers + ["Expect:"]).reduce(nil) { curl_slist_append($0, $1) }
-        phi_curl_set_pointer(easy, CURLOPT_HTTPHEADER, transfer.headers)
         phi_curl_set_pointer(easy, CURLOPT_ERRORBUFFER, transfer.errorText)
         phi_curl_set_pointer(easy, CURLOPT_PRIVATE, Unmanaged.passUnretained(transfer).toOpaque())
         for case (let option, let text?) in [
@@ -86,28 +136,36 @@ package final class HTTPTransfers {
             phi_curl_set_pointer(easy, CURLOPT_PROXY_CAINFO, CertificateAuthorities.current().file)
         }
         for (option, value) in [
-            (CURLOPT_NOSIGNAL, 1), (CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1),
-            (CURLOPT_TCP_KEEPALIVE, 1), (CURLOPT_TCP_KEEPIDLE, 3), (CURLOPT_TCP_KEEPINTVL, 1),
+            (CURLOPT_NOSIGNAL, 1), (CURLOPT_TCP_KEEPALIVE, 1), (CURLOPT_TCP_KEEPIDLE, 3), (CURLOPT_TCP_KEEPINTVL, 1),
             (CURLOPT_TIMEOUT_MS, Int((timeout ?? .zero).nanoseconds / 1_000_000)),
         ] { phi_curl_set(easy, option, value) }
-        if let body {
-            phi_curl_set(easy, CURLOPT_POSTFIELDSIZE, body.count)
-            phi_curl_set_pointer(easy, CURLOPT_COPYPOSTFIELDS, body)
-        }
         phi_curl_set_close_on_exec(easy)
-        phi_curl_set_write(
-            easy,
-            { bytes, size, count, context in
-                guard let bytes, let context else { return 0 }
-                let transfer = Unmanaged<Transfer>.fromOpaque(context).takeUnretainedValue()
-                guard let maxReceived = transfer.owner.settings.maxReceived else { return size * count }
-                transfer.received += UnsafeRawBufferPointer(start: bytes, count: size * count)
-                return transfer.received.count > maxReceived ? 0 : size * count  // 0 ends the transfer
-            }, Unmanaged.passUnretained(transfer).toOpaque())
-        if curl_multi_add_handle(handle, easy) != CURLM_OK {
+        phi_curl_set_write(easy, Self.receive, Unmanaged.passUnretained(transfer).toOpaque())
+        return transfer
+    }
+
+    private func start(_ transfer: Transfer) -> Transfer {
+        if curl_multi_add_handle(handle, transfer.easy) != CURLM_OK {
             transfer.outcome = .failure(.unreachable("out of memory"))
         }
         return transfer
+    }
+
+    private static let receive: curl_write_callback = { bytes, size, count, context in
+        guard let bytes, let context else { return 0 }
+        let transfer = Unmanaged<Transfer>.fromOpaque(context).takeUnretainedValue()
+        guard let maxReceived = transfer.owner.settings.maxReceived else { return size * count }
+        transfer.received += UnsafeRawBufferPointer(start: bytes, count: size * count)
+        return transfer.received.count > maxReceived ? 0 : size * count  // 0 ends the transfer
+    }
+
+    private static let send: curl_read_callback = { buffer, size, count, context in
+        guard let buffer, let context else { return 0 }
+        let transfer = Unmanaged<Transfer>.fromOpaque(context).takeUnretainedValue()
+        let part = transfer.unsent.prefix(size * count)
+        UnsafeMutableRawBufferPointer(start: buffer, count: part.count).copyBytes(from: part)
+        transfer.unsent.removeFirst(part.count)
+        return part.count
     }
 
     /// Waits until a transfer can proceed, a signal comes, or the time is over, and then sends and receives what it can.
@@ -131,6 +189,9 @@ package final class HTTPTransfers {
     private func reason(_ code: CURLcode, _ detail: String) -> Failure {
         if code == CURLE_SSL_CACERT_BADFILE, settings.caFile == nil {
             return .unreachable(CertificateAuthorities.current().unreadable)
+        }
+        if code == CURLE_USE_SSL_FAILED {
+            return .unreachable("it does not offer STARTTLS, and the mail must not go without it")
         }
         let tls = [
             CURLE_SSL_CONNECT_ERROR, CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CERTPROBLEM, CURLE_SSL_CACERT_BADFILE,

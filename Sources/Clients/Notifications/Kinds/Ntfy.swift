@@ -1,0 +1,41 @@
+import HeartbeatProtocol
+
+extension Receiver.Kind {
+    package static let ntfy = Self(Ntfy())
+}
+
+/// A topic of ntfy.
+struct Ntfy: Channel {
+    /// ntfy takes a body of more than 4,096 bytes for an attachment.
+    private static let maxBytes = 4000
+
+    let traits = Traits(memory: .log, batching: .summaries, rateLimit: .init(interval: .seconds(10), burst: 10))
+    let head = ReceiverOption(
+        "ntfy", expecting: "the URL of a topic, such as 'https://ntfy.sh/TOPIC'",
+        .secret { receiver, text in
+            guard let url = URLParts(text), url.isHTTP, url.path.contains(where: { $0 != "/" }) else {
+                throw ReceiverOption.Invalid()
+            }
+            receiver.target = text.hasSuffix("/") ? String(text.dropLast()) : text
+        })
+    let options: [ReceiverOption] = [.bearerToken, .caFile]
+
+    /// Names are only in the body, which ntfy does not interpret.
+    func request(for delivery: Delivery, at time: Timestamp) -> Request {
+        let text = Text(delivery)
+        var request = Request(to: delivery.receiver.target)
+        request.setBearerToken(delivery.receiver.secret)
+        request.fields["Content-Type"] = "text/plain; charset=utf-8"
+        request.fields["Title"] = text.title
+        request.fields["Click"] = delivery.link
+        // At priority 2, a phone neither rings nor vibrates.
+        request.fields["Priority"] = delivery.messages.allSatisfy(\.wasMissed) ? "2" : "3"
+        if text.isRecovery { request.fields["Tags"] = "white_check_mark" }
+        if text.isAlarm {
+            request.fields["Priority"] = "4"
+            request.fields["Tags"] = "rotating_light"
+        }
+        request.body = Array(text.body.cut(toBytes: Self.maxBytes).utf8)
+        return request
+    }
+}

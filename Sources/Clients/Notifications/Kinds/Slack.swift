@@ -1,0 +1,35 @@
+import HeartbeatProtocol
+
+extension Receiver.Kind {
+    package static let slack = Self(Slack())
+}
+
+/// An incoming webhook of Slack, or of a chat that imitates it.
+struct Slack: Channel {
+    let traits = Traits(memory: .log, batching: .summaries, rateLimit: .init(interval: .seconds(10), burst: 10))
+    let head = ReceiverOption.url("slack")
+    let options: [ReceiverOption] = [.caFile]
+
+    func request(for delivery: Delivery, at time: Timestamp) -> Request {
+        var request = Request(to: delivery.receiver.target)
+        request.setJSON(SlackMessage(Text(delivery)))
+        return request
+    }
+}
+
+private struct SlackMessage: Encodable {
+    private let text: String
+    private let mrkdwn = false
+    private let unfurlLinks = false
+
+    private enum CodingKeys: String, CodingKey {
+        case text, mrkdwn
+        case unfurlLinks = "unfurl_links"
+    }
+
+    /// Even without its markup, Slack reads `<!channel>` as a mention.
+    init(_ text: Text) {
+        let lines = "\(text.title)\n\(text.body)".unicodeScalars
+        self.text = lines.map { ["&": "&amp;", "<": "&lt;", ">": "&gt;"][$0] ?? String($0) }.joined()
+    }
+}

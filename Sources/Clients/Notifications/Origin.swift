@@ -1,0 +1,42 @@
+import HeartbeatProtocol
+
+/// The installation that sends a message.
+package struct Origin: Hashable, Sendable {
+    /// Its name, as `AlertScope` makes it.
+    package var scope: String
+    /// The URL under which people reach its live page; nil if there is none.
+    package var page: String?
+
+    package init(scope: String, page: String?) {
+        self.scope = scope
+        self.page = page.map { $0.hasSuffix("/") ? $0 : $0 + "/" }
+    }
+
+    /// The address of an incident on the live page.
+    ///
+    /// A subscriber may give an incident another id than the detector that serves the page. So the link also has the subject and the
+    /// beginning, by which the page finds the same trouble.
+    func link(to incident: Incident) -> String? {
+        let began = incident.began.unixNanoseconds / 1_000_000_000
+        return page.map {
+            "\($0)#incident?id=\(Self.encoded(incident.id))&subject=\(Self.encoded(incident.subject))&at=\(began)"
+        }
+    }
+
+    var linkToHistory: String? { page.map { $0 + "#history" } }
+
+    private static func encoded(_ text: String) -> String {
+        text.utf8.map { byte in
+            let isPlain = byte.isLetterOrDigit || "-._/".utf8.contains(byte)
+            return isPlain
+                ? String(Unicode.Scalar(byte)) : "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
+        }.joined()
+    }
+}
+
+extension UInt8 {
+    /// In ASCII.
+    var isLetterOrDigit: Bool {
+        self < 0x80 && (Unicode.Scalar(self).properties.isAlphabetic || (0x30...0x39).contains(self))
+    }
+}

@@ -1,0 +1,77 @@
+import HeartbeatProtocol
+import Incidents
+import Testing
+
+@testable import Notifications
+
+@Suite struct `A message for people` {
+    private let link = "https://ops.invalid/phi/#incident?id=rack&subject=rack%3D2&at=0"
+    private let members: [IncidentState.Member] = (1...3).map {
+        .init("db/\($0)", ["rack": "2", "env": "prod", "disk": "\($0)"])
+    }
+
+    private func texts(_ bench: Bench) -> [String] { bench.accepted.map { Text($0) }.map { "\($0.title)\n\($0.body)" } }
+
+    @Test func `has the cause, the nodes, their labels, the times, the pause, the sender, and a link`() {
+        var bench = Bench(.slack)
+        var paused = IncidentState.rack(members)
+        paused.incident.isSilenced = true
+        paused.incident.pause = .init(
+            until: Timestamp(unixNanoseconds: 3_600_000_000_000), reason: "new disks, by key ops")
+        for index in members.indices { paused.members[index].isPaused = true }
+        let last = IncidentState.rack(Array(members.prefix(1)))
+        let end = last.incident.ended(
+            .recovered, summary: "The nodes are back", at: Timestamp(unixNanoseconds: 400_000_000_000))
+        for state in [.rack(members), paused, .rack(members), last, IncidentState(end)] {
+            bench.update([state])
+            bench.run(for: .seconds(100))
+        }
+        let (cause, nodes) = ("3 nodes with rack=2 are down", "Nodes: db/1, db/2, db/3\nLabels: env=prod, rack=2")
+        let (since, sender) = ("Since 1970-01-01 00:00:00 UTC", "Sent by here\n\(link)")
+        #expect(
+            texts(bench) == [
+                "Phi: incident opened\n\(cause)\n\(nodes)\n\(since)\n\(sender)",
+                "Phi: incident silenced\n\(cause)\nPaused until 1970-01-01 01:00:00 UTC: new disks, by key ops\n\(nodes)\n\(since)\n\(sender)",
+                "Phi: incident reopened\n\(cause)\n\(nodes)\n\(since)\n\(sender)",
+                "Phi: incident resolved\nThe nodes are back\nCause: \(cause)\n\(nodes)\n"
+                    + "Lasted 7 min, from 1970-01-01 00:00:00 UTC to 1970-01-01 00:06:40 UTC\n\(sender)",
+            ])
+    }
+
+    @Test func `keeps the cause and the size of an alert over a restart`() throws {
+        let receiver = Receiver(.slack, "http://a.invalid")
+        var bench = Bench([receiver])
+        let last = IncidentState.rack(Array(members.prefix(1)))
+        for state in [.rack(members), last] {
+            bench.update([state])
+            bench.run(for: .seconds(100))
+        }
+        try bench.restart(with: [receiver], open: [last.incident])
+        bench.update(last.incident.closed())
+        bench.run(for: .zero)
+        let end = try #require(bench.accepted.last?.messages.first?.incident)
+        #expect(end.cause == "3 nodes with rack=2 are down" && end.count == 3)
+    }
+
+    @Test(arguments: Receiver.Kind.allCases.filter(\.traits.getsIncidents))
+    func `of each kind has the scope and the link`(kind: Receiver.Kind) throws {
+        var bench = Bench(kind)
+        bench.update([.rack(members)])
+        bench.run(for: .zero)
+        let request = try #require(bench.accepted.first).request(at: bench.time)
+        let body = String(decoding: request.body ?? [], as: UTF8.self).replacing("&amp;", with: "&")
+        #expect(body.contains(link) && body.contains("here") && body.contains("prod"))
+    }
+
+    @Test(arguments: [
+        ("invalid_token\n", "invalid_token"),
+        ("<html>\n<TITLE>502 Bad Gateway</TITLE><body>nginx</body>", "502 Bad Gateway"),
+        ("<pre>Cannot POST /hooks/T0PSECRET</pre>", "Cannot POST …"),
+        ("no key t0ken at T0PSECRET\u{1B}", "no key … at …\\u{1B}"),
+    ])
+    func `of an error quotes the receiver without its secrets`(answer: String, quoted: String) {
+        var receiver = Receiver(.ntfy, "https://a.invalid/hooks/T0PSECRET")
+        receiver.secret = Array("t0ken".utf8)
+        #expect(Quotation.of(answer, hidingSecretsOf: receiver) == quoted)
+    }
+}
