@@ -16,7 +16,7 @@ package struct MailEnvelope: Hashable, Sendable {
 
     /// Addresses without names, such as `phi@example.org`.
     package let sender: String
-    package let recipients: [String]
+    package var recipients: [String]
     package var startTLS = StartTLS.required
     package var login: Login?
 

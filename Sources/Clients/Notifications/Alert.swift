@@ -21,6 +21,18 @@ struct Alert: Sendable {
         /// Whether version 0.3 sent it, under a key without a scope.
         var lacksScope = false
     }
+    /// What people take an alert to be about. Successive incidents of one node have the same topic.
+    struct Topic: Hashable {
+        let kind: Incident.Kind
+        let subject: String
+        let group: String?
+
+        init(_ incident: Incident, group: String?) {
+            kind = incident.kind
+            subject = incident.subject
+            self.group = group
+        }
+    }
     /// What a message has told, or is about to tell.
     private struct Knowledge {
         var nodes: Set<NodeKey>
@@ -62,6 +74,7 @@ struct Alert: Sendable {
     }
 
     var id: ID { record.id }
+    var topic: Topic { Topic(record.incident, group: record.group) }
     private var largest: Incident { record.largest ?? record.incident }
 
     /// Whether a wider incident has taken its nodes, and it goes on firing beside that incident's alert.
@@ -202,6 +215,15 @@ struct Alert: Sendable {
         return "\(nodes) \(predicate)" + (nodes == subject ? "" : " (incident about \(subject))")
     }
 
+    /// Makes it news that is due at once, although the receiver knows it.
+    mutating func tellAgain(at now: Instant) {
+        record.incident.advanceRevision()
+        record.hasNews = true
+        told = nil
+        newsAt = now - IncidentTiming.changeDelay
+        changedAt = newsAt
+    }
+
     /// Treats it as known to the receiver, so that only its end is sent.
     mutating func assumeKnown() {
         record.acknowledged = record.acknowledged ?? .init(phase: nil, revision: 0, count: 0)
@@ -262,7 +284,11 @@ struct Alert: Sendable {
             message.wasMissed = !isKnown
             return message
         }
-        guard isKnown else { return Message(.opened, record.opening ?? record.incident) }
+        guard isKnown else {
+            var message = Message(.opened, record.opening ?? record.incident)
+            message.wasMissed = record.end != nil
+            return message
+        }
         var message = Message(.changed, record.incident)
         message.time = record.changed ?? message.time
         message.isReopened = record.isPending && record.phase == .firing

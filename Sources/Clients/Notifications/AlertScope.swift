@@ -11,13 +11,18 @@ package enum AlertScope {
     /// - Parameters:
     ///   - endpoints: What it has bound. No two running processes have the same in one network.
     ///   - folder: Its state folder, which keeps the first scope over reboots and moves.
-    package static func ofDetector(at endpoints: [String], folder: String?) -> String {
+    ///   - warn: Is told if the folder has a scope that cannot be used.
+    package static func ofDetector(at endpoints: [String], folder: String?, warn: (String) -> Void) -> String {
         let file = folder.map { DurableFile(path: "\($0)/scope", layout: .text) }
         if let stored = file.flatMap(read) { return stored }
         let host = String(decoding: Machine.name.utf8.prefix(40), as: UTF8.self)
         let name =
             "\(NodeIdentity.invalidity(ofName: host) == nil ? host : "phi")-\(digits(Machine.identity + endpoints))"
-        if let file { write(name, to: file) }
+        guard let file else { return name }
+        if (try? file.read()) != nil {
+            warn("the file 'scope' in the state folder is damaged, so new alerts have the scope \(name)")
+        }
+        write(name, to: file)
         return name
     }
 
@@ -40,8 +45,10 @@ package enum AlertScope {
     /// Nil if the file is missing or damaged.
     package static func read(_ file: DurableFile) -> String? {
         guard let bytes = try? file.read() else { return nil }
-        let line = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline).first.map(String.init)
-        return line.flatMap { $0.utf8.count <= 200 && $0.escapingControls == $0 ? $0 : nil }
+        let line = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline).first.map {
+            String($0).trimmedSetting
+        }
+        return line.flatMap { (1...200).contains($0.utf8.count) && $0.escapingControls == $0 ? $0 : nil }
     }
 
     /// If this fails, the scope may be another one after a reboot. Open alerts keep their keys even then.

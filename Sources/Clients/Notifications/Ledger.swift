@@ -4,26 +4,22 @@ import PhiAccrual
 /// The alerts of one receiver. The difference between what they should be and what the receiver has acknowledged is what it must
 /// be sent.
 ///
-/// Three rules decide when a message is due:
+/// Four rules decide when a message is due:
 ///
 /// 1. The beginning of an alert, its silence, and its end are due at once.
 /// 2. A node that the receiver has not been told of is news, and so is a worse state. News is due after `changeDelay`.
 /// 3. An alert whose nodes have gone to another alert ends only after the receiver has been told of them there.
+/// 4. The last message about a subject says what is true now. If the end of an earlier incident had to come late, the alert that is
+///    firing is sent again.
 ///
 /// An alert stays until the receiver has acknowledged its end. It has one entry, however often it changes meanwhile.
 struct Ledger: Sendable {
-    /// How many ended alerts wait for a receiver that has not acknowledged their beginning.
-    static let maxUnannounced = 1000
-    /// How many ends wait for a receiver that has acknowledged their beginning. Only a receiver that accepts beginnings and
-    /// rejects ends can reach this limit.
-    private static let maxAnnounced = 10_000
-
     private let traits: Traits
     private var selection: Selection
     private var every: Duration
     private var alerts: [Alert.ID: Alert] = [:]
     private var lastNumber = 0
-    private var pruneAt = Self.maxUnannounced
+    private var pruneAt = BacklogLimits.maxUnannounced
     private(set) var dropped = 0
 
     init(_ receiver: Receiver) {
@@ -33,15 +29,18 @@ struct Ledger: Sendable {
     }
 
     var pending: Int { alerts.values.count(where: \.record.isPending) }
-    var hasFailedPages: Bool { alerts.values.contains { $0.retries.failures > 0 && $0.record.phase == .firing } }
-    /// Whether an alert waits that has failed while the receiver accepted others.
-    var hasPostponedAlerts: Bool { alerts.values.contains { $0.retries.ownFailures > 0 } }
     var saved: [AlertRecord] { alerts.values.sorted { $0.number < $1.number }.map(\.record) }
+    var hasFailedPages: Bool { alerts.values.contains { $0.retries.failures > 0 && $0.record.phase == .firing } }
+    var hasRefusedAlerts: Bool { alerts.values.contains(where: \.retries.isRefused) }
+    /// Whether a message waits that the receiver would take if it worked.
+    var hasAcceptableMessages: Bool { alerts.values.contains { $0.record.isPending && !$0.retries.isRefused } }
 
-    /// By the id of each incident that is firing, whether an attempt to tell the receiver of it has failed, and none has succeeded.
-    var firingIncidents: [(id: String, hasFailed: Bool)] {
-        alerts.values.filter { $0.record.phase == .firing }.map {
-            ($0.id.incident, $0.record.isPending && $0.retries.failures > 0)
+    /// By the id of each incident that is firing, whether the receiver lacks it and has failed to take it.
+    ///
+    /// - Parameter isAway: Whether the receiver takes nothing, so that an alert need not have been tried.
+    func firingIncidents(isAway: Bool) -> [(id: String, hasFailed: Bool)] {
+        alerts.values.filter { $0.record.phase == .firing }.map { alert in
+            (alert.id.incident, alert.record.isPending && (isAway || alert.retries.failures > 0))
         }
     }
 
@@ -172,33 +171,13 @@ struct Ledger: Sendable {
         if alerts.count > pruneAt { prune() }
     }
 
-    /// What is lost if an ended alert is dropped from a full ledger, from the least to the most.
-    private enum Loss: Comparable {
-        case nothing, unsentIncident, unconfirmedOpening, endOfOpenAlert
-
-        init(dropping record: AlertRecord) {
-            if !record.isPending {
-                self = .nothing
-            } else if !record.wasSent {
-                self = .unsentIncident
-            } else {
-                self = record.acknowledged == nil ? .unconfirmedOpening : .endOfOpenAlert
-            }
-        }
+    private mutating func prune() {
+        drop(BacklogLimits.surplus(among: alerts.values))
+        pruneAt = alerts.count + max(alerts.count, BacklogLimits.maxUnannounced) / 4
     }
 
-    /// Drops the ended alerts that are worth the least, and of those the oldest.
-    private mutating func prune() {
-        let ended = alerts.values.filter { $0.record.end != nil }
-            .map { (loss: Loss(dropping: $0.record), number: $0.number, id: $0.id) }
-            .sorted { ($0.loss, $0.number) < ($1.loss, $1.number) }
-        let unannounced = ended.filter { $0.loss < .endOfOpenAlert }.dropLast(Self.maxUnannounced)
-        let announced = ended.filter { $0.loss == .endOfOpenAlert }.dropLast(Self.maxAnnounced)
-        for surplus in unannounced + announced {
-            alerts[surplus.id] = nil
-            if surplus.loss > .nothing { dropped += 1 }
-        }
-        pruneAt = alerts.count + max(alerts.count, Self.maxUnannounced) / 4
+    private mutating func drop(_ ids: [Alert.ID]) {
+        for id in ids where alerts.removeValue(forKey: id)?.record.isPending == true { dropped += 1 }
     }
 
     // MARK: The difference
@@ -206,12 +185,13 @@ struct Ledger: Sendable {
     /// The alerts that need a message now, the most urgent first; and when the next one will.
     func queue(at now: Instant) -> (due: [QueueEntry], next: Instant?) {
         let waiting = alertsAwaitingSuccessors()
+        let pages = Set(alerts.values.lazy.filter { $0.record.phase == .firing && $0.record.isPending }.map(\.topic))
         var due: [QueueEntry] = []
         var next: Instant?
         for (id, alert) in alerts where !waiting.contains(id) {
             guard let earliest = alert.dueTime(traits, every: every) else { continue }
             let time = max(earliest, alert.retries.notBefore ?? earliest)
-            if time <= now { due.append(QueueEntry(alert)) } else { next = min(time, next ?? time) }
+            if time <= now { due.append(QueueEntry(alert, pages: pages)) } else { next = min(time, next ?? time) }
         }
         return (due.sorted(), next)
     }
@@ -275,11 +255,33 @@ struct Ledger: Sendable {
             keep(alert, at: now)
             hasChanged = hasChanged || alerts[alert.id]?.record != before
         }
+        if !traits.keepsAlerts { repeatAlertsContradicted(by: delivery.messages, at: now) }
+        for index in alerts.indices { alerts.values[index].retries.noteSuccessOfAnother() }
         return hasChanged
     }
 
+    private mutating func repeatAlertsContradicted(by messages: [Message], at now: Instant) {
+        let ends = messages.filter { $0.phase == .ended && $0.incident.endReason != .merged }
+        let topics = Set(ends.map { Alert.Topic($0.incident, group: $0.group) })
+        guard !topics.isEmpty else { return }
+        for index in alerts.indices {
+            let alert = alerts.values[index]
+            guard alert.record.phase == .firing, !alert.record.isPending, topics.contains(alert.topic) else { continue }
+            alerts.values[index].tellAgain(at: now)
+        }
+    }
+
     mutating func noteFailure(of messages: [Message]) {
-        for message in messages { alerts[message.alertID]?.retries.failures += 1 }
+        for message in messages { alerts[message.alertID]?.retries.noteFailure() }
+    }
+
+    /// Drops the ended alerts that the receiver keeps refusing while it takes others.
+    ///
+    /// - Returns: Whether there were any.
+    mutating func giveUp(among messages: [Message], at time: Timestamp) -> Bool {
+        let hopeless = messages.compactMap { alerts[$0.alertID] }.filter { BacklogLimits.isHopeless($0, at: time) }
+        drop(hopeless.map(\.id))
+        return !hopeless.isEmpty
     }
 
     /// Lets other alerts pass those of a request that has failed although the receiver works.

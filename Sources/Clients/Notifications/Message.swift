@@ -13,7 +13,7 @@ struct Message: Hashable, Sendable {
     var isRepeat = false
     /// Whether it fires again after the receiver was told of a pause.
     var isReopened = false
-    /// Whether it is the end of an incident whose opening the receiver has not acknowledged.
+    /// Whether its incident ended before the receiver acknowledged the opening.
     var wasMissed = false
     /// When the step happened.
     var time: Timestamp

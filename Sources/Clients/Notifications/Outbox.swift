@@ -33,12 +33,16 @@ struct Outbox: Sendable {
     private var notBefore: Instant
     /// The end of the back-off. A new page does not wait for it.
     private var nextRetry: Instant
+    /// Whether the receiver has asked for a rest, so that it got no second attempt.
+    private var lacksSecondAttempt = false
     /// The factor for the next back-off.
     private var jitter = 1.0
 
     /// A receiver that is back waits at most this long, and so does a message that has failed.
     static let maxBackoff = Duration.seconds(10)
     private static let maxRetryAfter = Duration.seconds(3600)
+    /// A receiver that asks for a rest gets a second attempt only in place of every fifth retry.
+    private static let retriesPerLateSecondAttempt = 5
     /// People get more incidents than this in one message.
     private static let maxSingleMessages = 3
 
@@ -52,10 +56,8 @@ struct Outbox: Sendable {
     }
 
     var traits: Traits { receiver.kind.traits }
-    /// Whether its last attempt has failed, or a message that it has refused still waits.
-    var isFailing: Bool { tally.failure != nil }
-
-    var hasUndeliveredMessages: Bool { ledger.pending > 0 }
+    /// Whether it has taken nothing in its last attempts.
+    var isAway: Bool { failures > 0 }
 
     var status: ReceiverStatus {
         var status = tally
@@ -106,17 +108,28 @@ struct Outbox: Sendable {
         switch health {
         case .working: return batch(from: due, at: now)
         case .doubtful(let failed):
-            let others = due.filter { !failed.contains($0.id) }
-            let candidates = others.isEmpty && failed.count > 1 ? due : others
+            // One message of a batch may be tried alone.
+            let candidates = failed.count > 1 ? due : due.filter { !failed.contains($0.id) }
             if let second = candidates.min(by: { $0.failures < $1.failures }) { return [second] }
             backOff(from: now)
             return []
-        case .failing:
-            let leastFailedFirst = due.sorted { ($0.urgency, $0.failures) < ($1.urgency, $1.failures) }
-            let hasNewPage = leastFailedFirst.first.map { $0.urgency == .page && $0.failures == 0 } ?? false
-            return now >= nextRetry || hasNewPage ? batch(from: leastFailedFirst, at: now) : []
+        case .failing: return chooseRetry(from: due, at: now)
         case .gone: return []
         }
+    }
+
+    /// Of equally urgent messages, the one that has failed least goes first.
+    private mutating func chooseRetry(from due: [QueueEntry], at now: Instant) -> [QueueEntry] {
+        let ordered = due.sorted { ($0.urgency, $0.failures) < ($1.urgency, $1.failures) }
+        guard let first = ordered.first else { return [] }
+        if first.urgency == .page, first.failures == 0 { return batch(from: ordered, at: now) }
+        guard now >= nextRetry else { return [] }
+        let isSecondAttemptDue = lacksSecondAttempt && failures.isMultiple(of: Self.retriesPerLateSecondAttempt)
+        guard isSecondAttemptDue, let second = due.min(by: { $0.failures < $1.failures }) else {
+            return batch(from: ordered, at: now)
+        }
+        health = .doubtful(failed: [first.id])
+        return [second]
     }
 
     /// The first entry, and those that share its request.
@@ -150,6 +163,7 @@ struct Outbox: Sendable {
         -> Bool
     {
         self.jitter = jitter
+        lacksSecondAttempt = false
         var hasChanged = false
         switch outcome {
         case .accepted, .acceptedInPart:
@@ -164,12 +178,17 @@ struct Outbox: Sendable {
         case .unavailable(_, let retryAfter):
             ledger.noteFailure(of: delivery.messages)
             backOff(from: now)
+            lacksSecondAttempt = retryAfter != nil
             notBefore = max(notBefore, now + min(retryAfter ?? .zero, Self.maxRetryAfter))
         case .gone:
             health = .gone
             failures += 1
         }
         count(outcome, at: time)
+        if case .rejected = outcome, ledger.giveUp(among: delivery.messages, at: time) {
+            hasChanged = true
+            if ledger.pending == 0 { forgetFailures() }
+        }
         return hasChanged
     }
 
@@ -199,10 +218,16 @@ struct Outbox: Sendable {
             tally.failed += 1
             tally.failure = failure
             tally.failingSince = tally.failingSince ?? time
-        } else if !ledger.hasFailedPages, !ledger.hasPostponedAlerts {
-            tally.failure = nil
-            tally.failingSince = nil
+        } else if !ledger.hasFailedPages, !ledger.hasRefusedAlerts {
+            forgetFailures()
         }
+    }
+
+    private mutating func forgetFailures() {
+        health = .working
+        failures = 0
+        tally.failure = nil
+        tally.failingSince = nil
     }
 
     /// 1, 2, 4, 8, and then 10 seconds.

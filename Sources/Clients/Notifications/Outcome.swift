@@ -34,7 +34,7 @@ struct HTTPAnswer {
         if (200..<300).contains(status) { return .accepted }
         if status == 429 || retryAfter != nil { return .unavailable(quoted, retryAfter: retryAfter ?? Self.usualRest) }
         return switch status {
-        case 300..<400: .unavailable("\(answer), a redirect: configure the final URL")
+        case 300..<400: .rejected("\(answer), a redirect: configure the final URL")
         case 401, 403: .rejected("\(quoted): check the secret")
         case 404, 405: .rejected("\(quoted): check the URL")
         default: .rejected(quoted)
@@ -45,31 +45,22 @@ struct HTTPAnswer {
     private static let usualRest = Duration.seconds(5)
 }
 
-/// The lines of an SMTP server during one mail.
+/// The replies of an SMTP server during one mail.
 struct SMTPAnswer {
-    /// These codes are no refusal of a mail that was sent: an unknown command such as EHLO, and the end of the connection.
-    private static let harmlessCodes = ["500", "502", "421"]
-
-    /// The lines that refuse something, such as `550 5.1.1 no such user`.
-    private let refusals: [String]
+    /// The last line of each reply, such as `550 5.1.1 no such user`.
+    private let replies: [String]
 
     init(_ bytes: [UInt8]) {
         let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
-        refusals = lines.filter { (400..<600).contains(Int($0.prefix(3)) ?? 0) }.map(String.init)
+        replies = lines.filter { Int($0.prefix(3)) != nil && $0.dropFirst(3).first != "-" }.map(String.init)
     }
 
-    /// Nil if the server has refused nothing.
-    ///
-    /// - Parameter wasSent: Whether the server has taken the mail for at least one recipient.
-    func outcome(wasSent: Bool, of receiver: Receiver) -> Outcome? {
-        let refusals = wasSent ? refusals.filter { !Self.harmlessCodes.contains(String($0.prefix(3))) } : refusals
-        guard let last = refusals.last else { return nil }
-        func quoted(_ line: String) -> String { Quotation.of(line, hidingSecretsOf: receiver) }
-        guard wasSent else { return .rejected("it answered \(quoted(last))") }
-        // The recipients who have the mail get it again, with the same Message-ID.
-        if let temporary = refusals.first(where: { $0.hasPrefix("4") }) {
-            return .rejected("it put off a recipient: \(quoted(temporary))")
-        }
-        return .acceptedInPart("it refused a recipient: \(quoted(last))")
+    var lastRefusal: String? { replies.last { $0.hasPrefix("4") || $0.hasPrefix("5") } }
+
+    /// The recipients that did not get a mail which was sent, each with its reply. The replies to them come right before 354, with
+    /// which the server asks for the text (RFC 5321, section 3.3).
+    func refusals(of recipients: [String]) -> [(recipient: String, reply: String)] {
+        let beforeText = replies.prefix { !$0.hasPrefix("354") }
+        return zip(recipients, beforeText.suffix(recipients.count)).filter { !$1.hasPrefix("2") }
     }
 }

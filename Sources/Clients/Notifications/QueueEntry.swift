@@ -4,7 +4,7 @@ import PhiAccrual
 struct QueueEntry: Comparable {
     /// From the most urgent to the least.
     enum Urgency: Comparable {
-        /// It is firing, and the receiver does not know that.
+        /// It is firing, and the receiver does not know that. Or it is the end that must come before such a page.
         case page
         /// It is firing, and has a further node or a worse state.
         case news
@@ -26,7 +26,8 @@ struct QueueEntry: Comparable {
     private let isNarrow: Bool
     private let number: Int
 
-    init(_ alert: Alert) {
+    /// - Parameter pages: The topics of all alerts that are firing without the receiver's knowledge.
+    init(_ alert: Alert, pages: Set<Alert.Topic>) {
         let record = alert.record
         id = alert.id
         failures = alert.retries.failures
@@ -38,7 +39,8 @@ struct QueueEntry: Comparable {
             case .firing where record.isPending: .page
             case .firing: record.hasNews && !alert.isTakenOver ? .news : .routine
             case _ where record.acknowledged == nil: .missed
-            default: record.isPending ? .end : .routine
+            case _ where !record.isPending: .routine
+            default: record.phase == .ended && pages.contains(alert.topic) ? .page : .end
             }
     }
 
@@ -51,12 +53,26 @@ struct QueueEntry: Comparable {
 
 /// What the failed attempts of one message have shown. An accepted message starts afresh.
 struct Retries: Sendable {
-    var failures = 0
+    private(set) var failures = 0
+    /// How often it has failed since the receiver accepted a message that came after it; nil until the receiver has done that.
+    private(set) var failuresSincePassed: Int?
     /// How often it has failed while the receiver accepted another message.
     private(set) var ownFailures = 0
     /// It halves with each such failure, until the message that the receiver refuses is alone.
     private(set) var maxBatchSize = Int.max
     var notBefore: Instant?
+
+    /// Whether the receiver seems to work, and to refuse just this message.
+    var isRefused: Bool { ownFailures > 0 || failuresSincePassed ?? 0 > 0 }
+
+    mutating func noteFailure() {
+        failures += 1
+        failuresSincePassed? += 1
+    }
+
+    mutating func noteSuccessOfAnother() {
+        if failures > 0, failuresSincePassed == nil { failuresSincePassed = 0 }
+    }
 
     /// - Parameter until: Is given the number of its own failures.
     mutating func blame(inBatchOf size: Int, until: (Int) -> Instant) {

@@ -7,21 +7,40 @@ enum Quotation {
     private static let minSecretLength = 6
 
     static func of(_ answer: String, hidingSecretsOf receiver: Receiver) -> String {
-        var text = Array(answer.utf8)
+        var text = Array(answer.replacing("\\/", with: "/").utf8)  // JSON may escape a slash
         // Error pages often repeat the path of the request.
         for secret in secrets(of: receiver).sorted(by: { $0.count > $1.count }) {
             text.replace(secret, with: Array("…".utf8))
         }
-        let line = withoutTags(String(decoding: text, as: UTF8.self)).split(whereSeparator: \.isWhitespace).joined(
-            separator: " ")
-        return line.escapingControls.cut(toBytes: maxBytes)
+        let plain = withoutTags(String(decoding: text, as: UTF8.self))
+        let line = plain.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        // A login travels in Base64.
+        let withoutLogins = line.replacing(/\b(Basic|Bearer|AUTH PLAIN|AUTH LOGIN) [A-Za-z0-9+\/=]{8,}/) { "\($0.1) …" }
+        return withoutLogins.escapingControls.cut(toBytes: maxBytes)
     }
 
     private static func secrets(of receiver: Receiver) -> [[UInt8]] {
-        let words = receiver.target.utf8.split { !$0.isLetterOrDigit && $0 < 0x80 && !"-_".utf8.contains($0) }
-        let path = Array((URLParts(receiver.target)?.path ?? "").utf8)
-        let wholes = [path, receiver.secret ?? []].filter { $0.count > 1 }
-        return wholes + words.filter { $0.count >= minSecretLength }.map(Array.init)
+        let url = receiver.target
+        let words = url.utf8.split { !$0.isLetterOrDigit && $0 < 0x80 && !"-_".utf8.contains($0) }
+        let values = url.utf8.split(whereSeparator: "/?&=:@".utf8.contains).map(Array.init)
+        let parts = words.map(Array.init) + values + values.map(percentDecoded)
+        let wholes = [Array((URLParts(url)?.path ?? "").utf8), receiver.secret ?? []]
+        return wholes.filter { $0.count > 1 } + parts.filter { $0.count >= minSecretLength }
+    }
+
+    private static func percentDecoded(_ bytes: [UInt8]) -> [UInt8] {
+        var rest = bytes[...]
+        var decoded: [UInt8] = []
+        while let byte = rest.popFirst() {
+            if byte == UInt8(ascii: "%"), let value = UInt8(String(decoding: rest.prefix(2), as: UTF8.self), radix: 16)
+            {
+                decoded.append(value)
+                rest = rest.dropFirst(2)
+            } else {
+                decoded.append(byte)
+            }
+        }
+        return decoded
     }
 
     /// Of a page in HTML, the title says enough.

@@ -130,9 +130,9 @@ struct Reconciler: Sendable {
     /// Whether incidents wait and no receiver accepts them: all receivers fail, or all those that should know of one that is firing.
     private var isCutOff: Bool {
         let all = configured.compactMap { outboxes[$0] }.filter(\.traits.getsIncidents)
-        guard all.contains(where: \.isFailing) else { return false }
-        if all.allSatisfy(\.isFailing), all.contains(where: \.hasUndeliveredMessages) { return true }
-        let hasFailedEverywhere = Dictionary(all.flatMap(\.ledger.firingIncidents)) { $0 && $1 }
+        if all.allSatisfy(\.isAway), all.contains(where: \.ledger.hasAcceptableMessages) { return true }
+        guard all.contains(where: { $0.isAway || $0.ledger.hasFailedPages }) else { return false }
+        let hasFailedEverywhere = Dictionary(all.flatMap { $0.ledger.firingIncidents(isAway: $0.isAway) }) { $0 && $1 }
         return hasFailedEverywhere.values.contains(true)
     }
 
@@ -148,7 +148,10 @@ struct Reconciler: Sendable {
         var entries: [LogEntry] = []
         if let dropped = outboxes[key]?.dequeueDropped(), dropped > 0 {
             let incidents = counted(dropped, "ended incident")
-            entries.append(LogEntry("receiver \(before.name) is too far behind: \(incidents) dropped", isProblem: true))
+            entries.append(
+                LogEntry(
+                    "receiver \(before.name) is too far behind, or refuses old messages: \(incidents) dropped",
+                    isProblem: true))
         }
         let failure = outboxes[key]?.status.failure
         if let failure, before.failure == nil {

@@ -15,7 +15,7 @@ struct Delivery: Hashable, Sendable {
     var id: String {
         let contents = messages.flatMap { message in
             let incident = String(decoding: (try? WireJSON.encode(message.incident)) ?? [], as: UTF8.self)
-            return [message.step.rawValue, message.word, "\(message.time)", incident]
+            return [message.step.rawValue, "\(message.time)", incident]
         }
         return fingerprint([origin.scope, origin.page ?? ""] + contents)
     }

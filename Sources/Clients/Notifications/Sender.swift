@@ -19,6 +19,8 @@ final class Sender: Sendable {
     /// The most bytes of an HTTP answer that are searched for its reason.
     private static let maxQuotedSize = 4096
 
+    private static let pausesBeforeMails: [Duration] = [.zero, .seconds(1), .seconds(3)]
+
     private let commands = RunningCommands()
     private let cancellation: WakeUp
     private let output: @Sendable ([UInt8]) -> Void
@@ -69,14 +71,30 @@ final class Sender: Sendable {
         return receiver.kind.channel.outcome(of: answer)
     }
 
+    /// A recipient that the server puts off with a 4xx is tried again alone, so that the others get the mail only once.
     private func mail(_ request: Request, in envelope: MailEnvelope, to receiver: Receiver) -> Outcome {
         let transfers = transfers(for: receiver, usesProxy: false)
-        let transfer = transfers.begin(
-            request.target, mail: request.body ?? [], in: envelope, timeout: receiver.timeout)
-        wait(for: transfer, of: transfers)
-        let wasSent = if case .success = transfer.outcome { true } else { false }
-        if let refusal = SMTPAnswer(transfer.received).outcome(wasSent: wasSent, of: receiver) { return refusal }
-        return wasSent ? .accepted : Self.outcome(ofUnanswered: transfer)
+        var envelope = envelope
+        var refusals: [String: String] = [:]
+        for (attempt, pause) in Self.pausesBeforeMails.enumerated() where !envelope.recipients.isEmpty {
+            if pause > .zero { transfers.proceed(within: pause, orOn: [cancellation]) }
+            let transfer = transfers.begin(
+                request.target, mail: request.body ?? [], in: envelope, timeout: receiver.timeout)
+            wait(for: transfer, of: transfers)
+            let answer = SMTPAnswer(transfer.received)
+            guard case .success = transfer.outcome else {
+                if attempt > 0 { continue }
+                guard let refusal = answer.lastRefusal else { return Self.outcome(ofUnanswered: transfer) }
+                return .rejected("it answered \(Quotation.of(refusal, hidingSecretsOf: receiver))")
+            }
+            let refused = answer.refusals(of: envelope.recipients)
+            for recipient in envelope.recipients {
+                refusals[recipient] = refused.first { $0.recipient == recipient }?.reply
+            }
+            envelope.recipients = refused.filter { $0.reply.hasPrefix("4") }.map(\.recipient)
+        }
+        guard let (recipient, reply) = refusals.min(by: <) else { return .accepted }
+        return .acceptedInPart("it refused \(recipient): \(Quotation.of(reply, hidingSecretsOf: receiver))")
     }
 
     private func transfers(for receiver: Receiver, usesProxy: Bool) -> Transfers {

@@ -30,7 +30,7 @@ struct Text: Hashable, Sendable {
         isRecovery = messages.allSatisfy { $0.incident.endReason == .recovered }
         let lines: [String]
         if let message = messages.first, messages.count == 1 {
-            title = "Phi: incident \(message.word)"
+            title = "Phi: incident \(message.word)" + (message.wasMissed && isAlarm ? " earlier, and over by now" : "")
             // A job's own words about its failure are in the summary, so that line may be longer.
             let summary = message.incident.summary.escapingControls.cut(toBytes: 3 * size.bytesPerLine)
             lines = [summary] + message.incident.details(size)
@@ -105,7 +105,7 @@ extension Incident {
     private var timeLine: String {
         guard let ended else { return "Since \(began.forPeople)" }
         let seconds = ended.unixNanoseconds.subtractingSaturated(began.unixNanoseconds).seconds
-        return "Lasted \(max(1, seconds.rounded()).spokenDuration), from \(began.forPeople) to \(ended.forPeople)"
+        return "Lasted \(max(0, seconds).spokenDuration), from \(began.forPeople) to \(ended.forPeople)"
     }
 }
 

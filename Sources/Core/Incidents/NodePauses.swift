@@ -15,18 +15,22 @@ struct NodePauses: Sendable {
 
     /// The pause with its end on the present wall clock, which may have been set since the pause began.
     func present(of node: NodeIdentity, at moment: Moment) -> Incident.Pause? {
-        ends[node].map { Incident.Pause(until: moment.time(of: $0), reason: shown[node]?.reason ?? "") }
+        guard let end = ends[node], let pause = shown[node] else { return nil }
+        if Self.isSame(end, moment.instant(of: pause.until)) { return pause }
+        return Incident.Pause(until: moment.time(of: end), reason: pause.reason)
     }
 
     /// - Returns: Whether people would be told something else now.
     mutating func set(_ pause: Incident.Pause, of node: NodeIdentity, at moment: Moment) -> Bool {
         let end = moment.instant(of: pause.until)
-        let keepsEnd = ends[node].map { max($0 - end, end - $0) < Self.tolerance } ?? false
+        let keepsEnd = ends[node].map { Self.isSame($0, end) } ?? false
         ends[node] = end
         if keepsEnd, shown[node]?.reason == pause.reason { return false }
         shown[node] = pause
         return true
     }
+
+    private static func isSame(_ a: Instant, _ b: Instant) -> Bool { max(a - b, b - a) < tolerance }
 
     mutating func remove(_ node: NodeIdentity) {
         ends[node] = nil

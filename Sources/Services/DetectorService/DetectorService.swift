@@ -90,7 +90,9 @@ package final class DetectorService: Service {
         var started: IncidentService?
         do {
             let incidents = try IncidentService(
-                configuration, scope: Self.alertScope(at: endpoints, agent: source?.agent, folder: configuration.state),
+                configuration,
+                scope: Self.alertScope(
+                    at: endpoints, agent: source?.agent, folder: configuration.state, logger: logger),
                 http: http, log: log, labels: labels, pauses: recovered.nodePauses, links, failure: failure)
             (self.incidents, started) = (incidents, incidents)
             monitor = ServiceMonitor(
@@ -116,9 +118,13 @@ package final class DetectorService: Service {
     }
 
     /// The agents of a gossip cluster all know the same nodes, so they share their alerts.
-    private static func alertScope(at endpoints: ServiceEndpoints, agent: AgentLink?, folder: String?) -> String {
+    private static func alertScope(at endpoints: ServiceEndpoints, agent: AgentLink?, folder: String?, logger: Logger)
+        -> String
+    {
         if let agent { return "gossip-\(agent.cluster)" }
-        return AlertScope.ofDetector(at: (endpoints.events + endpoints.control).map(\.address), folder: folder)
+        return AlertScope.ofDetector(at: (endpoints.events + endpoints.control).map(\.address), folder: folder) {
+            logger.warning("\($0)")
+        }
     }
 
     /// Applies another configuration, as far as that is possible without a restart.

@@ -62,29 +62,10 @@ import Testing
         #expect(all.allSatisfy { $0.utf8.count <= 998 && $0.utf8.allSatisfy { (0x20..<0x7F).contains($0) } })
     }
 
-    @Test(arguments: ["smtp://mail.invalid", "smtp://10.0.0.1:587", "smtp://localhost.invalid"], [nil, "auto", "off"])
-    func `never sends a password to another machine without TLS`(url: String, starttls: String?) {
-        let delivery = Delivery(
-            receiver: receiver(url, password: "p", starttls: starttls), origin: Bench.origin,
-            messages: [Message(.opened, .down("a"))])
-        var expected = MailEnvelope(sender: "phi@example.org", recipients: ["a@example.org", "b@example.org"])
-        expected.startTLS = .required
-        expected.login = .init(user: "phi@example.org", password: "p")
-        #expect(delivery.request(at: Timestamp(unixNanoseconds: 0)).transport == .smtp(expected))
-    }
-
-    @Test(
-        arguments: [
-            ("250 ok\r\n250 ok\r\n221 bye\r\n", true, nil),
-            ("502 no EHLO\r\n250 ok\r\n", true, nil),
-            (
-                "250 ok\r\n550 no such user\r\n250 ok\r\n", true,
-                .acceptedInPart("it refused a recipient: 550 no such user")
-            ),
-            ("450 greylisted\r\n550 no\r\n250 ok\r\n", true, .rejected("it put off a recipient: 450 greylisted")),
-            ("250 ok\r\n554 spam\r\n221 bye\r\n", false, .rejected("it answered 554 spam")),
-        ] as [(String, Bool, Outcome?)])
-    func `is judged by the lines of the server`(lines: String, wasSent: Bool, outcome: Outcome?) {
-        #expect(SMTPAnswer(Array(lines.utf8)).outcome(wasSent: wasSent, of: receiver()) == outcome)
+    @Test func `finds the reply to each recipient among the lines of the server`() {
+        let lines =
+            "220 hi\r\n502 no EHLO\r\n250 ok\r\n250 from\r\n550-no such\r\n550 user\r\n250 ok\r\n452 full\r\n354 go\r\n250 ok\r\n221"
+        let refusals = SMTPAnswer(Array(lines.utf8)).refusals(of: ["a", "b", "c"])
+        #expect(refusals.map { "\($0) \($1)" } == ["a 550 user", "c 452 full"])
     }
 }

@@ -120,6 +120,43 @@ import Testing
         #expect(Set(steps).count == bodies.count && Set(steps).count { $0.hasPrefix("opened") } == 1)
     }
 
+    /// People and scripts take the last message about a node for its state.
+    @Test(arguments: kinds.filter { !$0.traits.keepsAlerts }, 0..<20 as Range<UInt64>)
+    func `ends with what is true of each node`(kind: Receiver.Kind, seed: UInt64) {
+        var random = SplitMix64(seed: seed)
+        var bench = Bench(kind)
+        var open: [String: Incident] = [:]
+        for step in 0..<40 {
+            let node = "\(Int.random(in: 0..<4, using: &random))"
+            let roll = Int.random(in: 0..<8, using: &random)
+            if roll < 3 {
+                bench.answer = { _ in roll == 0 ? .accepted : Self.failures[roll - 1] }
+            } else if let incident = open.removeValue(forKey: node) {
+                bench.update(incident.closed())
+            } else {
+                open[node] = .down("\(step)", node: node)
+                bench.update(.down("\(step)", node: node))
+            }
+            bench.run(for: .seconds(Int.random(in: 0...20, using: &random)))
+        }
+        bench.answer = { _ in .accepted }
+        bench.run(for: .seconds(120))
+        let last = Dictionary(bench.accepted.flatMap(\.messages).map { ($0.incident.node ?? "", $0.phase) }) { $1 }
+        #expect(Set(last.filter { $0.value == .firing }.keys) == Set(open.keys))
+    }
+
+    @Test func `sends an end past a message that is always asked to wait`() {
+        var bench = Bench(.webhook)
+        bench.update(.down("b"))
+        bench.run(for: .zero)
+        bench.answer = {
+            names($0) == ["a"] ? HTTPAnswer(status: 503, retryAfter: .seconds(2)).usualOutcome : .accepted
+        }
+        bench.update(.down("a"), Incident.down("b").closed())
+        bench.run(for: .seconds(60))
+        #expect(bench.messages == ["opened b", "closed b"])
+    }
+
     @Test func `sends a change that came while the opening was retried`() {
         var bench = Bench(.webhook)
         bench.answer = { _ in .rejected("status 500") }
@@ -160,6 +197,32 @@ import Testing
         bench.answer = { _ in .accepted }
         bench.run(for: .seconds(60))
         #expect(calls(bench) == (stops ? 2 : 12))
+    }
+
+    @Test(arguments: [Outcome.gone, .unavailable("busy", retryAfter: .seconds(3600))])
+    func `stops for an incident that its receiver is not even offered`(outcome: Outcome) {
+        var bench = bench(teams: ["a", "b"])
+        bench.answer = { $0.receiver.target == "http://0.invalid" ? outcome : .accepted }
+        let first = Incident.down("first", labels: ["team": "a"])
+        bench.update(first)
+        bench.run(for: .seconds(1))
+        bench.update(first.closed(), .down("second", labels: ["team": "a"]))
+        bench.run(for: .seconds(600))
+        #expect(calls(bench) == 0)
+    }
+
+    @Test func `goes on if a receiver that works refuses only an incident that is over, which is given up later`() {
+        var bench = bench(teams: [nil])
+        bench.answer = { $0.messages.contains { $0.incident.id == "a" } ? .rejected("no") : .accepted }
+        for incident in [.down("a"), Incident.down("a").closed(), .down("b"), Incident.down("b").closed()] {
+            bench.update(incident)
+            bench.run(for: .seconds(30))
+        }
+        let earlier = calls(bench)
+        bench.run(for: .seconds(600))
+        #expect(calls(bench) == earlier + 10 && bench.state.failure == "no")
+        bench.run(for: .seconds(3600))
+        #expect(bench.state.pending == 0 && bench.state.dropped == 1 && bench.state.failure == nil)
     }
 
     @Test func `stays stopped while only ended incidents wait`() {

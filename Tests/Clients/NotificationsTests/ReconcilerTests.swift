@@ -187,8 +187,9 @@ import Testing
         bench.run(for: .seconds(60))
         let later = bench.accepted.dropFirst(earlier).flatMap(\.messages)
         let keys = Dictionary(grouping: later, by: \.phase).mapValues { Set($0.map(\.key)) }
-        // What is firing goes before an end that waits, so the two need different keys.
-        #expect(keys[.firing] == [AlertKey(scope: "here", number: hasEnd ? 1 : 2)])
+        // PagerDuty gets the end first. Alertmanager gets both in one request, so they need different keys.
+        #expect(keys[.firing] == [AlertKey(scope: "here", number: hasEnd || kind == .pagerduty ? 1 : 2)])
+        #expect(later.last?.phase == .firing)
         #expect(keys[.ended] == (hasEnd ? nil : [AlertKey(scope: "here")]))
     }
 

@@ -67,10 +67,12 @@ import Testing
         ("invalid_token\n", "invalid_token"),
         ("<html>\n<TITLE>502 Bad Gateway</TITLE><body>nginx</body>", "502 Bad Gateway"),
         ("<pre>Cannot POST /hooks/T0PSECRET</pre>", "Cannot POST …"),
-        ("no key t0ken at T0PSECRET\u{1B}", "no key … at …\\u{1B}"),
+        ("no key t0ken at T0PSECRET\u{1B}", "no key … at …\\u{1b}"),
+        (#"{"url":"\/hooks\/T0PSECRET?k=s3cr%2Bt99","k":"s3cr+t99"}"#, #"{"url":"…?k=…","k":"…"}"#),
+        ("got Basic dXNlcjpodW50ZXIycGFzcw==", "got Basic …"),
     ])
     func `of an error quotes the receiver without its secrets`(answer: String, quoted: String) {
-        var receiver = Receiver(.ntfy, "https://a.invalid/hooks/T0PSECRET")
+        var receiver = Receiver(.ntfy, "https://a.test/hooks/T0PSECRET?k=s3cr%2Bt99")
         receiver.secret = Array("t0ken".utf8)
         #expect(Quotation.of(answer, hidingSecretsOf: receiver) == quoted)
     }

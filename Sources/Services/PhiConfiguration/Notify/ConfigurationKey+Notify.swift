@@ -28,7 +28,7 @@ extension ConfigurationKey {
             }, notation: \.description),
         reload: .applied(\.externalURL) { new, _ in "external_url is now \(new)" },
         meaning:
-            "The URL under which people reach the live page. Messages link to their incidents there. `auto`: the address of `http`."
+            "The URL under which people reach the live page. Messages link to their incidents there. `auto`: the address of `http`. `off`: no links."
     )
 }
 

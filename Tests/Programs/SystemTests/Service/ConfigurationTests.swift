@@ -80,6 +80,7 @@ extension SystemTests {
               domains: auto  # default
               scope: auto  # default
             notify: []  # default
+            external_url: auto  # default
             state: none  # default
             record: off  # default
             limits:

@@ -190,7 +190,8 @@ struct AlertJudge {
             guard record.lastEnd < now else { continue }
             records[index].lastEnd = now
             let isUnheard = record.owedSince.map { fleet[index].lastReached < $0 } ?? false
-            let isEarly = isUnheard && record.reasonsToEnd == 0
+            // Phi may know new labels that only one detector has heard.
+            let isEarly = isUnheard && record.reasonsToEnd == 0 && selects(fleet[index], by: fleet[index].labels)
             expect(!isEarly, .noEarlyEnd, "the alert for \(fleet[index].name) ends, and the node is down", at: now)
             records[index].reasonsToEnd = max(0, record.reasonsToEnd - 1)
         }

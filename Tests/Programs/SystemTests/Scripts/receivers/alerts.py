@@ -95,8 +95,13 @@ def scopes(run):
     assert len(set(node_keys("subscribers"))) == 1 and not set(node_keys("subscribers")) & set(node_keys("detectors"))
     assert set(node_keys("named")) == {"phi/berlin/node/db/1"}
     sites[0].kill()
+    (run.folder / "a/scope").write_text(f"{own[0]} \r\n")
     sites[0].start()
     assert sites[0].get("status")["alert_scope"] == own[0]
+    sites[0].kill()
+    (run.folder / "a/scope").write_text("")
+    sites[0].start()
+    sites[0].program.line("the file 'scope' in the state folder is damaged")
 
 
 def dropped(run):

@@ -18,7 +18,7 @@ logging.getLogger("mail.log").setLevel(logging.CRITICAL)
 
 
 class MailServer:
-    """Keeps the mails that it accepts. Each of `answers` is given to one mail instead, and `refused` has the answers for recipients."""
+    """Keeps the mails that it accepts. Each of `answers` is given to one mail instead, and `refused` has such answers by recipient."""
 
     def __init__(self, run, tls):
         """`tls` is "starttls", "smtps", or None. With TLS, it requires a login."""
@@ -44,9 +44,10 @@ class MailServer:
         return AuthResult(success=(login.login, login.password.decode()) == (b"phi", PASSWORD), handled=False)
 
     async def handle_RCPT(self, _server, _session, envelope, address, _options):
-        if address not in self.refused:
-            envelope.rcpt_tos.append(address)
-        return self.refused.get(address, "250 OK")
+        if self.refused.get(address):
+            return self.refused[address].pop(0)
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
 
     async def handle_DATA(self, _server, _session, envelope):
         if self.answers:
@@ -98,7 +99,7 @@ def refusals(run):
     """phi status quotes a 5xx, a refused recipient costs the others nothing, and TLS is not skipped"""
     servers = {name: MailServer(run, "starttls") for name in ("spam", "recipient", "login", "certificate")} | {"plain": MailServer(run, None)}
     servers["spam"].answers = ["554 5.7.1 looks like spam"] * 1000
-    servers["recipient"].refused = {"db@example.org": "550 5.1.1 no such user"}
+    servers["recipient"].refused = {"db@example.org": ["550 5.1.1 no such user"]}
     servers["login"].item["user"] = "other"
     del servers["certificate"].item["ca_file"]
     servers["plain"].item |= {"password_file": "password", "starttls": "required"}
@@ -115,4 +116,18 @@ def refusals(run):
     assert "T0PSECRET" not in status + str(site.program.lines) + json.dumps(site.get("configuration"))
 
 
-Run(__doc__).main(thread, refusals)
+def put_off(run):
+    """a recipient that gets a 4xx is tried again alone, and no one gets a mail twice"""
+    server = MailServer(run, None)
+    server.item["to"].append("full@example.org")
+    server.refused = {"ops@example.org": ["451 later"], "full@example.org": ["452 mailbox full"] * 1000}
+    site = Site(run, *configuration(server.item))
+    site.up("db/a")
+    site.end("db/a")
+    until("the report", lambda: "refused full@example.org: 452 mailbox full" in site.phi("status"))
+    site.up("db/a")
+    assert server.wait(3)["References"] == server.mails[0]["Message-ID"] == server.mails[1]["Message-ID"]
+    assert [mail.recipients for mail in server.mails] == [["db@example.org"], ["ops@example.org"], ["ops@example.org", "db@example.org"]]
+
+
+Run(__doc__).main(thread, refusals, put_off)
