@@ -22,6 +22,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case jeromq  // watches a node that uses JeroMQ, beside a subscriber that does: for 10 s, or five minutes with a cut
     case kills  // kills a detector with persistent state again and again, in the middle of its work: 3 or 50 times
     case leaders  // kills, freezes, and cuts off leaders and detectors, and restores etcd: in one round, or in 40
+    case lossy  // drops the packets of each kind of connection; in full also measures lossy links beside Serf
     case metrics  // lets Prometheus and hostile clients use HTTP; in full also with a stall, and with 100,000 nodes
     case names  // watches 5,000 nodes whose names are ever new for 30 minutes, or 300 for 15 s
     case packages  // installs, runs, upgrades, and purges the Debian packages: in an empty folder, or in a new system

@@ -5,6 +5,7 @@
  *     ./node tcp://127.0.0.1:7710 edge edge-1 1000   # endpoint, group, name, milliseconds between heartbeats
  */
 #define _POSIX_C_SOURCE 200809L
+#include <netinet/in.h>
 #include <signal.h>
 #include <sodium.h>
 #include <stdbool.h>
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <time.h>
 #include <zmq.h>
 
@@ -83,6 +85,24 @@ static bool is_stopped_before(int64_t time, const sigset_t *signals) {
     }
 }
 
+/* Makes TCP repeat a lost heartbeat soon: see "Lossy links" in docs/reference/protocol.md. A system without the options refuses them. */
+static void pace_new_connections(void *monitor, long long interval_in_milliseconds) {
+    unsigned char event[6];
+    while (zmq_recv(monitor, event, sizeof event, ZMQ_DONTWAIT) == sizeof event) {
+        zmq_recv(monitor, NULL, 0, 0);  /* the endpoint */
+#ifdef __linux__
+        enum { THIN_LINEAR_TIMEOUTS = 16, RTO_MAX_MS = 44 };
+        int descriptor, on = 1, limit = interval_in_milliseconds < 120000 ? (int)interval_in_milliseconds : 120000;
+        if (limit < 1000) limit = 1000;  /* on a very slow path, take three round trips instead */
+        memcpy(&descriptor, event + 2, sizeof descriptor);
+        setsockopt(descriptor, IPPROTO_TCP, THIN_LINEAR_TIMEOUTS, &on, sizeof on);
+        setsockopt(descriptor, IPPROTO_TCP, RTO_MAX_MS, &limit, sizeof limit);
+#else
+        (void)interval_in_milliseconds;
+#endif
+    }
+}
+
 int main(int count, char **arguments) {
     long milliseconds = count == 5 ? strtol(arguments[4], NULL, 10) : 0;
     if (milliseconds <= 0 || strlen(arguments[2]) > 64 || strlen(arguments[3]) > 64 || sodium_init() < 0) {
@@ -107,11 +127,16 @@ int main(int count, char **arguments) {
         {ZMQ_CONNECT_TIMEOUT, 2000},  /* ms; by default, an attempt can take minutes */
         {ZMQ_HEARTBEAT_IVL, 7000},    /* ms; replaces a connection whose other end is gone */
         {ZMQ_HEARTBEAT_TIMEOUT, 7000},
+        {ZMQ_TCP_MAXRT, 10000},       /* ms; replaces a connection whose heartbeats are not acknowledged */
+        {ZMQ_HANDSHAKE_IVL, 10000},
         {ZMQ_LINGER, 500},            /* ms for the goodbye to leave */
     };
     for (size_t at = 0; at < sizeof options / sizeof *options; at++)
         zmq_setsockopt(socket, options[at].name, &options[at].value, sizeof options[at].value);
     use_keys(socket);
+    void *monitor = zmq_socket(context, ZMQ_PAIR);
+    zmq_socket_monitor(socket, "inproc://connections", ZMQ_EVENT_CONNECTED);
+    zmq_connect(monitor, "inproc://connections");
     if (zmq_connect(socket, arguments[1]) != 0) {
         fprintf(stderr, "cannot connect to %s: %s\n", arguments[1], zmq_strerror(zmq_errno()));
         return 1;
@@ -121,6 +146,7 @@ int main(int count, char **arguments) {
     float seconds = (float)milliseconds / 1000;
     int64_t interval = milliseconds * 1000000, start = now(), next = 0, sequence = -1, sent = 0, wake_up;
     do {
+        pace_new_connections(monitor, milliseconds);
         bool is_new = has_new_subscriber(socket), is_due = now() >= start + next * interval;
         if (is_due) {
             sequence = next;
@@ -135,6 +161,8 @@ int main(int count, char **arguments) {
         if (wake_up > start + next * interval) wake_up = start + next * interval;
     } while (!is_stopped_before(wake_up, &signals));
     send_heartbeat(socket, group, name, seconds, incarnation, (uint32_t)next, now(), LEAVING);
+    zmq_socket_monitor(socket, NULL, 0);  /* first, or libzmq may wait for ever to report an event */
+    zmq_close(monitor);
     zmq_close(socket);
     zmq_ctx_term(context);
 }

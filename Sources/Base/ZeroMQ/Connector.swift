@@ -6,6 +6,7 @@ import Platform
 ///   addresses only, one after the other, and the name is looked up on another thread, again after each failure.
 /// - libzmq does not reconnect after an error of the protocol. With keys, a peer that is not configured yet is such an error, and so
 ///   is one forged byte. It shows as a closed connection that no retry follows.
+/// - libzmq has no option for the pace at which TCP repeats lost packets, so that is set on each connection of a sender of heartbeats.
 ///
 /// It belongs to the thread of the socket. Add it to the thread's poller, and call `advance` after each wait.
 package final class Connector {
@@ -26,6 +27,8 @@ package final class Connector {
     /// Indices of the links by the canonical address that they use.
     private var users: [String: [Int]] = [:]
     private let lookUp: (String) -> NameLookup
+    /// Nil unless the socket sends heartbeats.
+    private let heartbeatInterval: Duration?
     private let start = ContinuousClock.now
     private var lastClosing: ContinuousClock.Instant?
     /// When `advance` has something to do even without an event.
@@ -40,19 +43,37 @@ package final class Connector {
 
     /// Begins to connect, without waiting. Set the socket's options before.
     ///
+    /// - Parameters:
+    ///   - heartbeatInterval: Of a socket that sends heartbeats. It has an effect only with a monitor.
+    ///   - bind: Binds the socket, if it also listens. It is called once the monitor is there, so that no connection is missed.
     /// - Throws: As `Socket.connect(to:)`.
     package init(
         of socket: borrowing Socket, to endpoints: [Endpoint], monitoring: Monitoring = .forNamesAndKeys,
-        in context: Context, lookUp: @escaping (String) -> NameLookup = NameLookup.start
+        heartbeatInterval: Duration? = nil, in context: Context,
+        lookUp: @escaping (String) -> NameLookup = NameLookup.start,
+        bind: ((borrowing Socket) throws(ZeroMQError) -> Void)? = nil
     ) throws(ZeroMQError) {
         let now = ContinuousClock.now
         var seen: Set<String> = []
         let links = endpoints.filter { seen.insert($0.address).inserted }.map { Link(to: $0, at: now) }
-        let isMonitored = links.contains {
-            monitoring == .always || $0.retriesItself || monitoring == .forNamesAndKeys && $0.endpoint.security.hasKeys
-        }
-        monitor = isMonitored ? Watch(try Monitor(of: socket, events: Self.events, in: context)) : nil
+        let pacesListener = bind != nil && heartbeatInterval != nil && monitoring == .always
+        let isMonitored =
+            pacesListener
+            || links.contains {
+                monitoring == .always || $0.retriesItself
+                    || monitoring == .forNamesAndKeys && $0.endpoint.security.hasKeys
+            }
+        monitor =
+            isMonitored
+            ? Watch(
+                try Monitor(of: socket, events: pacesListener ? Self.events.union(.accepted) : Self.events, in: context)
+            ) : nil
         (self.links, self.lookUp) = (links, lookUp)
+        self.heartbeatInterval = heartbeatInterval
+        try bind?(socket)
+        // Only a peer that connects to us may be so old that it needs the long `HandshakeInterval`. With it, a sender would wait for
+        // minutes if the host of a detector vanished during the handshake.
+        if heartbeatInterval != nil, !links.isEmpty { try socket.set(.handshakeInterval, to: Socket.handshakeTime) }
         for (index, link) in links.enumerated() {
             if link.name == nil {
                 try connect(index, socket, at: now)
@@ -93,6 +114,9 @@ package final class Connector {
         while try watch.monitor.reader.hasInput, let (event, value, endpoint) = try watch.monitor.next() {
             let now = ContinuousClock.now
             for index in users[endpoint.canonicalAddress] ?? [] { links[index].note(event, at: now) }
+            if let heartbeatInterval, event == .connected || event == .accepted, let port = endpoint.port {
+                Retransmission.pace(value, withPort: port, interval: heartbeatInterval)
+            }
             wakeUp = now
             if event == .disconnected { lastClosing = now }
             if event == .connected || event == .disconnected { return (event == .connected, value) }

@@ -13,13 +13,7 @@ extension Socket {
         try socket.set(.sendHighWaterMark, to: queue)
         try socket.set(.immediate, to: 1)  // else a restarted peer receives what was queued for its predecessor
         try socket.set(.linger, to: 0)
-        try socket.set(.reconnectInterval, to: 100)  // libzmq adds jitter of up to the same amount
-        try socket.set(.reconnectIntervalMaximum, to: maxReconnectInterval)
-        try socket.set(.connectTimeout, to: 2000)  // the system's own attempts wait ever longer
-        try socket.set(.tcpMaximumRetransmitTime, to: 10_000)
-        // That acts on unconfirmed data only. A node with a long interval has none, and a proxy confirms what it cannot pass on.
-        try socket.set(.pingInterval, to: pingInterval)
-        try socket.set(.pingTimeout, to: pingInterval)
+        try socket.apply(.heartbeatSender)
         return socket
     }
 }

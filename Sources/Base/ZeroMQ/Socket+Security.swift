@@ -7,7 +7,7 @@ extension Socket {
     /// The limit on frames also applies to those of the handshake. This much is enough for them.
     private static let handshakeSize: Int64 = 512  // bytes
     /// A refused peer keeps its connection for this long. Less would end honest handshakes when thousands of nodes connect at once.
-    private static let handshakeTime: Int32 = 10_000  // ms
+    static let handshakeTime: Int32 = 10_000  // ms
 
     /// Sets the options for the next bind or connect, which keeps a copy of them. So each endpoint has its own keys.
     borrowing func applySecurity(of endpoint: Endpoint, for operation: ZeroMQError.Operation) throws(ZeroMQError) {

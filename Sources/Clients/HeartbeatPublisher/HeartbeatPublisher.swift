@@ -56,7 +56,8 @@ public final class HeartbeatPublisher: Sendable {
         let announcement = try NodeAnnouncement(identity: configuration.identity, labels: configuration.labels)
         let incarnation =
             configuration.incarnation ?? UInt32(truncatingIfNeeded: WallClock.now / 1_000_000_000)
-        let sender = try HeartbeatSender(connect: configuration.connect, bind: configuration.bind)
+        let sender = try HeartbeatSender(
+            connect: configuration.connect, bind: configuration.bind, interval: configuration.interval)
         boundEndpoints = sender.boundEndpoints
         self.incarnation = incarnation
         let (end, state) = (try WakeUp(), PublisherState(pulseTimeout: configuration.pulseTimeout))

@@ -27,10 +27,12 @@ package struct HeartbeatSender: ~Copyable {
     /// - Parameters:
     ///   - queue: How many heartbeats may wait for a slow connection. A sender that serves many nodes needs more than
     ///     the few of one node.
+    ///   - interval: The time between its heartbeats. The default suits a sender that serves many nodes.
     ///   - monitoring: `awaitsSubscribers` needs `always`.
     ///   - context: Nil for a new one.
     package init(
-        connect: [Endpoint], bind: [Endpoint], queue: Int32 = 16, monitoring: Connector.Monitoring = .always,
+        connect: [Endpoint], bind: [Endpoint], queue: Int32 = 16, interval: Duration = .seconds(1),
+        monitoring: Connector.Monitoring = .always,
         in context: Context? = nil
     ) throws(ZeroMQError) {
         // Peers see a PUB. An XPUB also reports subscriptions; verbose, it reports each one, even those that a relay
@@ -41,10 +43,13 @@ package struct HeartbeatSender: ~Copyable {
         // What arrives are subscriptions to heartbeats, by at most the first byte of their keys.
         try socket.setMaximumMessageSize(64)
         var bound: [Endpoint] = []
-        for endpoint in bind {
-            bound.append(Endpoint(try socket.bind(to: endpoint).address))
+        let usesTCP = (connect + bind).contains { $0.address.hasPrefix("tcp://") }
+        let bindAll = { (socket: borrowing Socket) throws(ZeroMQError) in
+            for endpoint in bind { bound.append(Endpoint(try socket.bind(to: endpoint).address)) }
         }
-        let connector = try Connector(of: socket, to: connect, monitoring: monitoring, in: context)
+        let connector = try Connector(
+            of: socket, to: connect, monitoring: monitoring, heartbeatInterval: usesTCP ? interval : nil, in: context,
+            bind: bind.isEmpty ? nil : bindAll)
         (boundEndpoints, self.connector) = (bound, connector)
         floods = SubscriptionFloods(at: bound)
         self.socket = socket

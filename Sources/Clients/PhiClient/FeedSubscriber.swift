@@ -78,13 +78,9 @@ package struct FeedSubscriber: ~Copyable {
         let context = try Context()
         let events = try Socket(.subscribe, in: context)
         try events.set(.receiveHighWaterMark, to: 10_000)
-        try events.set(.reconnectInterval, to: 100)
-        try events.set(.reconnectIntervalMaximum, to: 1000)
-        try events.set(.connectTimeout, to: 2000)
+        try events.apply(.subscriber)
         let control = try Socket(.dealer, in: context)
-        try control.set(.reconnectInterval, to: 100)
-        try control.set(.reconnectIntervalMaximum, to: 1000)
-        try control.set(.connectTimeout, to: 2000)
+        try control.apply(.subscriber)
         try control.set(.immediate, to: 1)
         try control.set(.linger, to: 0)
         try events.subscribe(to: Array((topics?.prefix ?? FeedTopic.prefix).utf8))
@@ -164,6 +160,8 @@ package struct FeedSubscriber: ~Copyable {
     private mutating func silence() throws(ZeroMQError) -> Item? {
         let now = MonotonicClock.now
         if now - lastHeard > Self.silenceTimeout {
+            // What has silenced the feed has most likely cut the control connection too, and the missed events come through that.
+            if !isSilent { try connectors.control.reconnect(control) }
             (lastHeard, isSilent) = (now, true)
             try connectors.events.reconnect(events)
             return .feedSilent

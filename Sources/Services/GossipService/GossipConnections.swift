@@ -26,10 +26,7 @@ struct GossipConnections: ~Copyable {
             try socket.set(.sendHighWaterMark, to: GossipConnections.queue)
             try socket.setMaximumMessageSize(1024)  // only the handshake comes back
             try socket.set(.linger, to: 0)
-            try socket.set(.reconnectInterval, to: 100)
-            try socket.set(.reconnectIntervalMaximum, to: 2000)
-            try socket.set(.connectTimeout, to: 2000)
-            try socket.set(.tcpMaximumRetransmitTime, to: 10_000)
+            try socket.apply(.gossipSender)
             connector = try Connector(of: socket, to: [endpoint], monitoring: .forNames, in: context)
         }
 

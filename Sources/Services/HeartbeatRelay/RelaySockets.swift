@@ -22,7 +22,8 @@ final class RelaySender {
         try socket.set(.xpublishNoDrop, to: 1)  // otherwise drops could not be counted
         try socket.setMaximumMessageSize(1024)  // only subscriptions come back
         try socket.set(.xpublishVerbose, to: 1)  // a relay behind this one repeats its subscription for each detector
-        connector = try Connector(of: socket, to: [endpoint], in: context)
+        connector = try Connector(
+            of: socket, to: [endpoint], monitoring: .always, heartbeatInterval: .seconds(1), in: context)
         self.socket = socket
     }
 

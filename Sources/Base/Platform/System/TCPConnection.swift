@@ -171,7 +171,7 @@ extension TCPConnection {
 #endif
 
 /// An IPv4 or IPv6 address with its port.
-private struct SocketAddress {
+struct SocketAddress {
     /// The 28 bytes of a `sockaddr_in6` or fewer, and zeros.
     private(set) var words = SIMD4<UInt64>()
 

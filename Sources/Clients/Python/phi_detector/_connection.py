@@ -12,6 +12,7 @@ import zmq
 from ._core.attempts import Attempts
 from ._endpoints import Endpoint
 from ._lookup import Lookup
+from ._retransmission import pace
 
 Socket = zmq.Socket[bytes]
 Options = Sequence[tuple[int, int | bytes]]
@@ -53,7 +54,8 @@ class Connection:
     makes its own connection.
     """
 
-    def __init__(self, endpoint: Endpoint, kind: int, options: Options) -> None:
+    def __init__(self, endpoint: Endpoint, kind: int, options: Options, heartbeat_interval: float | None = None) -> None:
+        """Only a connection that carries heartbeats has an interval."""
         self.endpoint = endpoint
         self.is_connected = False
         #: Why it is not connected, and what to check.
@@ -61,6 +63,7 @@ class Connection:
         self.wake_up = -math.inf
         self._kind = kind
         self._options = options
+        self._heartbeat_interval = heartbeat_interval
         self._attempts = Attempts(endpoint.known_addresses)
         self._lookup: Lookup | None = None
         self._next_lookup = -math.inf
@@ -85,7 +88,11 @@ class Connection:
             self._process, self._context, self._lookup = os.getpid(), zmq.Context(), None
             self.wake_up = now
         while self._monitor is not None and has_input(self._monitor):
-            self._apply(struct.unpack_from("=H", self._monitor.recv_multipart()[0])[0], now)
+            header, address = self._monitor.recv_multipart()
+            event, descriptor = struct.unpack_from("=Hi", header)
+            if event == zmq.EVENT_CONNECTED and self._heartbeat_interval is not None and address.startswith(b"tcp://"):
+                pace(descriptor, int(address.rpartition(b":")[2]), self._heartbeat_interval)
+            self._apply(event, now)
         # What a detector sent before it ended is read first.
         if now >= self.wake_up and not (self._socket is not None and has_input(self._socket)):
             self._close_socket()

@@ -64,8 +64,8 @@ class Owner(Protocol):
 class _Detector:
     """The connection to a detector or a relay, and what it has subscribed to."""
 
-    def __init__(self, endpoint: Endpoint, announcement: Announcement, log: Callable[[int, str], None], now: float) -> None:
-        self.connection = Connection(endpoint, zmq.XPUB, _OPTIONS)
+    def __init__(self, endpoint: Endpoint, announcement: Announcement, interval: float, log: Callable[[int, str], None], now: float) -> None:
+        self.connection = Connection(endpoint, zmq.XPUB, _OPTIONS, interval)
         self.has_subscribed = False  # to any nodes, through the present connection
         self.prefixes: set[bytes] = set()  # those that cover this node: at most eleven
         self._announcement = announcement
@@ -128,7 +128,7 @@ class Sender:
         self._commands = commands
         self._owner = owner
         self._pacing = Pacing(announcement, plan.incarnation, Rhythm(plan.interval) if plan.follows_work else Schedule(plan.interval, self._start))
-        self._detectors = [_Detector(endpoint, announcement, owner.log, self._start) for endpoint in plan.endpoints]
+        self._detectors = [_Detector(endpoint, announcement, plan.interval, owner.log, self._start) for endpoint in plan.endpoints]
         self._is_subscribed = False
         self._unread = b""
         self._is_ending = False

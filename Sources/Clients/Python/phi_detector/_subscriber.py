@@ -74,6 +74,9 @@ class Subscriber:
         connection = self._events if silence.is_of_feed else self._control
         cause = connection.problem or silence.refusal or "it is connected, and may be stopped or cut off"
         text = f"No {'message' if silence.is_of_feed else 'answer'} from {connection.endpoint.address} for {SILENCE_TIMEOUT:g} s: {cause}."
+        # What has silenced the feed has most likely cut the control connection too, and the missed events come through that.
+        if silence.is_of_feed and not self._is_silence_logged:
+            self._control.replace(now)
         # A long answer may take some time on a slow link.
         if silence.is_of_feed or silence.count % 3 == 0:
             connection.replace(now)

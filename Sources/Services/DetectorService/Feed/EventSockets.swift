@@ -27,6 +27,7 @@ struct EventSockets: ~Copyable {
             // A subscriber that is this far behind loses events, detects that by their numbers, and requests them.
             try socket.set(.sendHighWaterMark, to: 10_000)
             try socket.set(.linger, to: 500)
+            try socket.apply(.server)
             // Incoming messages are subscriptions, and libzmq keeps each at a hundred times its size.
             try socket.setMaximumMessageSize(1024)
             if access.key != nil { try WatcherGate.prepare(socket) }
@@ -38,6 +39,7 @@ struct EventSockets: ~Copyable {
             // Replies may be long: `WaitingReplies` keeps the others, with a limit on their size.
             try socket.set(.sendHighWaterMark, to: 16)
             try socket.set(.linger, to: 500)
+            try socket.apply(.server)
             try socket.setMaximumMessageSize(65_536)
             return socket
         }

@@ -24,7 +24,7 @@ struct HeartbeatSockets: ~Copyable {
         ) { (socket) throws(ZeroMQError) in
             for prefix in prefixes { try socket.subscribe(to: prefix) }
         }
-        let connecting = try Socket.heartbeatReceiver(.subscribe, in: context)
+        let connecting = try Socket.heartbeatReceiver(.subscribe, .heartbeatFetcher, in: context)
         for prefix in prefixes { try connecting.subscribe(to: prefix) }
         let connector = try Connector(of: connecting, to: connect, monitoring: .always, in: context)
         self.listening = listening

@@ -11,6 +11,15 @@ extension SystemTests.Soaks {
     @Test(Soak.probes.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `one prober serves many targets`() async throws { try await runScript(of: .probes) }
 
+    @Test(
+        Soak.lossy.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython),
+        .enabled(
+            if: CutCable.isAllowed && FileManager.default.fileExists(atPath: "/usr/sbin/nft"),
+            "needs root and nftables: run tools/setup --all-tests"))
+    func `each connection has the options for a path that drops packets`() async throws {
+        try await runScript(of: .lossy)
+    }
+
     @Test(Soak.metrics.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `HTTP serves Prometheus, and withstands hostile clients`() async throws { try await runScript(of: .metrics) }
 

@@ -1,0 +1,63 @@
+/// How one kind of socket notices a peer that has vanished without closing its connection, and how soon it tries again.
+///
+/// Every socket that crosses a network takes its options from one of the values here. `docs/reference/protocol.md` lists them, and
+/// the Python package has the same numbers for its own sockets.
+package struct Liveness: Sendable {
+    /// TCP's keepalive. The kernel sends these probes only while no data is under way. Times are seconds.
+    private struct Probes {
+        let idle: Int32
+        let interval: Int32
+        let count: Int32
+
+        /// For a server, which only has to free what a dead connection occupies.
+        static let leisurely = Probes(idle: 30, interval: 10, count: 3)
+    }
+
+    /// The kernel gives the connection up if sent data stays unacknowledged for this long, in milliseconds.
+    private var unacknowledged: Int32?
+    private var probes: Probes?
+    /// The time between ZeroMQ's own pings, and the time to wait for an answer, in milliseconds. They also pass through a proxy,
+    /// which acknowledges what it cannot pass on.
+    private var ping: Int32?
+    /// The longest pause between attempts to connect, in milliseconds; nil for a socket that only listens.
+    private var maxReconnectPause: Int32?
+
+    /// A node, a prober, or a relay towards its detector. A node with a long interval has no unacknowledged data, so it pings too.
+    package static let heartbeatSender = Liveness(
+        unacknowledged: 10_000, ping: Socket.pingInterval, maxReconnectPause: Socket.maxReconnectInterval)
+    /// A detector, a relay, or a gossip agent to which senders connect. It is the sender that replaces a dead connection.
+    package static let heartbeatListener = Liveness(probes: .leisurely)
+    /// A detector that connects to nodes. It sends nothing, and a node may be too old to answer a ping, so only the kernel can find
+    /// out that the node's end is gone.
+    package static let heartbeatFetcher = Liveness(
+        probes: Probes(idle: 2, interval: 1, count: 8), maxReconnectPause: Socket.maxReconnectInterval)
+    package static let gossipSender = Liveness(unacknowledged: 10_000, maxReconnectPause: 2000)
+    /// The event socket and the control socket of a detector. A subscriber that is only stopped must keep its connection.
+    package static let server = Liveness(probes: .leisurely)
+    /// Both sockets of a subscriber. It replaces them by itself when the detector's beacons stop.
+    package static let subscriber = Liveness(maxReconnectPause: 1000)
+
+    fileprivate var options: [(Socket.Option, Int32)] {
+        var options: [(Socket.Option, Int32)] = []
+        if let unacknowledged { options.append((.tcpMaximumRetransmitTime, unacknowledged)) }
+        if let ping { options += [(.pingInterval, ping), (.pingTimeout, ping)] }
+        if let probes {
+            options += [(.tcpKeepalive, 1), (.tcpKeepaliveIdle, probes.idle)]
+            options += [(.tcpKeepaliveInterval, probes.interval), (.tcpKeepaliveCount, probes.count)]
+        }
+        if let maxReconnectPause {
+            // libzmq adds a jitter of up to the first pause. Without a timeout, the kernel's own attempts wait ever longer.
+            options += [
+                (.reconnectInterval, 100), (.reconnectIntervalMaximum, maxReconnectPause), (.connectTimeout, 2000),
+            ]
+        }
+        return options
+    }
+}
+
+extension Socket {
+    /// Call it before the socket binds or connects.
+    package borrowing func apply(_ liveness: Liveness) throws(ZeroMQError) {
+        for (option, value) in liveness.options { try set(option, to: value) }
+    }
+}
