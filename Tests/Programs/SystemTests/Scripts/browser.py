@@ -236,7 +236,7 @@ def sizes(run):
     expect(page.locator("#rows .node .bar")).to_have_count(11)
     page.fill("#search", "")
     page.select_option("#by", "zone")
-    expect(page.locator("#rows .section th")).to_have_text(['zone=<i>"a\\ 39 nodes', "zone=b 400 nodes", "without zone 1 node"])
+    expect(page.locator("#rows .section th")).to_have_text(["without zone 1 node", 'zone=<i>"a\\ 39 nodes', "zone=b 400 nodes"])  # the job is down
     expect(page.locator("main :is(b, i, img:not(#sign), script)")).to_have_count(0)
     assert not page.errors, page.errors
 

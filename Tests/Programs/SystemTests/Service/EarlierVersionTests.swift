@@ -56,7 +56,11 @@ extension SystemTests {
                 let replay = try bed.phi("replay", "recording", "--events", "events", "--deadlines", "deadlines")
                 #expect(try await replay.exit() == 0 && replay.errors.isEmpty, "\(replay.errors)")
                 #expect(try Array(bed.contents("deadlines").utf8) == Fixture.bytes("0.2.0/recording.deadlines"))
-                #expect(try Array(bed.contents("events").utf8) == Fixture.bytes("0.2.0/recording.events"))
+                // The notice of a pause has gained one key.
+                let reason = #""reason":"new kernel, by root (unverified)","#
+                let events = try bed.contents("events")
+                #expect(events.contains(reason))
+                #expect(try Array(events.replacing(reason, with: "").utf8) == Fixture.bytes("0.2.0/recording.events"))
             }
         }
 
