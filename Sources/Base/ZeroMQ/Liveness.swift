@@ -1,7 +1,7 @@
 /// How one kind of socket notices a peer that has vanished without closing its connection, and how soon it tries again.
 ///
-/// Every socket that crosses a network takes its options from one of the values here. `docs/reference/protocol.md` lists them, and
-/// the Python package has the same numbers for its own sockets.
+/// Sockets that cross a network take their options from one of the values here, except that of `ControlClient`.
+/// `docs/reference/protocol.md` lists the values, and the Python package has the same numbers for its own sockets.
 package struct Liveness: Sendable {
     /// TCP's keepalive. The kernel sends these probes only while no data is under way. Times are seconds.
     private struct Probes {

@@ -118,7 +118,13 @@ struct Outbox: Sendable {
         }
     }
 
-    /// Of equally urgent messages, the one that has failed least goes first.
+    /// What to send to a receiver that is failing.
+    ///
+    /// The most urgent message goes first, and of equally urgent ones that which has failed least. A page that was never tried goes at
+    /// once, because the receiver may be back. Any other message waits for the end of the back-off.
+    ///
+    /// If the receiver answers with `Retry-After`, the usual second attempt is left out. One message that always gets this answer could
+    /// then block all others. So every fifth retry is given to the message that has failed least, whatever its urgency.
     private mutating func chooseRetry(from due: [QueueEntry], at now: Instant) -> [QueueEntry] {
         let ordered = due.sorted { ($0.urgency, $0.failures) < ($1.urgency, $1.failures) }
         guard let first = ordered.first else { return [] }

@@ -127,7 +127,11 @@ struct Reconciler: Sendable {
         return outboxes[key]?.next(from: origin, at: now)
     }
 
-    /// Whether incidents wait and no receiver accepts them: all receivers fail, or all those that should know of one that is firing.
+    /// Whether incidents reach no one, so that the dead man's switch must not be called. There are two such cases:
+    ///
+    /// - All receivers are away, and messages wait for them.
+    /// - An incident is firing, and each receiver that should get it has failed to take it. Other receivers may work, but their
+    ///   filters leave this incident out.
     private var isCutOff: Bool {
         let all = configured.compactMap { outboxes[$0] }.filter(\.traits.getsIncidents)
         if all.allSatisfy(\.isAway), all.contains(where: \.ledger.hasAcceptableMessages) { return true }
