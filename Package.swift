@@ -239,7 +239,8 @@ let tests: [Target] = [
         .analysis, "RecordingsTests", ["BinaryCoding", "PhiAccrual", "Recordings", "TestSupport", "Traces"],
         exclude: ["Golden"]),
     .tests(
-        .analysis, "SimulationTests", ["NetworkProfiles", "PhiAccrual", "Simulation", "TestSupport"],
+        .analysis, "SimulationTests",
+        ["HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Simulation", "TestSupport"],
         exclude: ["Scenarios"]),
     .tests(.analysis, "TracesTests", ["CZlib", "Traces"], exclude: ["Fixtures"]),
     .tests(

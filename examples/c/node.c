@@ -124,7 +124,7 @@ int main(int count, char **arguments) {
         {ZMQ_SNDHWM, 16},
         {ZMQ_XPUB_VERBOSE, 1},        /* reports each detector that subscribes, also behind a relay */
         {ZMQ_IPV6, strchr(arguments[1], '[') != NULL},
-        {ZMQ_CONNECT_TIMEOUT, 2000},  /* ms; by default, an attempt can take minutes */
+        {ZMQ_CONNECT_TIMEOUT, 3000},  /* ms; by default, an attempt can take minutes */
         {ZMQ_HEARTBEAT_IVL, 7000},    /* ms; replaces a connection whose other end is gone */
         {ZMQ_HEARTBEAT_TIMEOUT, 7000},
         {ZMQ_TCP_MAXRT, 10000},       /* ms; replaces a connection whose heartbeats are not acknowledged */

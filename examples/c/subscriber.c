@@ -30,7 +30,7 @@ static void *connect_socket(void *context, int kind, const char *endpoint) {
         {ZMQ_SNDTIMEO, 1000},
         {ZMQ_LINGER, 0},
         {ZMQ_IPV6, strchr(endpoint, '[') != NULL},
-        {ZMQ_CONNECT_TIMEOUT, 2000},  /* by default, an attempt can take minutes */
+        {ZMQ_CONNECT_TIMEOUT, 3000},  /* by default, an attempt can take minutes */
         {ZMQ_IMMEDIATE, kind == ZMQ_DEALER},  /* no request is queued for a detector that is gone */
         {ZMQ_HEARTBEAT_IVL, kind == ZMQ_DEALER ? 5000 : 0},  /* replaces a connection whose other end is gone */
     };

@@ -57,6 +57,12 @@ class Host(Namespace):
         rows = [line.split() for line in self.call("ss", "--no-header", "--tcp", "--numeric", "state", "established").splitlines()]
         return [(row[2], row[3]) for row in rows]
 
+    def repeated_share(self) -> float:
+        """The share of its TCP segments so far that were repetitions."""
+        names, values = (line.split() for line in self.call("cat", "/proc/net/snmp").splitlines() if line.startswith("Tcp:"))
+        counts = dict(zip(names, values, strict=True))
+        return int(counts["RetransSegs"]) / max(1, int(counts["OutSegs"]))
+
 
 class Network:
     def __init__(self, run: Run, hosts: int, *, round_trip: float = 0, congestion_control: str = "cubic") -> None:

@@ -20,27 +20,41 @@ PIDFD_GETFD = 438  # the same on all architectures
 TCP_THIN_LINEAR_TIMEOUTS, TCP_RTO_MAX_MS = 16, 44
 PYTHON_NODE = """import sys, time, phi_detector
 with phi_detector.heartbeat(sys.argv[1], sys.argv[2], to=sys.argv[3], every=1.0, insecure=True): time.sleep(1e6)"""
+PYTHON_WATCHER = """import sys, phi_detector
+for event in phi_detector.events(endpoint=sys.argv[1], control=sys.argv[2], insecure=True): print(f'"kind":"{event.kind}"', flush=True)"""
 Event = dict[str, Any]
 
 
 class Detector:
     """It has the defaults, and runs on the first host. This script reaches it through sockets in files."""
 
-    def __init__(self, run: Run, network: Network, *options: str) -> None:
+    def __init__(self, run: Run, network: Network, *options: str, command: str = "detect", has_keys: bool = False) -> None:
         self.run, self.host = run, network.hosts[0]
-        self.heartbeats = f"tcp://{self.host.address}:7710"
-        events, self.control = (f"ipc://{run.folder}/{self.host.holder.pid}-{name}" for name in ("events", "control"))
+        prefix = f"{run.folder}/{self.host.holder.pid}-{command}"
+        self.heartbeats = f"tcp://{self.host.address}:7710" if command == "detect" else f"ipc://{prefix}-heartbeats"
+        events, control = f"ipc://{prefix}-events", f"ipc://{prefix}-control"
+
+        def keys(name: str) -> list[str]:
+            return [f"--key={prefix}/{name}.key", f"--server-key={prefix}/detector.pub"] if has_keys else ["--insecure"]
+
+        #: The options with which a node, and an operator, reaches it.
+        self.node_options, self.operator_options = [f"--to={self.heartbeats}", *keys("publisher")], [f"--control={control}", *keys("operator")]
+        if has_keys:
+            run.output("keygen", "--init", prefix)
+        own_keys = [f"--key={prefix}/detector.key", f"--roles={prefix}/roles"] if has_keys else ["--insecure"]
         self.program = self.host.start(
-            run.phi, "detect", "--http=off", f"--heartbeats={self.heartbeats}", f"--events={events}", f"--control={self.control}", *options)
+            run.phi, command, "--http=off", f"--heartbeats={self.heartbeats}", f"--events={events}", f"--control={control}", *own_keys, *options)
         self.program.ready()
-        self.transitions: list[Event] = run.transitions(events)
+        self._watcher = run.start(run.phi, "watch", "--json", f"--from={events}", *self.operator_options)
+        self._watcher.line("up to date")
 
     def nodes(self) -> list[Event]:
-        nodes: list[Event] = json.loads(self.run.output("status", "--json", "--timeout=60s", f"--control={self.control}"))["nodes"]
+        nodes: list[Event] = json.loads(self.run.output("status", "--json", "--timeout=60s", *self.operator_options))["nodes"]
         return nodes
 
     def changes(self, to: str, since: float, level: str = "suspect") -> list[Event]:
-        return [event for event in self.transitions if (event["to"], event["level"]) == (to, level) and event["received"] >= since]
+        events = (json.loads(line) | {"received": at} for at, line in self._watcher.lines[:] if at >= since and line.startswith("{"))
+        return [event for event in events if (event.get("to"), event.get("level")) == (to, level)]
 
 
 def beat(run: Run, host: Host, group: str, name: str, *options: str) -> Program:
@@ -51,11 +65,11 @@ class EveryKind:
     """One of each kind of program that has a connection to a detector, each on its own host."""
 
     def __init__(self, run: Run) -> None:
-        self.network = Network(run, 7)
+        self.network = Network(run, 9)
         home, *hosts = self.network.hosts
-        self.hosts = dict(zip(["connects", "binds", "relayed", "probed", "python", "watcher"], hosts, strict=True))
+        self.hosts = dict(zip(["connects", "binds", "relayed", "probed", "python", "watcher", "Python watcher", "gossip"], hosts, strict=True))
         bound, events, control = f"tcp://{hosts[1].address}:7710", f"tcp://{home.address}:7711", f"tcp://{home.address}:7712"
-        self.detector = Detector(run, self.network, "--insecure", "--hold=off", f"--connect={bound}", f"--events={events}", f"--control={control}")
+        self.detector = Detector(run, self.network, "--hold=off", f"--connect={bound}", f"--events={events}", f"--control={control}")
         to = f"--to={self.detector.heartbeats}"
         beat(run, hosts[2], "relayed", "1", "--to=tcp://127.0.0.1:7720")
         self.senders = {
@@ -66,12 +80,24 @@ class EveryKind:
             "python": hosts[4].start(sys.executable, "-c", PYTHON_NODE, "python", "1", self.detector.heartbeats),
         }
         hosts[3].start(sys.executable, "-m", "http.server", "--bind=127.0.0.1", "9")
-        self.watcher = hosts[5].start(run.phi, "watch", "--insecure", "--json", f"--from={events}", f"--control={control}")
-        self.watcher.line("up to date")
+        self.watchers = {
+            "Swift": hosts[5].start(run.phi, "watch", "--insecure", "--json", f"--from={events}", f"--control={control}"),
+            "Python": hosts[6].start(sys.executable, "-c", PYTHON_WATCHER, events, control),
+        }
+        for watcher in self.watchers.values():
+            watcher.line('"kind":"transition"')
+        gossip = ["--cluster=c", "--group=gossip"]
+        self.agent = Detector(run, self.network, *gossip, "--node=0", "--hold=off", f"--bind=tcp://{home.address}:7713", command="gossip")
+        self.senders["gossip"] = hosts[7].start(
+            run.phi, "gossip", "--insecure", *gossip, "--node=1", f"--bind=tcp://{hosts[7].address}:7713", f"--join=tcp://{home.address}:7713")
+        self.observers = [self.detector, self.agent]
         self.await_trust()
 
+    def nodes(self) -> list[Event]:
+        return [node for observer in self.observers for node in observer.nodes()]
+
     def await_trust(self) -> None:
-        until("trust in all nodes", lambda: {node["group"] for node in self.detector.nodes() if node["state"] == "trusted"} == set(self.senders))
+        until("trust in all nodes", lambda: {node["group"] for node in self.nodes() if node["state"] == "trusted"} == set(self.senders))
 
 
 def tcp_options(program: Program, port: int) -> list[dict[str, int | None]]:
@@ -107,8 +133,9 @@ def options(run: Run) -> None:
     """each connection has the options that the manual lists for its kind"""
     programs = EveryKind(run)
     for name, sender in programs.senders.items():
-        found = until("a connection", lambda sender=sender: tcp_options(sender, 7710))[0]
-        run.expect(found["thin"] == 1 and found["unacknowledged"] == 10_000, f"the sender '{name}' repeats and gives up in time: {found}")
+        port = 7713 if name == "gossip" else 7710
+        found = until(f"a paced connection of '{name}'", lambda sender=sender, port=port: [each for each in tcp_options(sender, port) if each["thin"]])[0]
+        run.expect(found["unacknowledged"] == 10_000, f"the sender '{name}' gives up in time: {found}")
         run.expect((found["max_wait"] or 0) < 10_000, f"the sender '{name}' limits its wait: {found}")
 
     def probes(port: int) -> set[tuple[int | None, ...]]:
@@ -126,26 +153,29 @@ def paths(run: Run) -> None:
 
     def report(what: str, since: float, limit: float) -> None:
         def delays() -> dict[str, float]:
-            return {event["group"]: event["received"] - since for event in detector.changes("trusted", since)}
+            return {event["group"]: event["received"] - since for observer in programs.observers for event in observer.changes("trusted", since)}
 
         until(f"all nodes after {what}", lambda: set(delays()) == set(programs.senders))
         print(f"  trusted after {what}:", ", ".join(f"{name} {seconds:.1f} s" for name, seconds in sorted(delays().items())))
         run.expect(max(delays().values()) <= limit, f"each node is trusted within {limit} s after {what}")
 
     # A learned timeout would grow with each fault, until a partition no longer shows as a suspicion.
-    run.output("tune", f"suspect=timeout={'1m' if run.short else '3.2s'}", f"--control={detector.control}")
-    programs.watcher.line('"kind":"tune"')
+    for observer in programs.observers:
+        run.output("tune", f"suspect=timeout={'1m' if run.short else '3.2s'}", *observer.operator_options)
+    for watcher in programs.watchers.values():
+        watcher.line('"kind":"tune"')
     for host in programs.hosts.values():
         network.forget(host)
     began = time.time()
-    forgotten = {node["group"]: node["sequence"] for node in detector.nodes()}
-    run.output("tune", "evict=timeout=1h", f"--control={detector.control}")
-    seen = until("an event at the subscriber", lambda: next((at for at, line in programs.watcher.lines if at > began and '"kind":"tune"' in line), 0))
-    until("new heartbeats", lambda: all(node["sequence"] > forgotten[node["group"]] + 1 for node in detector.nodes()))
+    forgotten = {node["group"]: node["sequence"] for node in programs.nodes()}
+    run.output("tune", "evict=timeout=1h", *detector.operator_options)
+    for name, watcher in programs.watchers.items():
+        seen = until(f"an event in {name}", lambda watcher=watcher: next((at for at, line in watcher.lines if at > began and '"kind":"tune"' in line), 0))
+        print(f"  the subscriber in {name} had the next event {seen - began:.1f} s after the firewall forgot its connections")
+        run.expect(run.short or seen - began <= 12, "a subscriber replaces its connections within 12 s")
+    until("new heartbeats", lambda: all(node["sequence"] > forgotten[node["group"]] + 1 for node in programs.nodes()))
     if run.short:
         return
-    print(f"  the subscriber had the next event {seen - began:.1f} s after the firewall forgot its connections")
-    run.expect(seen - began <= 12, "a subscriber replaces its connections within 12 s")
     report("a firewall forgot its connection", began, 12)
     for seconds in 13, 32:
         time.sleep(10)
@@ -166,12 +196,14 @@ class Link:
     congestion_control: str = "cubic"
     #: "swift", "python", or "relay".
     sender: str = "swift"
+    has_keys: bool = False
 
 
 LINKS = [
     Link("10 %", 0.1, 4.5), Link("20 %", 0.2, 4.5), Link("suddenly 20 %", 0.2, 4.5, begins_suddenly=True), Link("30 %", 0.3, 8),
     Link("20 %, BBR", 0.2, 8, congestion_control="bbr"), Link("20 %, round trip 100 ms", 0.2, 8, round_trip=0.1),
     Link("20 %, through a relay", 0.2, 8, sender="relay"), Link("20 %, Python", 0.2, 4.5, sender="python"),
+    Link("20 %, with keys", 0.2, 4.5, has_keys=True),
 ]
 NODES, AGENTS, WARM_UP, MEASURED = 24, 8, 60, 600  # four node-hours
 
@@ -183,7 +215,7 @@ class Fleet:
         self.link = link
         self.network = Network(run, AGENTS, round_trip=link.round_trip, congestion_control=link.congestion_control)
         hosts = self.network.hosts
-        self.detector = Detector(run, self.network, "--insecure")
+        self.detector = Detector(run, self.network, has_keys=link.has_keys)
         self.agents = [host.start(require("/usr/bin/serf", "serf"), "agent", f"-node={number}", f"-bind={host.address}", "-retry-interval=1s",
                                   *([f"-retry-join={hosts[0].address}"] if number else [])) for number, host in enumerate(hosts)]
         if link.sender == "relay":
@@ -200,7 +232,7 @@ class Fleet:
             return host.start(sys.executable, "-c", PYTHON_NODE, "g", name, self.detector.heartbeats)
         if self.link.sender == "relay":
             return beat(run, self.network.hosts[1], "g", name, "--to=tcp://127.0.0.1:7720")
-        return beat(run, host, "g", name, "--insecure", f"--to={self.detector.heartbeats}")
+        return beat(run, host, "g", name, *self.detector.node_options)
 
     def failures_in_serf(self, since: float) -> list[tuple[str, float]]:
         return [(found[1], at) for at, line in self.agents[0].lines if at >= since and (found := re.search(r"EventMemberFailed: (\S+)", line))]
@@ -247,5 +279,33 @@ def loss(run: Run) -> None:
         run.expect(timeout <= fleet.link.max_timeout and not evictions, f"at {fleet.link.name}, timeouts stay short, and no living node is evicted")
 
 
+def slow(run: Run) -> None:
+    """on a clean path with a long round trip, nodes, an hourly node, and a busy relay are not suspected, and repeat few packets"""
+    if run.short:
+        return
+    scenes = []
+    for round_trip in 0.6, 2:
+        network = Network(run, 4, round_trip=round_trip)
+        detector = Detector(run, network)
+        hosts = dict(zip(["nodes", "the hourly node", "the relay"], network.hosts[1:], strict=True))
+        for number in range(NODES):
+            time.sleep(1 / NODES)
+            beat(run, hosts["nodes"], "g", str(number), *detector.node_options)
+        beat(run, hosts["the hourly node"], "hourly", "1", "--every=1h", *detector.node_options)
+        hosts["the relay"].start(run.phi, "relay", "--from=ipc://relay-" + str(round_trip), *detector.node_options).ready()
+        hosts["the relay"].start(run.phi, "swarm", "--nodes=300", "--for=1h", "--to=ipc://relay-" + str(round_trip))
+        scenes.append((round_trip, detector, hosts))
+    time.sleep(WARM_UP)
+    connections = [{name: host.connections() for name, host in hosts.items()} for _, _, hosts in scenes]
+    time.sleep(MEASURED)
+    for (round_trip, detector, hosts), earlier in zip(scenes, connections, strict=True):
+        suspicions, nodes = len(detector.changes("suspected", 0)), len(detector.nodes())
+        shares = {name: host.repeated_share() for name, host in hosts.items()}
+        print(f"  round trip {round_trip} s: {nodes} nodes, {suspicions} suspicions; repeated:", ", ".join(f"{name} {share:.1%}" for name, share in shares.items()))
+        run.expect(nodes == NODES + 301 and not suspicions, f"at {round_trip} s, all nodes are heard, and none is suspected")
+        run.expect(max(shares.values()) < 0.05, f"at {round_trip} s, few packets are repeated")
+        run.expect(all(sorted(host.connections()) == sorted(earlier[name]) for name, host in hosts.items()), f"at {round_trip} s, the connections last")
+
+
 if __name__ == "__main__":
-    Run(__doc__ or "").main(options, paths, loss)
+    Run(__doc__ or "").main(options, paths, loss, slow)

@@ -50,6 +50,9 @@ extension BinaryWriter {
         case .refusal(let heartbeats, let key, let now):
             begin(.refusal, now, key)
             write(heartbeats)
+        case .commonCause(let keys, let now):
+            begin(.commonCause, now)
+            for key in keys { write(key) }
         case .rules(let rules, let now):
             begin(.rules, now)
             write(rules)
@@ -132,6 +135,11 @@ extension DetectorInput {
             let now = try reader.instant()
             let key: NodeKey = try reader.state()
             self = .refusal(try reader.state(), of: key, at: now)
+        case .commonCause:
+            let now = try reader.instant()
+            var keys: [NodeKey] = []
+            while !reader.isAtEnd { keys.append(try reader.state()) }
+            self = .commonCause(keys, at: now)
         case .rules:
             let now = try reader.instant()
             self = .rules(try reader.state(), at: now)

@@ -10,8 +10,8 @@ enum RecordingFormat {
     /// Format 4 has the records of format 3. Its checkpoints store notice codes by name, which programs that write
     /// format 3 cannot read. Format 5 has closed connections as evidence instead of `disconnection`, and bounds of
     /// timeouts in policies. Format 6 has refusals, and rules for goodbyes and for holds after closed connections.
-    /// Format 7 has pings.
-    static let version: UInt32 = 7
+    /// Format 7 has pings. Format 8 has common causes.
+    static let version: UInt32 = 8
     /// A checkpoint names its own layout, and records of earlier formats are read as well, so one reader is enough.
     static let readableVersions: ClosedRange<UInt32> = 3...version
     /// The first format whose closed connections can be evidence.
@@ -65,6 +65,7 @@ enum RecordKind: UInt8, CaseIterable {
     case gradualPolicies = 33
     case peerAnswer = 34
     case refusal = 35
+    case commonCause = 36
 
     case clock = 64
 }

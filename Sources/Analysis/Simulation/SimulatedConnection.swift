@@ -3,11 +3,14 @@ import PhiAccrual
 
 /// One connection from nodes to the detector: an ordered stream of bytes over a path that loses packets.
 ///
-/// A lost packet is sent again after 200 ms, and then after twice the time each (RFC 6298, sections 2 and 5). Everything behind it
-/// waits, and arrives in one run. The settings are those of `HeartbeatPublisher`.
+/// A lost packet is sent again after 200 ms and a round trip. Everything behind it waits, and arrives in one run. The settings are those
+/// of `HeartbeatPublisher` on Linux 6.15 with an interval of a second: the wait doubles only from the seventh repetition on, and up to a
+/// second. The model leaves out lost acknowledgements and congestion control, which lengthen the waits on a very bad link.
 struct SimulatedConnection {
     private static let firstRetransmission: Int64 = 200_000_000  // ns
-    private static let longestRetransmission: Int64 = 120_000_000_000  // ns
+    private static let longestRetransmission: Int64 = 1_000_000_000  // ns
+    /// How many repetitions come at equal distances.
+    private static let linearRetransmissions = 6
     /// After this time without an acknowledgement the sender closes the connection.
     private static let maxRetransmission: Int64 = 10_000_000_000  // ns
     /// Heartbeats that wait for a connection; the newest beyond them are dropped.
@@ -103,10 +106,15 @@ struct SimulatedConnection {
 
     /// When the packet is sent that gets through; nil if the sender gives up before.
     private mutating func transmission(at now: Int64, network: Network, random: inout SplitMix64) -> Int64? {
-        var (sent, timeout) = (now, Self.firstRetransmission)
+        let roundTrip = network.delay.addingSaturated(network.delay)
+        let longest = max(Self.longestRetransmission, Int64(saturating: 3 * Double(roundTrip)))
+        var sent = now
+        var timeout = min(Self.firstRetransmission.addingSaturated(roundTrip), longest)
+        var repetitions = 0
         while isLost(at: sent, network: network, random: &random) {
-            sent += timeout
-            timeout = min(2 * timeout, Self.longestRetransmission)
+            sent = sent.addingSaturated(timeout)
+            repetitions += 1
+            if repetitions >= Self.linearRetransmissions { timeout = min(timeout.addingSaturated(timeout), longest) }
             if sent - now > Self.maxRetransmission { return nil }
         }
         return sent

@@ -1,7 +1,7 @@
 /// How one kind of socket notices a peer that has vanished without closing its connection, and how soon it tries again.
 ///
-/// Sockets that cross a network take their options from one of the values here, except that of `ControlClient`.
-/// `docs/reference/protocol.md` lists the values, and the Python package has the same numbers for its own sockets.
+/// Sockets that cross a network take their options from one of the values here. `docs/reference/protocol.md` lists the values.
+/// The Python package has a copy of the numbers in `_liveness.py`, and a test compares the two.
 package struct Liveness: Sendable {
     /// TCP's keepalive. The kernel sends these probes only while no data is under way. Times are seconds.
     private struct Probes {
@@ -34,10 +34,14 @@ package struct Liveness: Sendable {
     package static let gossipSender = Liveness(unacknowledged: 10_000, maxReconnectPause: 2000)
     /// The event socket and the control socket of a detector. A subscriber that is only stopped must keep its connection.
     package static let server = Liveness(probes: .leisurely)
-    /// Both sockets of a subscriber. It replaces them by itself when the detector's beacons stop.
-    package static let subscriber = Liveness(maxReconnectPause: 1000)
+    /// The sockets of a subscriber or of a command. It replaces them by itself when the beacons stop, or a request gets no answer.
+    package static let client = Liveness(maxReconnectPause: 1000)
 
-    fileprivate var options: [(Socket.Option, Int32)] {
+    /// The longest attempt to connect, in milliseconds. Without a limit, the kernel waits ever longer between its own attempts. It
+    /// leaves time for a round trip of two seconds.
+    private static let connectTimeout: Int32 = 3000
+
+    var options: [(Socket.Option, Int32)] {
         var options: [(Socket.Option, Int32)] = []
         if let unacknowledged { options.append((.tcpMaximumRetransmitTime, unacknowledged)) }
         if let ping { options += [(.pingInterval, ping), (.pingTimeout, ping)] }
@@ -46,9 +50,10 @@ package struct Liveness: Sendable {
             options += [(.tcpKeepaliveInterval, probes.interval), (.tcpKeepaliveCount, probes.count)]
         }
         if let maxReconnectPause {
-            // libzmq adds a jitter of up to the first pause. Without a timeout, the kernel's own attempts wait ever longer.
+            // libzmq adds a jitter of up to the first pause.
             options += [
-                (.reconnectInterval, 100), (.reconnectIntervalMaximum, maxReconnectPause), (.connectTimeout, 2000),
+                (.reconnectInterval, 100), (.reconnectIntervalMaximum, maxReconnectPause),
+                (.connectTimeout, Self.connectTimeout),
             ]
         }
         return options

@@ -10,6 +10,8 @@ package struct ControlClient: ~Copyable {
     private var poller = Poller()
     private let endpoint: Endpoint
     private var lastID: Int64 = 0
+    /// Whether the last request got no answer. Its connection may be dead, so the next request uses another one.
+    private var needsConnection = false
     /// What to do if an answer takes longer than this.
     package var onDelay: (time: Duration, action: () -> Void)?
     /// Of a frame, in bytes: far more than any answer or event has.
@@ -22,10 +24,8 @@ package struct ControlClient: ~Copyable {
         try socket.set(.linger, to: 0)
         // A request that waited for a detector would be carried out after its caller had given up.
         try socket.set(.immediate, to: 1)
-        try socket.set(.reconnectInterval, to: 100)
+        try socket.apply(.client)
         try socket.setMaximumMessageSize(Self.maximumSize)
-        // The next address of a name gets its turn.
-        if endpoint.hostName != nil { try socket.set(.connectTimeout, to: 2000) }
         let connector = try Connector(of: socket, to: [endpoint], monitoring: .forNames, in: context)
         _ = poller.add(socket)
         poller.add(connector)
@@ -81,6 +81,7 @@ package struct ControlClient: ~Copyable {
     /// Sends a request as soon as there is a connection.
     /// - Returns: The request with its ID.
     private mutating func send(_ request: ControlFrame, within timeout: Duration) throws -> SentRequest {
+        if exchange(&needsConnection, with: false) { try connector.reconnect(socket) }
         lastID += 1
         var request = request
         request.id = lastID
@@ -105,7 +106,10 @@ package struct ControlClient: ~Copyable {
     /// - Throws: `NoAnswer` if the time of the request is over.
     private mutating func wait(for request: SentRequest, atMost time: Duration = .seconds(60)) throws {
         let now = MonotonicClock.now
-        guard now < request.end else { throw NoAnswer(endpoint: endpoint, timeout: request.timeout) }
+        guard now < request.end else {
+            needsConnection = true
+            throw NoAnswer(endpoint: endpoint, timeout: request.timeout)
+        }
         if let onDelay, now >= request.start + onDelay.time {
             onDelay.action()
             self.onDelay = nil

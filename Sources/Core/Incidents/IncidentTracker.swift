@@ -74,6 +74,20 @@ package struct IncidentTracker: Sendable {
         Set(troubles.outages.table.causes.keys.lazy.map { troubles.fleet[$0].member.key })
     }
 
+    /// Those of the `downNodes` that are down together with their domain or their parent.
+    package var nodesWithCommonCause: Set<NodeKey> {
+        var keys: Set<NodeKey> = []
+        for (slot, cause) in troubles.outages.table.causes {
+            let member = troubles.fleet[slot].member
+            switch cause {
+            case .domain: keys.insert(member.key)
+            case .node(let identity): if identity != member.identity { keys.insert(member.key) }
+            case .rest: break
+            }
+        }
+        return keys
+    }
+
     package static let maxDroppedNodes = NodeTroubles.maxDropped
 
     package var hasDroppedNodes: Bool { troubles.dropped.count > 0 }

@@ -4,7 +4,7 @@ import ZeroMQ
 
 /// Connections to the agents that were used last. Each has its own socket.
 struct GossipConnections: ~Copyable {
-    /// A socket takes a file descriptor or two, and connections to silent agents are retried as long as it is open.
+    /// A socket and its monitor take four file descriptors, and connections to silent agents are retried as long as it is open.
     private static let capacity = 128
     private static let queue: Int32 = 16
 
@@ -15,11 +15,10 @@ struct GossipConnections: ~Copyable {
         /// Messages for a name that has no connection yet. libzmq would drop them with each address that fails.
         private var waiting: [[UInt8]] = []
         private var waitingSince = ContinuousClock.now
-        let opened = ContinuousClock.now
         var lastUse: UInt64 = 0
         /// The key of the other agent.
         let key: CurvePublicKey?
-        init(to endpoint: Endpoint, in context: Context) throws(ZeroMQError) {
+        init(to endpoint: Endpoint, interval: Duration, in context: Context) throws(ZeroMQError) {
             key = endpoint.security.serverKey
             // Without ZMQ_IMMEDIATE: the first message to an agent waits for the connection. A late counter does no harm.
             socket = try Socket(.dealer, in: context)
@@ -27,19 +26,22 @@ struct GossipConnections: ~Copyable {
             try socket.setMaximumMessageSize(1024)  // only the handshake comes back
             try socket.set(.linger, to: 0)
             try socket.apply(.gossipSender)
-            connector = try Connector(of: socket, to: [endpoint], monitoring: .forNames, in: context)
+            connector = try Connector(
+                of: socket, to: [endpoint], monitoring: .always, heartbeatInterval: interval, in: context)
         }
 
         var isConnecting: Bool { !waiting.isEmpty && .now - waitingSince < .seconds(2) }
 
-        /// - Returns: False if the socket's queue is full.
-        func send(_ bytes: [UInt8]) throws(ZeroMQError) -> Bool {
-            guard connector.hasNames else { return try socket.send(bytes) }
+        func send(_ bytes: [UInt8]) throws(ZeroMQError) {
+            guard connector.hasNames else {
+                try connector.advance(socket)
+                try socket.send(bytes)
+                return
+            }
             if waiting.count == Int(GossipConnections.queue) { waiting.removeFirst() }
             if waiting.isEmpty { waitingSince = .now }
             waiting.append(bytes)
             try advance()
-            return true
         }
 
         func advance() throws(ZeroMQError) {
@@ -51,13 +53,19 @@ struct GossipConnections: ~Copyable {
     }
     private let context: Context
     let access: AccessControl
+    /// The time between two heartbeats of this agent.
+    private let interval: Duration
     private var connections: [String: Connection] = [:]
     private var useCount: UInt64 = 0
     private var nextAdvance = ContinuousClock.now
-    /// Whether any connection was to a name. Those to addresses need no care.
+    /// Whether any connection was to a name. Those to addresses need little care.
     private var hasNames = false
 
-    init(access: AccessControl, in context: Context) { (self.access, self.context) = (access, context) }
+    init(access: AccessControl, interval: Duration, in context: Context) {
+        self.access = access
+        self.interval = interval
+        self.context = context
+    }
 
     private static let keyMark = "?key="
 
@@ -111,21 +119,18 @@ struct GossipConnections: ~Copyable {
             {
                 connections[oldest.key] = nil
             }
-            connection = try Connection(to: endpoint, in: context)
+            connection = try Connection(to: endpoint, interval: interval, in: context)
             connections[address] = connection
             if connection.connector.hasNames { hasNames = true }
         }
         connection.lastUse = useCount
-        // libzmq gives a connection up after some failed handshakes. The next message opens another.
-        if try !connection.send(bytes), connection.key != nil, connection.opened + .seconds(10) < .now {
-            connections[address] = nil
-        }
+        try connection.send(bytes)
     }
 
-    /// Looks after the connections to names. Call it in every turn: it does its work at most every 20 ms.
+    /// Looks after the connections. Call it in every turn: it does its work at most every 20 ms, and less often without names.
     mutating func advance() throws(ZeroMQError) {
-        guard hasNames, nextAdvance <= .now else { return }
-        nextAdvance = .now + .milliseconds(20)
+        guard nextAdvance <= .now else { return }
+        nextAdvance = .now + .milliseconds(hasNames ? 20 : 500)
         for connection in connections.values { try connection.advance() }
     }
 

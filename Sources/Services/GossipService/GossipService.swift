@@ -68,7 +68,8 @@ package final class GossipService: Service {
         let stopping = try WakeUp()
         let run = GossipRun(
             agent: agent, cluster: configuration.cluster, receiver: receiver,
-            peers: GossipConnections(access: access, in: peers), sender: sender, progress: progress, link: link,
+            peers: GossipConnections(access: access, interval: .nanoseconds(configuration.settings.every), in: peers),
+            sender: sender, progress: progress, link: link,
             members: members,
             log: AgentLog(logger, configuration: configuration, address: address, at: MonotonicClock.now),
             stop: stopping)

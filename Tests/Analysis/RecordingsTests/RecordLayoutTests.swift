@@ -36,6 +36,7 @@ extension DetectorInput {
         case .expectation: .expectation
         case .heartbeats: .heartbeats
         case .advance: .advance
+        case .commonCause: .commonCause
         case .ignoredSilence: .ignoredSilence
         case .timestampUncertainty: .timestampUncertainty
         case .backlog: .backlog

@@ -4,10 +4,8 @@ import Testing
 
 @testable import Recordings
 
-@Suite struct `The golden records of version 0.2.0` {
-    private let entries: [GoldenEntry]
-
-    init() throws { entries = try GoldenEntry.all(in: "records.txt", of: "0.2.0") }
+@Suite struct `The golden records of releases` {
+    private static let releases: [(String, UInt32)] = [("0.2.0", 5), ("0.3.0", 7)]
 
     private func items(_ entries: [GoldenEntry]) throws -> [RecordingItem] {
         let scratch = Scratch()
@@ -15,16 +13,20 @@ import Testing
         return try RecordingReader.parts([try scratch.file(holding: entries.flatMap(\.bytes))])
     }
 
-    @Test func `begin a file with a checkpoint and a name`() throws {
-        #expect(entries[0].bytes == RecordingFormat.prefix(of: 5))
+    @Test(arguments: releases) func `begin a file with a checkpoint and a name`(release: String, format: UInt32) throws
+    {
+        let entries = try GoldenEntry.all(in: "records.txt", of: release)
+        #expect(entries[0].bytes == RecordingFormat.prefix(of: format))
         let name = KnownName(
             try NodeIdentity(group: "edge", name: "ü-1"), key: NodeKey(rawValue: 0x0102_0304_0506_0708))
         let expected: [RecordingItem] = [.beginning(.specimen(), checkpoint: [9, 8]), .names([name])]
         #expect(try items([entries[1]]) == expected)
     }
 
-    @Test func `are read as the inputs that were written`() throws {
-        let inputs = try DetectorInput.specimens().compactMap(\.inFormat5).map(RecordingItem.input)
+    @Test(arguments: releases) func `are read as the inputs that were written`(release: String, format: UInt32) throws {
+        let entries = try GoldenEntry.all(in: "records.txt", of: release)
+        let inputs = try DetectorInput.specimens().compactMap(format == 5 ? \.inFormat5 : \.inFormat7).map(
+            RecordingItem.input)
         let (first, last): (RecordingItem, RecordingItem) = (
             .beginning(.specimen(), checkpoint: []), .clock(wallOffset: -7)
         )
@@ -34,10 +36,12 @@ import Testing
 }
 
 extension DetectorInput {
+    fileprivate var inFormat7: DetectorInput? { if case .commonCause = self { nil } else { self } }
+
     /// Nil if that format has no such record.
     fileprivate var inFormat5: DetectorInput? {
         switch self {
-        case .refusal: nil
+        case .refusal, .commonCause: nil
         case .formerRules(let recovery, let hold): .formerRules(recovery, hold?.inFormat5)
         case .rules(let table, let now):
             .rules(RuleTable(table.all.inFormat5, groups: table.groups.mapValues(\.inFormat5)), at: now)

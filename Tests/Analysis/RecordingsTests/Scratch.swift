@@ -87,7 +87,7 @@ extension DetectorInput {
                 PeerAnswer(peer: NodeKey(rawValue: 7), node: key, incarnation: 2, sequence: 3, silence: 4),
                 at: instant(6_013)),
             .refusal(DiscardedHeartbeats(count: 3, outcome: .keyNotValid), of: key, at: instant(6_014)),
-            .backlog(false),
+            .commonCause([key, NodeKey(rawValue: 7)], at: instant(6_015)), .backlog(false),
         ]
     }
 }

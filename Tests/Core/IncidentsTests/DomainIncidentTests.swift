@@ -22,6 +22,12 @@ import Testing
         #expect(incident.concerns(labels: ["team": "db", "host": "db1"]) && !incident.concerns(labels: ["rack": "3"]))
     }
 
+    @Test mutating func `is the common cause of its nodes, and of no other`() {
+        watch.set(rack + ["db/db-5"], .suspected, at: 0)
+        watch.run(to: 30)
+        #expect(watch.tracker.downNodes.count == 41 && watch.tracker.nodesWithCommonCause.count == 40)
+    }
+
     @Test mutating func `waits while its nodes are still failing`() {
         watch.change { $0.after = .seconds(1) }
         watch.set(rack, .suspected, at: 0, apart: 0.125)

@@ -127,6 +127,12 @@ import Testing
         #expect(watch.opened.first?.nodes.first == "net/switch")
     }
 
+    @Test mutating func `have a common cause, which the parent has not`() {
+        watch.set(["net/switch"] + children, .suspected, at: 0)
+        watch.run(to: 20)
+        #expect(watch.tracker.downNodes.count == 5 && watch.tracker.nodesWithCommonCause.count == 4)
+    }
+
     @Test mutating func `bring their incident along if the parent is suspected much later`() {
         watch.set(children, .suspected, at: 0)
         watch.set(["net/switch"], .suspected, at: 100)

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 
 import zmq
 
+from . import _liveness
 from ._core.attempts import Attempts
 from ._endpoints import Endpoint
 from ._lookup import Lookup
@@ -20,8 +21,8 @@ Options = Sequence[tuple[int, int | bytes]]
 _EVENTS = zmq.EVENT_CONNECTED | zmq.EVENT_HANDSHAKE_SUCCEEDED | zmq.EVENT_DISCONNECTED | zmq.EVENT_CONNECT_RETRIED
 _OPTIONS: Options = [
     (zmq.LINGER, 0),
-    (zmq.CONNECT_TIMEOUT, 2000),  # ms; the system's own attempts wait ever longer
-    (zmq.HANDSHAKE_IVL, 10_000),  # ms; as long as a detector keeps a peer that it refuses
+    (zmq.CONNECT_TIMEOUT, _liveness.CONNECT_TIMEOUT),
+    (zmq.HANDSHAKE_IVL, _liveness.HANDSHAKE_IVL),
     (zmq.RECONNECT_IVL, 1 << 29),  # ms: never. With -1, libzmq would not report an attempt that fails.
 ]
 _LOOKUP_INTERVAL = 1.0  # s

@@ -14,6 +14,7 @@ from typing import Protocol
 
 import zmq
 
+from . import _liveness
 from ._connection import Connection, Options, wait_for_input
 from ._core.frames import MAX_REASON, Announcement, Report
 from ._core.messages import parse_object
@@ -24,8 +25,8 @@ PROGRESS = b"\n"
 
 # docs/reference/protocol.md#socket-options-for-nodes has the reasons.
 _OPTIONS: Options = [
-    (zmq.XPUB_VERBOSE, 1), (zmq.IMMEDIATE, 1), (zmq.SNDHWM, 16), (zmq.MAXMSGSIZE, 1024), (zmq.TCP_MAXRT, 10_000),
-    (zmq.HEARTBEAT_IVL, 7000), (zmq.HEARTBEAT_TIMEOUT, 7000),
+    (zmq.XPUB_VERBOSE, 1), (zmq.IMMEDIATE, 1), (zmq.SNDHWM, 16), (zmq.MAXMSGSIZE, 1024), (zmq.TCP_MAXRT, _liveness.TCP_MAXRT),
+    (zmq.HEARTBEAT_IVL, _liveness.HEARTBEAT_IVL), (zmq.HEARTBEAT_TIMEOUT, _liveness.HEARTBEAT_TIMEOUT),
 ]
 _LINGER = 500  # ms for the last frames to leave
 _STARTING_TIME = 2.0  # s in which a node's first connections may still be under way

@@ -24,6 +24,8 @@ public struct LevelPolicyStatus: Codable, Hashable, Sendable {
     public var budgetInForce: String?
     /// For a young node: the sentence that says which budget is in force until when.
     public var budgetSchedule: String?
+    /// For a node whose timeout at the first level is well above its minimum: sentences that say why, and when it will be back.
+    public var timeoutReason: String?
 
     package init(
         name: String, policy: String, origin: String, state: String? = nil, since: Timestamp? = nil,
@@ -41,6 +43,7 @@ public struct LevelPolicyStatus: Codable, Hashable, Sendable {
         case secondsLeft = "seconds_left"
         case budgetInForce = "budget_in_force"
         case budgetSchedule = "budget_schedule"
+        case timeoutReason = "timeout_reason"
     }
 }
 
@@ -89,7 +92,9 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
 
 extension ExplainAnswer {
     /// The current situation in sentences.
-    public var sentences: [String] { presence + levels.map(sentence) + circumstances }
+    public var sentences: [String] {
+        presence + levels.compactMap(\.timeoutReason) + levels.map(sentence) + circumstances
+    }
 
     private var presence: [String] {
         let unnamed = "The node with key \(node.key), whose name is not known yet,"

@@ -69,7 +69,7 @@ extension AdaptiveModel {
         } else if lacksChoice {
             postponeChoice()
         }
-        let isPunctual = arrival != nil && !hasLongGap && (isYoung || levelStates[0].controller.isYoung)
+        let isPunctual = !hasLongGap && !exceptional.isCautious && (isYoung || levelStates[0].controller.isYoung)
         var before = LevelBefore(isFirstYoung: levelStates[0].controller.isYoung)
         // From the least certain level to the most certain one.
         for level in thresholds.indices {
@@ -119,7 +119,7 @@ extension AdaptiveModel {
     }
 
     /// Not inlined: before a loop over levels, the compiler would compute what any kind of level may need.
-    /// - Parameter isPunctual: Whether a heartbeat of a young node arrived, and no gap so far was two intervals or longer.
+    /// - Parameter isPunctual: Whether the node is young, and no gap that counts was two intervals or longer.
     @inline(never) private mutating func setTimeout(
         _ rule: borrowing Threshold, _ state: inout LevelState, _ before: inout LevelBefore,
         _ timestampUncertainty: Int64, isPunctual: Bool
@@ -235,7 +235,7 @@ extension AdaptiveModel {
             stated: Float(rate.perHeartbeat(interval: expectedInterval)),
             initially: rule.initially.map { Float($0.perHeartbeat(interval: expectedInterval)) },
             evidence: evidence(group), limit: maximum == .max ? .infinity : inIntervals(maximum),
-            isPromised: rule.isBudget)
+            isPromised: rule.isBudget, hasLongGaps: hasLongGap)
     }
 
     package func timeout(until threshold: Threshold, in levelState: LevelState) -> Int64? { levelState.timeout }

@@ -39,6 +39,7 @@ package struct AdaptiveModel: ArrivalModel {
     // `deviation` and `excess` as they were before a possible interval change began.
     private var deviationBefore = ShortFloat.zero
     private var excessBefore = ShortFloat.zero
+    private(set) var exceptional = ExceptionalSilence()
     private var runs = DeliveryRuns()
     private var flags = Bits()
 
@@ -47,12 +48,12 @@ package struct AdaptiveModel: ArrivalModel {
         get { flags[0] }
         set { flags[0] = newValue }
     }
-    /// Whether the last gap may belong to an interval change, so that the model did not learn from it.
+    /// Whether the model did not learn from the last gap, because it was exceptional or may belong to an interval change.
     private(set) var isWithheld: Bool {
         get { flags[1] }
         set { flags[1] = newValue }
     }
-    /// Whether any gap so far was two intervals or longer.
+    /// Whether any gap so far was two intervals or longer, apart from an exceptional silence.
     private(set) var hasLongGap: Bool {
         get { flags[2] }
         set { flags[2] = newValue }
@@ -71,6 +72,9 @@ package struct AdaptiveModel: ArrivalModel {
     /// interval that is not known.
     private static let shortestHistory: Float = 100_000_000  // ns
     private static let longestInterval: Float = 1e18  // ns
+    /// The shortest gap that other nodes must confirm before it counts for the group, in intervals. Shorter gaps hardly lengthen a
+    /// default timeout, and young nodes make more mistakes without them.
+    private static let shortestOddGap: Float = 4
     private static let volatilityRate: Float = 0.05
     /// Gaps of one length are new while they are less than this share of all gaps. Only new gaps change the interval:
     /// a node that alternates between two intervals would otherwise change its unit again and again.
@@ -90,6 +94,7 @@ package struct AdaptiveModel: ArrivalModel {
     package mutating func skip(_ arrival: Arrival) {
         drift.begin()
         intervalChange.end()
+        if exceptional.isRecent, exceptional.pass(gap: Float(arrival.gap)) { needsChoice = true }
         if unit > 0, let batch = runs.skip(arrival, interval: unit), contradictsUnit(batch) { follow(batch) }
     }
 
@@ -126,7 +131,7 @@ package struct AdaptiveModel: ArrivalModel {
             runs.beginRun(afterFirstGap: arrival)
             join(group.tables)
         } else {
-            if Float(gap) >= 2 * unit { hasLongGap = true }
+            if exceptional.isRecent, exceptional.pass(gap: Float(arrival.gap)) { needsChoice = true }
             let delivery = runs.observe(arrival, interval: unit)
             if runs.period > 0 { return observeInBatches(gap, delivery, in: &group.tables) }
             isTogether = delivery == .together
@@ -137,14 +142,17 @@ package struct AdaptiveModel: ArrivalModel {
                 isWithheld = checkIntervalChange(Float(gap) / Float(arrival.step))
             }
             guard !isWithheld else { return }
+            if !isTogether { exceptional.isDraining = false }
+            // However long the queue behind an exceptional silence is, it must not prolong the caution.
+            let felt = exceptional.isDraining ? meanGap : Float(gap)
             tally(gap, in: &group.tables)
-            learnVolatility(Float(gap), keeping: isTogether ? min(meanGap, unit) : 0)
+            learnVolatility(felt, keeping: isTogether ? min(meanGap, unit) : 0)
         }
         count()
         drift.observe(
             gap: gap, step: arrival.step, count: observed, unit: unit, isAssumed: assumedInterval != .zero,
             isTogether: isTogether)
-        if observed <= Self.unitGaps { learnUnit(&group.tables) }
+        if observed <= Self.unitGaps { learnUnit(after: arrival, &group.tables) }
     }
 
     @inline(__always) private mutating func count() {
@@ -186,12 +194,13 @@ package struct AdaptiveModel: ArrivalModel {
     private mutating func forgetCounts(in group: inout GroupHistograms) {
         group.remove(tables)
         tables = LatenessHistograms()
+        exceptional = ExceptionalSilence()
         drift = SequenceDrift()
     }
 
     /// The unit follows the average interval until it is frozen. An assumed interval counts in it until then, or until
-    /// enough similar gaps contradict it.
-    private mutating func learnUnit(_ group: inout GroupHistograms) {
+    /// enough similar gaps contradict it. An announced interval that the average bears out is the unit itself.
+    private mutating func learnUnit(after arrival: Arrival, _ group: inout GroupHistograms) {
         if isUnitWrong {
             forgetCounts(in: &group)
             setInterval(Double(intervalChange.mean), weight: UInt16(intervalChange.fits))
@@ -202,7 +211,16 @@ package struct AdaptiveModel: ArrivalModel {
             assumedInterval = .zero
         }
         unit = max(1, Float(drift.interval))
+        if isAnnouncementRight(arrival) { unit = arrival.announcedInterval }
         if observed == Self.unitGaps { group.noteInterval(unit) }
+    }
+
+    /// Whether the announced interval is a better unit than the average. A few retransmissions move the average by a fifth, and the
+    /// bounds of all timeouts would move with it. Without long gaps or send times, there is no reason to doubt the average.
+    private func isAnnouncementRight(_ arrival: Arrival) -> Bool {
+        let ratio = arrival.announcedInterval / unit
+        if arrival.isSentOnSchedule { return (0.5...2).contains(ratio) }
+        return (0.8...1).contains(ratio) && (hasLongGap || exceptional.buckets != nil)
     }
 
     /// Whether similar gaps in a row show that the interval is less than half or more than twice the average so far.
@@ -225,8 +243,43 @@ package struct AdaptiveModel: ArrivalModel {
             Family.schedule.bucket(of: Float(gap - centre) / scale, inState: states[1]),
             Family.bursts.bucket(of: late / scale, inState: states[2]),
         ]
+        guard late < unit else { return tallyLongGap(Float(gap), buckets, states: states, in: &group) }
         tables.tally(buckets, centre: Float(centre) / unit, scale: scale / unit)
         group.tally(buckets, states: states, deviation: min(8, deviation / unit))
+    }
+
+    /// A gap of two intervals or more can shape the tail, so it needs company: it counts for the node unless it is exceptional, and
+    /// for the group if other nodes confirm it. Two gaps are similar if one is at least half as late as the other.
+    @inline(never) private mutating func tallyLongGap(
+        _ gap: Float, _ buckets: InlineArray<3, Int>, states: InlineArray<3, Int>, in group: inout GroupHistograms
+    ) {
+        let firstSimilar = Family.last.bucket(of: (gap - unit) / 2 / scale(of: .last), inState: 0)
+        var similar = tables.count(from: firstSimilar)
+        if let earlier = exceptional.buckets {
+            if earlier[Family.last.rawValue] >= firstSimilar { similar += 1 }
+            if gap - unit >= (exceptional.length.value - unit) / 2 {
+                exceptional = ExceptionalSilence()
+                tallyOwn(earlier)
+            }
+        }
+        let isExceptional = similar == 0 && gap >= ExceptionalSilence.shortest * unit
+        if gap < Self.shortestOddGap * unit
+            || group.confirms(
+                latenessFrom: firstSimilar, own: similar, among: tables.total, isExceptional: isExceptional)
+        {
+            group.tally(buckets, states: states, deviation: min(8, deviation / unit))
+        } else {
+            group.noteUnconfirmed(buckets[Family.last.rawValue])
+        }
+        guard isExceptional else { return tallyOwn(buckets) }
+        exceptional = ExceptionalSilence(length: gap, buckets: buckets)
+        isWithheld = true
+        needsChoice = true
+    }
+
+    private mutating func tallyOwn(_ buckets: InlineArray<3, Int>) {
+        tables.tally(buckets, centre: Float(drift.expectedGap) / unit, scale: scale / unit)
+        hasLongGap = true
     }
 
     /// - Parameter least: The mean gap does not fall below it: heartbeats that waited together are no shorter interval.
@@ -306,11 +359,16 @@ package struct AdaptiveModel: ArrivalModel {
     @inline(__always) func candidates(_ group: borrowing GroupState) -> TimeoutCandidates {
         TimeoutCandidates(
             tables, group.tables, nextCentre: Float(drift.expectedGap) / unit, scale: scale / unit,
-            lendable: group.tables.lendable(toNodeWith: observed))
+            lendable: group.tables.lendable(toNodeWith: observed),
+            extra: exceptional.isCautious ? exceptional.buckets : nil)
     }
     /// Number of heartbeats that a budget can rely on: the node's own, and those that its group lends.
     func evidence(_ group: borrowing GroupState) -> Float {
         Float(observed) + group.tables.evidence(forNodeWith: observed)
+    }
+    /// How many of the gaps that count were about two intervals or longer.
+    var longGaps: (count: Int, among: Int) {
+        (Int(tables.count(from: Family.last.bucket(of: 0.9, inState: 0))), Int(tables.total))
     }
     var hasGap: Bool { observed > 0 }
     /// Whether the node has so few heartbeats that its estimates still change quickly.
@@ -393,6 +451,7 @@ extension AdaptiveModel {
         writer.write(assumedInterval.value)
         writer.write(hasLongGap)
         runs.write(to: &writer)
+        writer.write(exceptional)
     }
     package init(_ parameters: Parameters, from reader: inout BinaryReader) throws(CorruptData) {
         tables = try reader.state()
@@ -415,6 +474,9 @@ extension AdaptiveModel {
         }
         assumedInterval = ShortFloat(try reader.magnitude())
         hasLongGap = try reader.bool()
-        if reader.layout >= StateLayout.lives { runs = try DeliveryRuns(from: &reader, interval: unit) }
+        if reader.layout >= StateLayout.lives {
+            runs = try DeliveryRuns(from: &reader, interval: unit, heartbeats: observed)
+        }
+        if reader.layout >= StateLayout.outages { exceptional = try reader.state() }
     }
 }

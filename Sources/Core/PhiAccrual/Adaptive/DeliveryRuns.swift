@@ -5,6 +5,9 @@ import BinaryCoding
 /// After a blocked path works again, everything that waited arrives in one *run*, which lasts until the heartbeats are back on
 /// their schedule. The gaps within a run say nothing about the sender's interval. If a run lasts until a silence like the one
 /// before it, a gateway delivers in batches. That rule does not need the interval, which the first batch may have spoilt.
+///
+/// A link that fails again before its queue has drained looks the same. So a node whose heartbeats used to arrive one by one must
+/// show the pattern several times in a row.
 struct DeliveryRuns: Sendable {
     enum Delivery: Equatable {
         case alone
@@ -28,6 +31,10 @@ struct DeliveryRuns: Sendable {
     private var longest = ShortFloat.zero
     /// Increase of the sequence number in the present run and the silence before it; `.max` if it is not known.
     private var steps: UInt16 = 0
+    /// Number of heartbeats that arrived one by one, outside any run. It saturates.
+    private var regular: UInt16 = 0
+    /// How strongly the last runs suggest batches, up to `requiredEvidence`.
+    private var evidence: UInt8 = 0
     private var flags = Flags()
 
     private struct Flags: OptionSet, Sendable {
@@ -58,6 +65,12 @@ struct DeliveryRuns: Sendable {
     private static let alike: Float = 3
     /// The shortest gap on the schedule, and the longest gap of heartbeats that waited together, in intervals.
     private static let (regularGap, storedGap): (Float, Float) = (0.9, 0.75)
+    /// A run that looks like a batch adds 1 to the evidence, or 2 if the silences before and after it agree within a quarter. So it
+    /// takes at least three silences, and four if they all differ.
+    private static let requiredEvidence: UInt8 = 3
+    /// How many regular heartbeats show a pace roughly, and how many show it exactly.
+    private static let fewRegular: UInt16 = 8
+    private static let manyRegular: UInt16 = 100
 
     /// The time between two batches, in nanoseconds; 0 if heartbeats do not arrive in batches.
     @inline(__always) var period: Float { longest.value }
@@ -95,7 +108,13 @@ struct DeliveryRuns: Sendable {
             return observeNearSilence(arrival, interval: interval)
         }
         duration += gap
+        countIfRegular(arrival)
         return .alone
+    }
+
+    @inline(__always) private mutating func countIfRegular(_ arrival: Arrival) {
+        guard regular < .max, !arrival.isCatchingUp else { return }
+        if Float(arrival.gap) >= Self.storedGap * arrival.announcedInterval { regular += 1 }
     }
 
     @inline(never) private mutating func observeNearSilence(_ arrival: Arrival, interval: Float) -> Delivery {
@@ -105,6 +124,7 @@ struct DeliveryRuns: Sendable {
             if isLong { beginRun(after: gap, step: arrival.step) } else { duration += gap }
             if flags.contains(.isFirst), continuesFirstRun(arrival, interval: interval) { return .together }
             flags.remove(.isFirst)
+            if !isLong { countIfRegular(arrival) }
             return .alone
         }
         let isOnSchedule = steps == .max || silence.value + duration < (Float(steps) + 1) * interval
@@ -115,6 +135,7 @@ struct DeliveryRuns: Sendable {
         duration += gap
         if isOnSchedule && gap >= Self.regularGap * due || !isShort(beside: max(silence.value, period)) {
             (silence, longest) = (.zero, .zero)
+            evidence = 0
             return .alone
         }
         steps = UInt16(clamping: Int64(steps).addingSaturated(arrival.step))
@@ -133,7 +154,14 @@ struct DeliveryRuns: Sendable {
     /// The run ended with a gap that may be the next silence.
     private mutating func endRun(with arrival: Arrival, isLong: Bool, interval: Float) -> Delivery {
         let gap = Float(arrival.gap)
-        let batch = batch(before: arrival, interval: interval)
+        var batch = batch(before: arrival, interval: interval)
+        if batch == nil {
+            evidence = 0
+        } else if longest == .zero, usedToBeRegular(before: arrival, interval: interval) {
+            let isPeriodic = abs(gap - silence.value) < silence.value / 4
+            evidence = min(Self.requiredEvidence, evidence + (isPeriodic ? 2 : 1))
+            if evidence < Self.requiredEvidence { batch = nil }
+        }
         if !flags.contains(.hasMembers) {
             longest = .zero
         } else if batch != nil {
@@ -147,6 +175,16 @@ struct DeliveryRuns: Sendable {
         }
         beginRun(after: gap, step: arrival.step)
         return batch.map { .afterBatch($0) } ?? .alone
+    }
+
+    /// Whether the heartbeats before the first silence came at the sender's own pace. Without an announced interval and without send
+    /// times, they may also have been a first batch that was handed over slowly. The present run then has a similar pace and size.
+    private func usedToBeRegular(before arrival: Arrival, interval: Float) -> Bool {
+        guard regular >= Self.fewRegular else { return false }
+        let isPaceKnown = arrival.announcedInterval > 0 || flags.contains(.isConfirmed)
+        let isFaster = duration < Float(steps) * interval * (regular < Self.manyRegular ? 0.5 : 0.8)
+        let isSmaller = Self.alike * Float(steps) < Float(regular)
+        return isPaceKnown || isFaster || isSmaller
     }
 
     /// Nil if the run was no batch.
@@ -183,10 +221,15 @@ extension DeliveryRuns {
         for time in [silence, longest] { writer.write(time) }
         writer.write(steps)
         writer.write(flags.rawValue)
+        writer.write(regular)
+        writer.write(evidence)
     }
 
-    /// - Parameter interval: The model's interval, in nanoseconds.
-    init(from reader: inout BinaryReader, interval: Float) throws(CorruptData) {
+    /// - Parameters:
+    ///   - interval: The model's interval, in nanoseconds.
+    ///   - heartbeats: How many the model has observed. Earlier layouts do not say how many were regular.
+    init(from reader: inout BinaryReader, interval: Float, heartbeats: UInt32) throws(CorruptData) {
+        regular = UInt16(clamping: heartbeats)
         guard reader.layout >= StateLayout.countdowns else {
             // The time left of a run, the silence before it, and flags: 2 for batches, 4 if the time between them is the interval.
             let (_, last): (ShortFloat, ShortFloat) = (try reader.state(), try reader.state())
@@ -200,5 +243,8 @@ extension DeliveryRuns {
         (silence, longest) = (try reader.state(), try reader.state())
         steps = try reader.integer()
         flags = Flags(rawValue: try reader.integer(in: 0...Flags.all.rawValue))
+        guard reader.layout >= StateLayout.outages else { return }
+        regular = try reader.integer()
+        evidence = try reader.integer(in: 0...Self.requiredEvidence)
     }
 }

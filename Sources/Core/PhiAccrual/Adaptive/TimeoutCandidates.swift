@@ -49,12 +49,14 @@ struct TimeoutCandidates: ~Copyable {
     ///   - centre: When the schedule expects the next heartbeat, in intervals.
     ///   - scale: The scale of that heartbeat's lateness, in intervals.
     ///   - lendable: Maximum number of the group's heartbeats that the node borrows for each state.
+    ///   - extra: The buckets of one more heartbeat of the node, which its histograms do not have.
     init(
         _ own: borrowing LatenessHistograms, _ group: borrowing GroupHistograms, nextCentre centre: Float, scale: Float,
-        lendable: Float
+        lendable: Float, extra: InlineArray<3, Int>? = nil
     ) {
-        let counts = own.counts.values()
+        var counts = own.counts.values()
         let others = Self.hasOthers(own, group) ? group.others(than: counts.span) : .init(repeating: 0)
+        if let extra { for family in extra.indices { counts[extra[family]] += 1 } }
         for family in Family.allCases {
             let pool = PooledHistogram(family, counts.span, others.span, upTo: lendable)
             known = pool.known

@@ -10,6 +10,8 @@ package struct Arrival: Hashable, Sendable {
     package var announcedInterval: Float
     /// Whether the sender's clock shows a much longer gap, so that the heartbeat before was delayed more than this one.
     package var isCatchingUp: Bool
+    /// Whether the sender's clock shows that it kept the announced interval.
+    package var isSentOnSchedule: Bool
 
     /// - Parameter sentGap: The gap by the sender's clock, in nanoseconds; nil if it states no times.
     package init(gap: Int64, step: Int64, sentGap: Int64? = nil, announcedInterval: Int64 = 0) {
@@ -17,6 +19,8 @@ package struct Arrival: Hashable, Sendable {
         self.step = max(1, step)
         self.announcedInterval = Float(announcedInterval)
         isCatchingUp = self.gap < (sentGap ?? 0) / 4 * 3
+        let deviation = Float(sentGap ?? 0) - Float(self.step) * self.announcedInterval
+        isSentOnSchedule = abs(deviation) < self.announcedInterval / 20
     }
 }
 
@@ -85,6 +89,9 @@ package protocol ArrivalModel: Sendable {
     ) -> BudgetShortfall?
     /// What decided about the timeout.
     func timeoutBasis(in levelState: LevelState) -> TimeoutBasis
+    /// Why the timeout of the first level is well above its minimum; nil if it is not. It may take a few milliseconds.
+    func longTimeout(_ thresholds: Span<Threshold>, _ levelStates: [LevelState], in group: borrowing GroupState)
+        -> LongTimeout?
     /// The maximum timeout of a level, in nanoseconds; nil without one.
     /// - Parameter thresholds: Those of all levels of the node.
     func maximumTimeout(atLevel level: Int, under thresholds: Span<Threshold>) -> Int64?
@@ -194,6 +201,9 @@ extension BaselineModel {
         timestampUncertainty: Int64, hasBacklog: Bool, in group: inout NoGroupState
     ) {}
     package func timeoutBasis(in levelState: NoLevelState) -> TimeoutBasis { .rule }
+    package func longTimeout(
+        _ thresholds: Span<Threshold>, _ levelStates: [NoLevelState], in group: borrowing NoGroupState
+    ) -> LongTimeout? { nil }
     package func maximumTimeout(atLevel level: Int, under thresholds: Span<Threshold>) -> Int64? { nil }
     package func isBudgetInfeasible(in levelState: NoLevelState) -> Bool { false }
     package func shortfall(

@@ -32,6 +32,7 @@ extension Detector {
         case .closing(let connection, let now): close(connection, at: now)
         case .peerAnswer(let answer, let now): apply(answer, at: now)
         case .refusal(let heartbeats, let key, _): refuse(heartbeats, of: key)
+        case .commonCause(let keys, _): noteCommonCause(of: keys)
         }
     }
 

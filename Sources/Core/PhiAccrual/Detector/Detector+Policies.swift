@@ -111,6 +111,10 @@ extension Detector {
             let isByClosing = change.level == 0 && isClosingDecisive(slot, at: now.nanoseconds)
             if due > now.nanoseconds, !isByClosing { nodes[slot].state.clearSuspicion(atLevel: change.level) }
         }
+        if before.isSuspectedAnywhere, !nodes[slot].state.isSuspectedAnywhere {
+            nodes.coldStates[slot].delayed = nil
+            nodes.coldStates[slot].hasKnownCause = false
+        }
         rearm(slot)
         var evidence = evidence(slot, silence: silence, ownLate: 0)
         evidence.isByPolicy = true
@@ -121,7 +125,8 @@ extension Detector {
     private func start(ofTimeout change: PolicyChange, _ slot: Int) -> Int64 {
         let (arrival, deadline) = (nodes[slot].lastArrival, schedule[slot, change.level])
         let isRestored = nodes.coldStates[slot].spared.countsFrom != nil
-        if isRestored, nodes[slot].state.isSuspected(atLevel: change.level) { return lastHeard(slot) }
+        let isDelayed = nodes.coldStates[slot].delayed != nil
+        if isRestored || isDelayed, nodes[slot].state.isSuspected(atLevel: change.level) { return lastHeard(slot) }
         guard deadline != DeadlineSchedule.none, let before = change.timeoutBefore else { return arrival }
         return max(isRestored ? .min : arrival, deadline.subtractingSaturated(before))
     }

@@ -28,6 +28,8 @@ package enum DetectorInput: Hashable, Sendable {
     case peerAnswer(PeerAnswer, at: Instant)
     /// Heartbeats of a node that the service did not accept from their sender.
     case refusal(DiscardedHeartbeats, of: NodeKey, at: Instant)
+    /// Nodes that are down together with their domain or their parent, so that their present silence is not learned.
+    case commonCause([NodeKey], at: Instant)
 
     /// When the input was applied; nil if that makes no difference.
     package var instant: Instant? {
@@ -35,7 +37,7 @@ package enum DetectorInput: Hashable, Sendable {
         case .announcement(_, _, let now), .expectation(_, _, _, let now), .noExpectation(_, let now),
             .heartbeats(_, let now), .advance(let now), .policies(_, _, let now), .pause(_, _, _, _, let now),
             .resumption(_, let now), .forgetting(_, let now), .closing(_, let now), .rules(_, let now),
-            .peerAnswer(_, let now), .refusal(_, _, let now):
+            .peerAnswer(_, let now), .refusal(_, _, let now), .commonCause(_, let now):
             now
         case .ignoredSilence(let start, _): start
         case .timestampUncertainty, .backlog, .formerRules: nil

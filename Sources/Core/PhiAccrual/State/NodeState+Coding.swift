@@ -90,6 +90,8 @@ extension NodeColdState: BinaryCodable {
         writer.write(closingKind) { $0.write($1.rawValue) }
         writer.write(wasAwayInPause)
         writer.write(job) { $0.write($1) }
+        writer.write(hasKnownCause)
+        writer.write(delayed) { $0.write($1) }
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         self.init()
@@ -119,6 +121,9 @@ extension NodeColdState: BinaryCodable {
         }
         wasAwayInPause = try reader.bool()
         if reader.layout >= StateLayout.jobs, try reader.bool() { job = try reader.state() as Job }
+        guard reader.layout >= StateLayout.outages else { return }
+        hasKnownCause = try reader.bool()
+        delayed = try reader.optional { reader throws(CorruptData) in try reader.state() }
     }
 }
 

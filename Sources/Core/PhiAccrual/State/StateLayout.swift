@@ -16,9 +16,12 @@ package enum StateLayout {
     /// Version 5: how much of its time a silent node has used, what has spared it, the rules for goodbyes and closed connections,
     /// batches of any spacing, prices with a budget of young nodes, and plain timeouts.
     static let countdowns: UInt32 = 5
-    /// Version 6: jobs.
+    /// Version 6, of program version 0.3.0: jobs.
     static let jobs: UInt32 = 6
-    package static let current = jobs
+    /// Version 7: exceptional silences and their causes, heartbeats that have waited, evidence of batches, and what single nodes
+    /// have contributed to their group.
+    static let outages: UInt32 = 7
+    package static let current = outages
 
     /// What a version says after the version of the model.
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }

@@ -692,6 +692,7 @@ components:
         seconds_left: {type: number}
         budget_in_force: {type: string}
         budget_schedule: {type: string}
+        timeout_reason: {type: string}
         allows: {$ref: "#/components/schemas/Timeouts"}
     Override:
       type: object

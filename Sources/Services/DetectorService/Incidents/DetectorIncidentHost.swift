@@ -31,6 +31,8 @@ struct DetectorIncidentHost: IncidentHost {
     func publish(_ notices: [IncidentChange], of tracker: IncidentTracker, at now: Instant) {
         link.report.note(open: tracker.open)
         links.downNodes.replace(down: tracker.downNodes)
+        let explained = links.downNodes.replace(withCommonCause: tracker.nodesWithCommonCause)
+        if !explained.isEmpty { links.requests.put(.commonCause(explained)) }
         for notice in notices { links.publisher.put(.numbered(.incident(notice, at: now))) }
     }
 

@@ -5,6 +5,7 @@ import Synchronization
 /// The nodes that incidents call down, for the detector loop. So the page, `forget`, and `pause` mean the same nodes as the alerts.
 final class DownNodes: Sendable {
     private let downKeys = Mutex<Set<NodeKey>>([])
+    private let keysWithCommonCause = Mutex<Set<NodeKey>>([])
     private let droppedNodes = Mutex<[NodeIdentity: DroppedNode]>([:])
 
     var keys: Set<NodeKey> { downKeys.withLock { $0 } }
@@ -12,6 +13,11 @@ final class DownNodes: Sendable {
     var dropped: [NodeIdentity: DroppedNode] { droppedNodes.withLock { $0 } }
 
     func replace(down keys: Set<NodeKey>) { _ = downKeys.withLock { exchange(&$0, with: keys) } }
+
+    /// - Returns: The nodes that had no common cause before.
+    func replace(withCommonCause keys: Set<NodeKey>) -> [NodeKey] {
+        Array(keys.subtracting(keysWithCommonCause.withLock { exchange(&$0, with: keys) }))
+    }
 
     func replace(dropped nodes: [DroppedNode]) {
         var byName: [NodeIdentity: DroppedNode] = [:]

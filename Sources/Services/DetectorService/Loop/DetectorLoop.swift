@@ -212,6 +212,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             case .census(let census): requests.begin(census)
             case .stateStoreLost: learnedState = nil
             case .reset: intake.requestReset()
+            case .commonCause(let keys): fleet.apply(.commonCause(keys, at: MonotonicClock.now))
             }
         }
     }

@@ -1,5 +1,6 @@
 import EventLoop
 import HeartbeatProtocol
+import PhiAccrual
 import PhiConfiguration
 
 /// A message to the detector loop.
@@ -19,6 +20,8 @@ enum DetectorLoopInput: Sendable {
     case stateStoreLost
     /// Peers filled the memory of the socket to which nodes connect.
     case reset
+    /// An incident says that these nodes are down together with their domain or their parent.
+    case commonCause([NodeKey])
 }
 
 extension DetectorLoopInput {

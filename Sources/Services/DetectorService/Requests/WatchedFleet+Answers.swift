@@ -19,6 +19,10 @@ extension WatchedFleet {
             pause: node.pause, heldSeconds: status.heldSince.map { (now - $0).nanoseconds.seconds },
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
         answer.failure = status.identity.flatMap { failures.text(of: $0, after: status.lastArrival) }
+        if let long = detector.longTimeout(of: status.key) {
+            let silence = status.lastArrival.map { (now - $0).nanoseconds } ?? 0
+            answer.levels[0].timeoutReason = long.explanation(afterSilence: silence)
+        }
         return answer
     }
 

@@ -316,8 +316,8 @@ import Testing
         }
     }
 
-    @Test func `fits into 400 bytes`() {
-        #expect(MemoryLayout<AdaptiveModel>.stride <= 400)
+    @Test func `fits into 424 bytes`() {
+        #expect(MemoryLayout<AdaptiveModel>.stride <= 424)
     }
 
     private func node(_ policies: [Policy] = [], random: inout SplitMix64, gaps: Int) -> IsolatedNode {

@@ -158,7 +158,7 @@ import Testing
         #expect(watch.receive("a", 5000, at: .hours(5) + .seconds(1)).isEmpty)
         #expect(watch.status("a")?.samples == samples)
         #expect(watch.deadline("a") == .hours(5) + .seconds(1) + timeout)
-        #expect(watch.status("a")?.lost == 4900)
+        #expect(watch.status("a")?.lost == 0)
         #expect(watch.receive("a", 99, at: .hours(5) + .seconds(1)).isEmpty)
         #expect(watch.outcome == .outOfOrder)
     }

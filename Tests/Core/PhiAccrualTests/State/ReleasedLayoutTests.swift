@@ -7,20 +7,24 @@ import Testing
 
 /// The present golden files pin the same values as those of the release. So an old entry that is read and written
 /// again must give the present one.
-@Suite struct `The golden bytes of version 0.2.0` {
+@Suite struct `The golden bytes of releases` {
+    private static let layouts = ["0.2.0": StateLayout.lives, "0.3.0": StateLayout.jobs]
+
     /// By the start of an entry's name. The first match counts.
     private var types: [(name: String, type: any BinaryCodable.Type)] {
         [
             ("watched node", WatchedNode.self), ("cold state", NodeColdState.self), ("policy table", PolicyTable.self),
-            ("policy", Policy.self), ("origin", Origin.self), ("recovery rule", RecoveryRule.self),
+            ("job", Job.self), ("policy", Policy.self), ("origin", Origin.self), ("recovery rule", RecoveryRule.self),
             ("hold rule", HoldRule.self), ("holds", ActiveHolds.self), ("no holds", ActiveHolds.self),
             ("closed connections", RecentClosings.self), ("no closed connections", RecentClosings.self),
         ]
     }
 
-    @Test(arguments: ["node.txt", "policies.txt"])
-    func `give the same parts of a state`(file: String) throws {
-        let (entries, present) = (try GoldenEntry.all(in: file, of: "0.2.0"), try presentEntries(of: file))
+    @Test(arguments: ["node.txt", "policies.txt"], ["0.2.0", "0.3.0"])
+    func `give the same parts of a state`(file: String, release: String) throws {
+        let layout = try #require(Self.layouts[release])
+        let entries = try GoldenEntry.all(in: file, of: release)
+        let present = try presentEntries(of: file, layout: layout)
         try #require(!entries.isEmpty)
         for entry in entries {
             let expected = try #require(present[entry.name], "\(entry.name)")
@@ -29,21 +33,23 @@ import Testing
                 continue
             }
             var reader = BinaryReader(entry.bytes)
-            reader.layout = StateLayout.lives
+            reader.layout = layout
             let value = try type.init(from: &reader)
             #expect(reader.isAtEnd, "\(entry.name)")
             #expect(written { value.write(to: &$0) } == expected, "\(entry.name)")
         }
     }
 
-    @Test func `give the same nodes, groups, and checkpoint of every detector`() throws {
-        let entries = try GoldenEntry.all(in: "detectors.txt", of: "0.2.0")
+    @Test(arguments: ["0.2.0", "0.3.0"])
+    func `give the same nodes, groups, and checkpoint of every detector`(release: String) throws {
+        let layout = try #require(Self.layouts[release])
+        let entries = try GoldenEntry.all(in: "detectors.txt", of: release)
         let released = Dictionary(uniqueKeysWithValues: entries.map { ($0.name, $0.bytes) })
-        let present = try presentEntries(of: "detectors.txt")
+        let present = try presentEntries(of: "detectors.txt", layout: layout)
         let specs = Set(entries.map { String($0.name.prefix { $0 != ":" }) })
         try #require(specs.count == 10 && entries.count == 4 * specs.count)
         for spec in specs.sorted() {
-            var reading = ReleasedDetector(spec: spec, released: released, present: present)
+            var reading = ReleasedDetector(spec: spec, layout: layout, released: released, present: present)
             try DetectorSpec(parsing: spec).open(&reading)
         }
     }
@@ -55,10 +61,11 @@ private func written(_ write: (inout BinaryWriter) -> Void) -> [UInt8] {
     return writer.bytes
 }
 
-/// With the hold rules of layout 4, in which nodes have the whole duration of a hold to reconnect.
-private func presentEntries(of file: String) throws -> [String: [UInt8]] {
+/// For layout 4, with its hold rules, in which nodes have the whole duration of a hold to reconnect.
+private func presentEntries(of file: String, layout: UInt32) throws -> [String: [UInt8]] {
     let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     return try GoldenEntry.present(at: "\(tests.path)/Golden/\(file)").mapValues { bytes in
+        guard layout == StateLayout.lives else { return bytes }
         var bytes = bytes
         for rule in [HoldRule(), HoldRule(share: 0.25, minExcess: 4, maxDuration: 11)] {
             var former = rule
@@ -74,12 +81,13 @@ private struct ReleasedDetector: ModelVisitor {
     typealias Outcome = Void
 
     let spec: String
+    let layout: UInt32
     let released, present: [String: [UInt8]]
 
     func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
         func entry(_ name: String) throws -> [UInt8] { try #require(released["\(spec): \(name)"]) }
         let version = String(decoding: try entry("version"), as: UTF8.self)
-        #expect(Detector<Model>.layout(of: version) == StateLayout.lives, "\(spec)")
+        #expect(Detector<Model>.layout(of: version) == layout, "\(spec)")
 
         var checkpoint = BinaryReader(try entry("checkpoint"))
         let whole = try Detector<Model>(model: parameters, from: &checkpoint)

@@ -50,6 +50,13 @@ import Testing
         cold.recoveries = [Recovery(), recovery]
         cold.announcesInterval = true
         golden.add("cold state, every field", bytes(cold))
+        var delayed = DelayedHeartbeats(after: 0x11, sent: 0x22, timeout: 0x33)
+        _ = delayed.isOld(sent: 0x44, arrivedAt: 0x99, isCatchingUp: false)
+        cold.delayed = delayed
+        cold.hasKnownCause = true
+        cold.spared.missedEarlier = 0x55
+        golden.add("cold state after an outage", bytes(cold))
+        golden.add("exceptional silence", bytes(ExceptionalSilence(length: 3e10, buckets: [40, 120, 200])))
         var job = Job()
         job.announce(0x1000, configured: 0x2000)
         for gap in [0x1100, 0x1000, 0x1200, 0x1100] as [Int64] { _ = job.observe(gap) }
@@ -104,7 +111,7 @@ import Testing
         var window = ClosingWindow()
         window.add(5, at: 0x11, isRepeated: false)
         closings.insert(window, of: 7)
-        closings.noteReturn(after: 0x22, in: 7)
+        closings.noteReturn(of: 0, after: 0x22, in: 7)
         _ = closings.add(peer: 0x0102, slot: 5, at: 0x33)
         golden.add("closed connections", bytes(closings))
         try golden.check()

@@ -80,28 +80,44 @@ extension ClosingWindow: BinaryCodable {
 
 /// How long nodes of one group took to be heard again after their connections closed: the last 64 times.
 struct ReturnTimes: Sendable {
+    private struct Return {
+        /// In nanoseconds.
+        var time: Int64
+        /// The node's key; 0 if an earlier layout did not store it.
+        var node: UInt64
+    }
     private static let capacity = 64
-    private var times: [Int64] = []  // ns; a ring once it is full
+    private var returns: [Return] = []  // a ring once it is full
     private var next = 0
 
-    /// 0 without any.
-    var longest: Int64 { times.max() ?? 0 }
+    /// The longest time that the node itself needed, or that two nodes both needed; 0 without any. So one node with a bad link does
+    /// not delay the verdicts on the others.
+    func longest(for node: UInt64) -> Int64 {
+        guard let slowest = returns.max(by: { $0.time < $1.time }) else { return 0 }
+        if slowest.node == node { return slowest.time }
+        return returns.lazy.filter { $0.node != slowest.node }.map(\.time).max() ?? 0
+    }
 
-    mutating func insert(_ time: Int64) {
-        if times.count < Self.capacity { times.append(time) } else { times[next] = time }
+    mutating func insert(_ time: Int64, of node: UInt64) {
+        let new = Return(time: time, node: node)
+        if returns.count < Self.capacity { returns.append(new) } else { returns[next] = new }
         next = (next + 1) % Self.capacity
     }
 }
 
 extension ReturnTimes: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
-        writer.write(UInt8(times.count))
+        writer.write(UInt8(returns.count))
         // The oldest first.
-        for time in times.count < Self.capacity ? times[...] : times[next...] + times[..<next] { writer.write(time) }
+        for each in returns.count < Self.capacity ? returns[...] : returns[next...] + returns[..<next] {
+            writer.write(each.time)
+            writer.write(each.node)
+        }
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...UInt8(Self.capacity))) {
-            insert(try reader.integer(in: 0...(.max)))
+            let time = try reader.integer(in: 0...Int64.max)
+            insert(time, of: try reader.layout >= StateLayout.outages ? reader.integer(UInt64.self) : 0)
         }
     }
 }

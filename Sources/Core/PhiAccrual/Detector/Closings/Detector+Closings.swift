@@ -72,7 +72,7 @@ extension Detector {
         case .intervals(let intervals): stated = Int64(saturating: intervals * Double(interval))
         case .never: return nil
         }
-        let usual = closings.longestReturn(in: nodes[slot].group)
+        let usual = closings.longestReturn(of: nodes[slot].key, in: nodes[slot].group)
         // Beyond the first level's deadline, a grace would only delay the later levels.
         let left = schedule[slot, 0].subtractingSaturated(now)
         return max(stated, Self.minGrace, min(usual.addingSaturated(usual / 2), left))
@@ -86,7 +86,7 @@ extension Detector {
         guard let closedAt = nodes.coldStates[slot].disconnectedAt, closedAt >= suspendedUntil,
             !nodes[slot].flags.contains(.exempt)
         else { return }
-        closings.noteReturn(after: now.subtractingSaturated(closedAt), in: nodes[slot].group)
+        closings.noteReturn(of: nodes[slot].key, after: now.subtractingSaturated(closedAt), in: nodes[slot].group)
     }
 
     /// The closing of the node's connection is no evidence: its deadlines are those of its timeouts.

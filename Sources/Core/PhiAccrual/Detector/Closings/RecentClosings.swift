@@ -46,11 +46,11 @@ struct RecentClosings: Sendable {
 
     // MARK: Returns
 
-    /// The longest of the last times, in nanoseconds; 0 without any.
-    func longestReturn(in group: UInt16) -> Int64 { returnTimes[group]?.longest ?? 0 }
+    /// How long a node may need to be heard again, by the last times of its group, in nanoseconds; 0 without any.
+    func longestReturn(of node: UInt64, in group: UInt16) -> Int64 { returnTimes[group]?.longest(for: node) ?? 0 }
 
-    mutating func noteReturn(after time: Int64, in group: UInt16) {
-        returnTimes[group, default: ReturnTimes()].insert(max(0, time))
+    mutating func noteReturn(of node: UInt64, after time: Int64, in group: UInt16) {
+        returnTimes[group, default: ReturnTimes()].insert(max(0, time), of: node)
     }
 
     /// All times of a group, to persist them and to restore them.

@@ -14,6 +14,8 @@ struct SparedSilence: Hashable, Sendable {
     var heartbeatDue: Int64?
     /// Whether the end of a pause has renewed the allowance.
     var wasRenewed = false
+    /// After a restart of the detector: how many heartbeats of this silence the earlier runs have missed.
+    var missedEarlier: Int64 = 0
 }
 
 /// How far the silence of a node had come when the node was persisted. It has no instants, since the next run has another clock.
@@ -24,6 +26,8 @@ struct Countdown: Hashable, Sendable {
     var silence: Int64 = 0
     /// Time until the first heartbeat of the silence was due, in nanoseconds; negative: since then. Nil if none is expected.
     var untilDue: Int64?
+    /// Number of heartbeats that were missing in the silence.
+    var missing: Int64 = 0
     var wasHeld = false
     var wasAwayInPause = false
     /// Its `until` counts from the instant at which the node was persisted.
@@ -59,6 +63,7 @@ extension Detector {
             let due = nodes.coldStates[slot].spared.heartbeatDue ?? node.lastArrival.addingSaturated(interval)
             countdown.untilDue = due.subtractingSaturated(now)
         }
+        if node.state.isWatched { countdown.missing = missing(slot, at: Instant(nanoseconds: now)) }
         countdown.wasHeld = isHeld || node.flags.contains(.wasHeld)
         countdown.wasAwayInPause =
             node.flags.contains(.paused) && (nodes.coldStates[slot].wasAwayInPause || isAway(slot, at: now))
@@ -92,6 +97,7 @@ extension Detector {
             nodes.coldStates[slot].silentSince = silentSince
         }
         nodes.coldStates[slot].spared.heartbeatDue = due
+        nodes.coldStates[slot].spared.missedEarlier = countdown.missing
         if countdown.wasHeld { nodes[slot].flags.insert(.wasHeld) }
         for level in 0..<levelCount where !nodes[slot].state.isSuspected(atLevel: level) {
             // A level that the earlier run did not have follows the last one.
@@ -107,11 +113,13 @@ extension SparedSilence: BinaryCodable {
         writer.write(countsFrom)
         writer.write(heartbeatDue)
         writer.write(wasRenewed)
+        writer.write(missedEarlier)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         countsFrom = try reader.optional { reader throws(CorruptData) in try reader.integer() }
         heartbeatDue = try reader.optional { reader throws(CorruptData) in try reader.integer() }
         wasRenewed = try reader.bool()
+        if reader.layout >= StateLayout.outages { missedEarlier = try reader.integer(in: 0...(.max)) }
     }
 }
 
@@ -124,6 +132,7 @@ extension Countdown: BinaryCodable {
         writer.write(wasHeld)
         writer.write(wasAwayInPause)
         writer.write(disprovedHold) { $0.write($1) }
+        writer.write(missing)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) { used.append(try reader.integer()) }
@@ -131,5 +140,6 @@ extension Countdown: BinaryCodable {
         untilDue = try reader.optional { reader throws(CorruptData) in try reader.integer() }
         (wasHeld, wasAwayInPause) = (try reader.bool(), try reader.bool())
         disprovedHold = try reader.optional { reader throws(CorruptData) in try reader.state() }
+        if reader.layout >= StateLayout.outages { missing = try reader.integer(in: 0...(.max)) }
     }
 }

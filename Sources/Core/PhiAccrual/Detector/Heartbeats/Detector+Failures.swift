@@ -31,10 +31,12 @@ extension Detector {
             nodes[slot].state.suspect(atLevel: level)
             if !rules(slot).recovery.isImmediate { noteSuspicion(slot, level, at: now, into: &events) }
         }
+        nodes.coldStates[slot].hasKnownCause = true
         guard nodes[slot].state != before else { return .failureReport }
         rearm(slot)
         let silence = max(0, now.nanoseconds.subtractingSaturated(nodes[slot].lastArrival))
         var evidence = evidence(slot, silence: silence, ownLate: 0)
+        evidence.silence = max(0, now.nanoseconds.subtractingSaturated(lastHeard(slot)))
         evidence.cause = .failureReported
         emitTransitions(slot, at: now, from: before, evidence: evidence, into: &events)
         return .failureReport

@@ -140,6 +140,9 @@ extension Detector {
         // Computed before the model learns the gap. Most heartbeats change no verdict and emit nothing.
         // At most one. In an array, because an optional value of this size would be copied for each heartbeat.
         var evidence = before.isTrusted && !heartbeat.isLeaving ? [] : [evidence(slot, silence: silence, ownLate: 0)]
+        // The silence may have begun in an earlier run, or before heartbeats that were too old.
+        let wholeSilence = isFirst ? silence : max(0, now.nanoseconds.subtractingSaturated(lastHeard(slot)))
+        var delayed: DelayedHeartbeats?
         if node.flags.contains(.paused) { noteAbsence(before: heartbeat, slot, at: now.nanoseconds) }
         let endsJob = node.isJob && !heartbeat.isPing
         if endsJob {
@@ -158,22 +161,30 @@ extension Detector {
             } else if heartbeat.incarnation != node.incarnation
                 || node.sequence.distance(toNewer: heartbeat.sequence) < 0
             {
-                noteRestart(heartbeat, slot, silence: silence, at: now, into: &events)
+                noteRestart(heartbeat, slot, silence: silence, wholeSilence: wholeSilence, at: now, into: &events)
             }
             begin(heartbeat, slot, &node)
         } else {
-            // The node was up in this silence, so its next one may be the network's, too.
-            if before.isSuspectedAnywhere { nodes.coldStates[slot].disprovedHold = nil }
+            if before.isSuspectedAnywhere {
+                // The node was up in this silence, so its next one may be the network's, too.
+                nodes.coldStates[slot].disprovedHold = nil
+                delayed = delayedHeartbeats(including: heartbeat, slot, at: now.nanoseconds)
+            }
             learn(heartbeat, slot, &node, silence: silence)
             emitBudgetChanges(slot, &node, at: now, into: &events)
         }
+        if before.isSuspectedAnywhere {
+            nodes.coldStates[slot].delayed = delayed
+            nodes.coldStates[slot].hasKnownCause = false
+        }
         record(heartbeat, slot, &node, at: now)
         if node.isJob { nodes[slot].state.phase = node.state.phase }  // its timeouts depend on it
-        renewDeadlines(slot, &node, isLeaving: heartbeat.isLeaving, at: now, &evidence)
+        renewDeadlines(slot, &node, isLeaving: heartbeat.isLeaving, isOld: delayed != nil, at: now, &evidence)
         nodes[slot] = node
         rearm(slot)
         for index in evidence.indices {
             (evidence[index].missing, evidence[index].senderLate) = (node.missing, node.senderLate)
+            evidence[index].silence = wholeSilence
             evidence[index].samples = nodes.models[slot].samples
             emitTransitions(slot, at: now, from: before, evidence: evidence[index], into: &events)
         }
@@ -182,7 +193,8 @@ extension Detector {
 
     /// The node begins another life.
     private mutating func noteRestart(
-        _ heartbeat: Heartbeat, _ slot: Int, silence: Int64, at now: Instant, into events: inout [Event]
+        _ heartbeat: Heartbeat, _ slot: Int, silence: Int64, wholeSilence: Int64, at now: Instant,
+        into events: inout [Event]
     ) {
         let held = heldTime(slot, in: silence)
         nodes.coldStates[slot].restart()
@@ -199,7 +211,7 @@ extension Detector {
         var notice = notice(.restarted, slot, at: now)
         notice.incarnation = heartbeat.incarnation
         notice.restart = Notice.Restart(
-            oldIncarnation: nodes[slot].incarnation, silence: silence, life: nodes.coldStates[slot].life,
+            oldIncarnation: nodes[slot].incarnation, silence: wholeSilence, life: nodes.coldStates[slot].life,
             count: nodes.coldStates[slot].restarts)
         notice.restart?.held = held
         events.append(.notice(notice))
@@ -224,43 +236,6 @@ extension Detector {
         nodes.coldStates[slot].former = node.state.phase == .new ? nil : node.newest
         node.flags.remove(.contended)
         nodes.coldStates[slot].emitted.remove(.duplicateNode)
-    }
-
-    /// The model learns the gap that this heartbeat ends, unless part of it was not the node's silence.
-    @inline(__always) private mutating func learn(
-        _ heartbeat: Heartbeat, _ slot: Int, _ node: inout WatchedNode, silence: Int64
-    ) {
-        let step = node.sequence.distance(toNewer: heartbeat.sequence)
-        node.missing += step - 1
-        let expected = nodes.models[slot].expectedGap
-        let followsRepetition = node.mayFollowRepetition(heartbeat, silence: silence)
-        let arrival = node.arrival(of: heartbeat, silence: silence, step: step)
-        node.senderLate = Self.senderLateness(heartbeat, after: node, step: step, expected: expected)
-        if followsRepetition {
-            nodes.models[slot].begin(announcedInterval: heartbeat.announcedInterval)
-            noteAnnouncement(heartbeat.announcedInterval, slot, &node)
-            updateLevels(slot, after: nil)
-        } else if isExempt(slot, node, silence: silence) {
-            nodes.models[slot].skip(arrival)
-            noteAnnouncement(heartbeat.announcedInterval, slot, &node)
-            updateLevels(slot, after: nil)
-        } else {
-            node.recentGaps.append(silence, expected: expected)
-            nodes.observe(arrival, slot, expected: expected)
-            noteAnnouncement(heartbeat.announcedInterval, slot, &node)
-            updateLevels(slot, after: arrival)
-        }
-    }
-
-    /// A new announced interval counts from the heartbeat that carries it.
-    @inline(__always) private mutating func noteAnnouncement(_ interval: Int64, _ slot: Int, _ node: inout WatchedNode)
-    {
-        let announced = ShortFloat(Float(interval))
-        guard announced != node.announcedInterval else { return }
-        if announced != .zero, node.announcedInterval != .zero {
-            nodes.models[slot].scaleInterval(by: announced.value / node.announcedInterval.value)
-        }
-        node.announcedInterval = announced
     }
 
     /// The node's newest heartbeat is this one.
@@ -291,16 +266,17 @@ extension Detector {
         }
     }
 
-    /// Each level gets its next deadline, and a level that suspected the node may trust it again.
+    /// Each level gets its next deadline, and a level that suspected the node may trust it again, unless the heartbeat is old.
     @inline(__always) private mutating func renewDeadlines(
-        _ slot: Int, _ node: inout WatchedNode, isLeaving: Bool, at now: Instant, _ evidence: inout [Evidence]
+        _ slot: Int, _ node: inout WatchedNode, isLeaving: Bool, isOld: Bool, at now: Instant,
+        _ evidence: inout [Evidence]
     ) {
         let timeToReturn = isLeaving && node.flags.contains(.kept) ? joinWithin(slot) : nil
         for level in 0..<levelCount {
             let timeout = isLeaving ? timeToReturn : timeout(slot, level) ?? timeoutWithoutInterval(slot, level)
             let isInTime = now.nanoseconds <= schedule[slot, level]
             schedule.set(slot, level, timeout, after: now.nanoseconds)
-            guard node.state.isSuspected(atLevel: level) else { continue }
+            guard node.state.isSuspected(atLevel: level), !isOld else { continue }
             // An arrival whose own new deadline has passed already leaves suspicion as it was.
             if timeout.map({ $0 >= 0 }) ?? true, mayTrust(slot, level, at: now.nanoseconds, isInTime: isInTime) {
                 node.state.clearSuspicion(atLevel: level)
@@ -312,36 +288,11 @@ extension Detector {
         }
     }
 
-    /// Timestamp uncertainty from which on the detector is overloaded. It is reported up to one second.
-    private static var overload: Int64 { 900_000_000 }  // ns
     /// Timeout of a node whose interval is not known: it announces none, and too few of its heartbeats arrived. Without one, its
     /// death would never be found. Each later level waits twice as long as the one before.
     static var timeoutWithoutInterval: Int64 { 300_000_000_000 }  // ns
     @inline(__always) func timeoutWithoutInterval(_ slot: Int, _ level: Int) -> Int64 {
         (nodes[slot].isJob ? Job.longestInterval : Self.timeoutWithoutInterval) << Int64(level)
-    }
-
-    /// Whether the silence between two heartbeats had another cause than the node, so that it must not be learned.
-    @inline(__always) func isExempt(_ slot: Int, _ node: WatchedNode, silence: Int64) -> Bool {
-        if node.flags.contains(.exempt) || node.flags.contains(.paused) { return true }
-        if isDetectorAtFault(for: silence, since: node.lastArrival, expected: nodes.models[slot].expectedGap) {
-            return true
-        }
-        return !holds.isEmpty && holds.publishedSince(for: node) != nil
-    }
-
-    /// Whether the detector is so slow that timestamps say little about a gap, or received nothing for a tenth of it.
-    @inline(__always) func isDetectorAtFault(for silence: Int64, since lastArrival: Int64, expected: Int64?) -> Bool {
-        if timestampUncertainty > min((expected ?? .max) / 2, Self.overload) { return true }
-        guard lastArrival < suspendedUntil else { return false }
-        return suspendedUntil.subtractingSaturated(suspendedSince) > silence / 10
-    }
-
-    /// Whether the node's present silence has another cause than the node, such as a downtime of the detector.
-    package func isSilenceExempt(of key: NodeKey, at now: Instant) -> Bool {
-        nodes.slot(of: key).map {
-            isExempt($0, nodes[$0], silence: now.nanoseconds.subtractingSaturated(nodes[$0].lastArrival))
-        } ?? false
     }
 
     /// Whether a heartbeat ends a level's suspicion.
@@ -377,14 +328,5 @@ extension Detector {
     /// The longest timeout that the node's policies allow at a level, in nanoseconds; nil without a maximum.
     @inline(__always) func maximumTimeout(_ slot: Int, _ level: Int) -> Int64? {
         thresholds.withRow(Int(nodes[slot].plan)) { nodes.models[slot].maximumTimeout(atLevel: level, under: $0) }
-    }
-
-    /// How much longer than expected the sender took for `step` heartbeats, by its own clock.
-    @inline(__always) static func senderLateness(
-        _ heartbeat: Heartbeat, after node: WatchedNode, step: Int64, expected: Int64?
-    ) -> Int64? {
-        guard let sent = heartbeat.sent, let lastSent = node.lastSent, let expected else { return nil }
-        let (due, overflow) = expected.multipliedReportingOverflow(by: step)
-        return overflow ? nil : sent.subtractingSaturated(lastSent).subtractingSaturated(due)
     }
 }

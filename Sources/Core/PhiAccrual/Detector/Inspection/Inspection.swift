@@ -143,6 +143,14 @@ extension Detector {
         return (page, next)
     }
 
+    /// Why the timeout of the node's first level is well above its minimum; nil if it is not. It may take a few milliseconds.
+    package func longTimeout(of key: NodeKey) -> LongTimeout? {
+        guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched, !nodes[slot].isJob else { return nil }
+        let thresholds = (0..<levelCount).map { threshold(slot, $0) }
+        let levelStates = (0..<levelCount).map { nodes[slot, $0] }
+        return nodes.models[slot].longTimeout(thresholds.span, levelStates, in: nodes.groups[nodes[slot].group])
+    }
+
     /// Whether any node is in the group with this name.
     package func hasNodes(inGroup name: String) -> Bool {
         nodes.groups.numbersInUse.contains { number in
@@ -211,8 +219,11 @@ extension Detector {
         while let next = nextDeadline, next < instant { advance(to: next, into: &events) }
     }
 
-    /// When the node was last heard, by this detector or in an earlier run.
+    /// When the node was last heard, by this detector or in an earlier run. Heartbeats that were too old do not count.
     func lastHeard(_ slot: Int) -> Int64 {
+        if nodes[slot].state.isSuspectedAnywhere, let delayed = nodes.coldStates[slot].delayed {
+            return delayed.lastCounted
+        }
         let arrival = nodes[slot].lastArrival
         return nodes[slot].flags.contains(.exempt)
             ? min(arrival, nodes.coldStates[slot].silentSince ?? arrival) : arrival
@@ -279,9 +290,11 @@ extension Detector {
 
     func missing(_ slot: Int, at now: Instant) -> Int64 {
         guard let interval = nodes.models[slot].expectedGap, interval > 0 else { return 0 }
-        let arrival = nodes[slot].lastArrival
-        let silence = now.nanoseconds.subtractingSaturated(arrival).subtractingSaturated(
-            ignoredPeriods.time(since: arrival))
-        return max(1, max(0, silence).addingSaturated(interval / 2) / interval) - 1
+        let spared = nodes[slot].flags.contains(.exempt) ? nodes.coldStates[slot].spared : SparedSilence()
+        let start = max(nodes[slot].lastArrival, spared.countsFrom ?? .min)
+        let silence = now.nanoseconds.subtractingSaturated(start).subtractingSaturated(
+            ignoredPeriods.time(since: start))
+        let inThisRun = max(1, max(0, silence).addingSaturated(interval / 2) / interval) - 1
+        return spared.missedEarlier.addingSaturated(inThisRun)
     }
 }

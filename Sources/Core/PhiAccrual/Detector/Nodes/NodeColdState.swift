@@ -34,10 +34,13 @@ struct NodeColdState: Sendable {
         var disprovedHold: DisprovedHold?
         var closingKind: ClosingKind?
         var wasAwayInPause = false
+        var hasKnownCause = false
+        var delayed: DelayedHeartbeats?
 
         var isEmpty: Bool {
             emitted.isEmpty && recoveries.isEmpty && silentSince == nil && disconnectedAt == nil
                 && spared == SparedSilence() && disprovedHold == nil && closingKind == nil && !wasAwayInPause
+                && !hasKnownCause && delayed == nil
         }
     }
     private var absence: Absence {
@@ -88,6 +91,16 @@ struct NodeColdState: Sendable {
     var wasAwayInPause: Bool {
         get { absence.wasAwayInPause }
         set { absence.wasAwayInPause = newValue }
+    }
+    /// Whether the silence of the suspected node is known to be an outage, because of a report or of a failed domain.
+    var hasKnownCause: Bool {
+        get { absence.hasKnownCause }
+        set { absence.hasKnownCause = newValue }
+    }
+    /// Nil unless the node is suspected, and its newest heartbeat was too old to change that.
+    var delayed: DelayedHeartbeats? {
+        get { absence.delayed }
+        set { absence.delayed = newValue }
     }
 
     private struct Exceptions {

@@ -126,10 +126,24 @@ private struct ConnectedNodes {
 
     // MARK: What groups learn
 
-    @Test func `has longer where nodes of its group came back later`() {
-        var nodes = ConnectedNodes(["0", "1", "other"], groups: ["other": "other"], onClose: .time(.seconds(2)))
-        nodes.close("0", at: nodes.now)
-        _ = nodes.receive("0", at: nodes.now + .seconds(4))
+    @Test func `has longer if it came back later before, which does not slow the others`() {
+        var nodes = ConnectedNodes(["0", "1"], onClose: .time(.seconds(2)))
+        for _ in 0..<3 {
+            nodes.close("0", at: nodes.now)
+            _ = nodes.receive("0", at: nodes.now + .seconds(4))
+        }
+        for (name, grace) in [("0", .seconds(6)), ("1", .seconds(2))] as [(String, Int64)] {
+            nodes.close(name, at: nodes.now)
+            #expect(nodes.watch.deadline(name) == nodes.now + grace)
+            _ = nodes.receive(name, at: nodes.now)
+        }
+    }
+    @Test func `has longer where two nodes of its group came back later`() {
+        var nodes = ConnectedNodes(["0", "1", "2", "other"], groups: ["other": "other"], onClose: .time(.seconds(2)))
+        for name in ["0", "2"] {
+            nodes.close(name, at: nodes.now)
+            _ = nodes.receive(name, at: nodes.now + .seconds(4))
+        }
         for (name, grace) in [("1", .seconds(6)), ("other", .seconds(2))] as [(String, Int64)] {
             nodes.close(name, at: nodes.now)
             #expect(nodes.watch.deadline(name) == nodes.now + grace)

@@ -50,7 +50,7 @@ import Testing
         _ = close(4, of: 5, in: &window, at: 7)
         closings.insert(window, of: nil)
         closings.insert(ClosingWindow(), of: 3)
-        for time in 0..<100 as Range<Int64> { closings.noteReturn(after: time, in: 2) }
+        for time in 0..<100 as Range<Int64> { closings.noteReturn(of: 5, after: time, in: 2) }
         _ = closings.add(peer: 9, slot: nil, at: 7)
         _ = closings.add(peer: 9, slot: 1, at: 8)
         var writer = BinaryWriter()
@@ -61,12 +61,12 @@ import Testing
         var again = BinaryWriter()
         again.write(read)
         #expect(again.bytes == writer.bytes)
-        #expect(read.longestReturn(in: 2) == 99 && read.removeWindow(of: nil).closings == window.closings)
+        #expect(read.longestReturn(of: 5, in: 2) == 99 && read.removeWindow(of: nil).closings == window.closings)
         #expect(read.add(peer: 9, slot: 2, at: 9) == [1])
         // The oldest of the 64 times is replaced first.
-        for _ in 0..<63 { read.noteReturn(after: 1, in: 2) }
-        #expect(read.longestReturn(in: 2) == 99)
-        read.noteReturn(after: 1, in: 2)
-        #expect(read.longestReturn(in: 2) == 1)
+        for _ in 0..<63 { read.noteReturn(of: 5, after: 1, in: 2) }
+        #expect(read.longestReturn(of: 5, in: 2) == 99)
+        read.noteReturn(of: 5, after: 1, in: 2)
+        #expect(read.longestReturn(of: 5, in: 2) == 1)
     }
 }

@@ -65,7 +65,7 @@ import Testing
         watch.receive("a", 100, sent: .seconds(5), at: .seconds(10))
         watch.advance(to: .seconds(20))
         #expect(try #require(watch.evidence).missing == 0)
-        watch.receive("a", 151, sent: .seconds(20), at: .seconds(30))
+        watch.receive("a", 151, sent: .seconds(20), at: .seconds(25))
         let evidence = try #require(watch.evidence)
         #expect(evidence.missing == 50)
         #expect(evidence.samples == 101)
@@ -114,8 +114,9 @@ import Testing
         watch.advance(to: .seconds(60))
         watch.receive("a", 50, sent: .seconds(60), at: .seconds(60))
         #expect(watch.evidence?.senderLate == .seconds(10))
-        watch.advance(to: .seconds(200))
-        watch.receive("a", 51, sent: .seconds(61), at: .seconds(200))
+        let deadline = try #require(watch.deadline("a"))
+        watch.advance(to: deadline)
+        watch.receive("a", 51, sent: .seconds(61), at: deadline + 1)
         #expect(abs(try #require(watch.evidence?.senderLate)) < .seconds(1))
     }
     @Test func `has no sender lateness if its heartbeats have no send times`() throws {

@@ -66,6 +66,7 @@ import Testing
         case 5: return .timestampUncertainty(.random(in: 0...50_000_000, using: &random))
         case 6...8: return .backlog(random.chance(0.2))
         case 9: return .refusal(DiscardedHeartbeats(count: 1, outcome: .keyNotValid), of: key, at: now)
+        case 10: return .commonCause([key], at: now)
         default: return nil
         }
     }

@@ -1,0 +1,156 @@
+import BinaryCoding
+
+/// The histograms of lateness over all nodes of a group.
+///
+/// A node borrows from them. n heartbeats of its own give no information about anything rarer than 1/n, but its group
+/// may.
+struct GroupHistograms: Sendable {
+    private(set) var counts = LatenessCounts(repeating: 0)
+    private(set) var totals = InlineArray<10, Float>(repeating: 0)
+    private(set) var total: Float = 0
+    /// The late heartbeats that were left out of `counts`, in the buckets of `last`. They are evidence for those of other nodes.
+    private var unconfirmed = InlineArray<46, Float>(repeating: 0)
+    /// Moving mean, over all nodes, of the difference between a gap and the mean gap, in intervals.
+    private(set) var deviation: Float = 0.1
+    private(set) var usualInterval = UsualInterval()
+    /// Number of nodes in the group. It is not stored: nodes join again.
+    var nodeCount: Int32 = 0
+
+    static let bucketCount = 415
+    private static let halvedAt: Float = 65_536
+    /// Number of the group's own heartbeats that a profile counts as. With more, a profile of another network costs a
+    /// new node many mistakes. With fewer, it lends nothing to states that occur only sometimes.
+    private static let profileWeight: Float = 140
+
+    /// - Parameter profile: Statistics assumed before any node is heard.
+    init(_ profile: LatenessProfile? = nil) {
+        guard let profile else { return }
+        let weight = Self.profileWeight / Float(LatenessProfile.heartbeats)
+        for family in Family.allCases {
+            for state in family.states {
+                let first = family.firstBucket(ofState: state)
+                for bucket in first..<first + family.bucketCount {
+                    counts[bucket] = weight * Float(profile.counts[bucket])
+                    totals[state] += counts[bucket]
+                }
+            }
+        }
+        total = Self.profileWeight
+        deviation = Float(profile.deviation)
+    }
+
+    /// - Parameter deviation: The node's current deviation, in intervals.
+    mutating func tally(_ buckets: InlineArray<3, Int>, states: InlineArray<3, Int>, deviation: Float) {
+        self.deviation += max(0.001, 1 / (total + 1)) * (deviation - self.deviation)
+        for family in buckets.indices {
+            counts[buckets[family]] += 1
+            totals[states[family]] += 1
+        }
+        total += 1
+        if total >= Self.halvedAt { fade(to: 0.5) }
+    }
+
+    /// Whether the lateness of a heartbeat is the group's, and not only that of one odd member. The other nodes together must have
+    /// been similarly late, and at least a quarter as often as this node. A silence that is exceptional for its node needs two others.
+    ///
+    /// - Parameters:
+    ///   - first: The first bucket of `last` that is similar to the heartbeat's.
+    ///   - own: How many heartbeats the node has in that bucket and in later ones.
+    ///   - heartbeats: How many heartbeats the node has in all.
+    func confirms(latenessFrom first: Int, own: Float, among heartbeats: UInt32, isExceptional: Bool) -> Bool {
+        guard nodeCount > 1 else { return !isExceptional }
+        // The counts of a group fade sooner than those of its nodes.
+        let remembered = Self.halvedAt / Float(nodeCount)
+        let ownPart = own * min(1, remembered / Float(max(1, heartbeats)))
+        var all: Float = 0
+        for bucket in first..<Family.last.bucketCount { all += counts[bucket] + unconfirmed[bucket] }
+        let others = all - ownPart + Self.rounding
+        return others >= max(isExceptional ? 2 : 1, ownPart / 4)
+    }
+    /// Counts have fractions, so a whole heartbeat may come out as a little less than 1.
+    private static let rounding: Float = 0.1
+
+    /// Notes a heartbeat that is not counted, by its bucket of `last`.
+    mutating func noteUnconfirmed(_ bucket: Int) { unconfirmed[bucket] += 1 }
+
+    /// Removes a node's heartbeats, which were counted in a unit that proved wrong.
+    mutating func remove(_ own: borrowing LatenessHistograms) {
+        let values = own.counts.values()
+        for family in Family.allCases {
+            for state in family.states {
+                let first = family.firstBucket(ofState: state)
+                for bucket in first..<first + family.bucketCount {
+                    let count = min(counts[bucket], values[bucket])
+                    counts[bucket] -= count
+                    totals[state] = max(0, totals[state] - count)
+                }
+            }
+        }
+        total = max(0, total - Float(own.total))
+    }
+
+    mutating func noteInterval(_ interval: Float) { usualInterval.note(interval) }
+
+    // MARK: Lending
+
+    /// Number of the group's heartbeats that a node borrows at least, for each state, if there are as many. With 100 or
+    /// fewer, the mean timeout hardly changes, but it is longer on the worst recording.
+    private static let borrowed: Float = 300
+    /// Number of heartbeats that each other node of a large group lends to a new node. Trust grows with the number of
+    /// nodes and not with their heartbeats: two siblings may be quite unlike the third.
+    private static let lentPerNode: Float = 100
+    /// Number of own heartbeats after which a large group lends no more than a small one.
+    private static let grownAfter: Float = 3000
+
+    /// Maximum number of the group's heartbeats that a node with `own` heartbeats borrows for each state.
+    ///
+    /// Own and borrowed heartbeats together never fall as the node's own accumulate.
+    func lendable(toNodeWith own: UInt32) -> Float {
+        let extra = max(0, Self.lentPerNode * Float(nodeCount - 1) - Self.borrowed)
+        return Self.borrowed + extra * max(0, 1 - Float(own) / max(Self.grownAfter, extra))
+    }
+
+    /// Number of heartbeats of other nodes that a node with `own` heartbeats can rely on. A profile of other networks is
+    /// no evidence about this one.
+    func evidence(forNodeWith own: UInt32) -> Float {
+        guard nodeCount > 1 else { return 0 }
+        return min(max(0, total - Self.profileWeight - Float(own)), lendable(toNodeWith: own))
+    }
+
+    /// Counts of the group's nodes other than the one with the counts `own`.
+    func others(than own: Span<Float>) -> LatenessCounts {
+        let counts = counts.span
+        var others = LatenessCounts(repeating: 0)
+        for bucket in others.indices { others[bucket] = max(0, counts[bucket] - own[bucket]) }
+        return others
+    }
+
+    mutating func fade(to share: Float) {
+        for bucket in counts.indices { counts[bucket] *= share }
+        for state in totals.indices { totals[state] *= share }
+        for bucket in unconfirmed.indices { unconfirmed[bucket] *= share }
+        total *= share
+    }
+}
+
+extension GroupHistograms: BinaryCodable {
+    func write(to writer: inout BinaryWriter) {
+        writer.write(total)
+        for bucket in counts.indices { writer.write(counts[bucket]) }
+        for state in totals.indices { writer.write(totals[state]) }
+        writer.write(deviation)
+        writer.write(usualInterval)
+        for bucket in unconfirmed.indices { writer.write(unconfirmed[bucket]) }
+    }
+    init(from reader: inout BinaryReader) throws(CorruptData) {
+        total = try reader.float(in: 0...Self.halvedAt)
+        // No bucket has more than all heartbeats, except for rounding and the tolerance of a profile.
+        let most = total + total / 8
+        for bucket in counts.indices { counts[bucket] = try reader.float(in: 0...most) }
+        for state in totals.indices { totals[state] = try reader.float(in: 0...most) }
+        deviation = try reader.float(in: 0...8)
+        if reader.layout >= StateLayout.initialBudgets { usualInterval = try reader.state() }
+        guard reader.layout >= StateLayout.outages else { return }
+        for bucket in unconfirmed.indices { unconfirmed[bucket] = try reader.magnitude() }
+    }
+}
