@@ -186,6 +186,7 @@ struct NaiveDetector {
             node.contender?.inOrder = 0
             node.accepted = [heartbeat] + node.accepted.dropFirst()
         case .next, .first:
+            if heartbeat.announcedInterval == 0, node.model.samples == 0, node.heard < 3 { node.heard = 0 }
             node.model.begin(announcedInterval: heartbeat.announcedInterval)
             (node.contender, node.isFirstGap) = (nil, true)
             node.accepted = [heartbeat] + node.accepted.prefix(1)

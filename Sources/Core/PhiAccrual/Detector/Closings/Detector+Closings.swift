@@ -11,7 +11,7 @@ extension Detector {
     ///
     /// It is no evidence if another cause is as likely as the death of the node: the detector did not receive normally,
     /// the connection belonged to several nodes, or many connections closed at once. Nor is it for a node that is not
-    /// heard, that is suspected or paused, or whose interval is unknown. Such nodes keep their timeouts.
+    /// heard, that is suspected or paused, or that is a job. Such nodes keep their timeouts.
     package mutating func close(_ connection: ClosedConnection, at instant: Instant) {
         let now = instant.nanoseconds
         var candidate: Int?
@@ -60,16 +60,33 @@ extension Detector {
             && node.flags.isDisjoint(with: [.closed, .paused])
     }
 
-    /// How long the node may take to be heard again; nil if its interval is unknown.
+    /// The node's interval in nanoseconds; nil if it announces none and has had no gap. It may then have assumed that of its group.
+    private func ownInterval(_ slot: Int) -> Int64? {
+        guard nodes.models[slot].samples > 0 || nodes.coldStates[slot].announcesInterval else { return nil }
+        return nodes.models[slot].expectedGap
+    }
+
+    /// A node repeats its newest heartbeat on a new connection. If its interval is unknown, the next one may be minutes away, so the
+    /// repetition ends the grace.
+    mutating func noteRepetition(_ slot: Int) {
+        guard nodes[slot].flags.contains(.closed), ownInterval(slot) == nil, !nodes[slot].state.isSuspectedAnywhere
+        else { return }
+        withdrawGrace(slot)
+        nodes[slot].flags.remove(.closed)
+        nodes.coldStates[slot].disconnectedAt = nil
+    }
+
+    /// How long the node may take to be heard again; nil if its closed connection is no evidence.
     private func graceLength(_ slot: Int, at now: Int64) -> Int64? {
-        // Before its first gap, a node that announces no interval may have assumed that of its group.
-        guard let interval = nodes.models[slot].expectedGap,
-            nodes.models[slot].samples > 0 || nodes.coldStates[slot].announcesInterval
-        else { return nil }
+        let interval = ownInterval(slot)
+        guard interval != nil || !nodes[slot].isJob else { return nil }
         let stated: Int64
         switch rules(slot).onClose {
         case .time(let time): stated = time
-        case .intervals(let intervals): stated = Int64(saturating: intervals * Double(interval))
+        case .intervals(let intervals):
+            stated =
+                interval.map { Int64(saturating: intervals * Double($0)) }
+                ?? SelfObservation.reconnectionTime.nanoseconds
         case .never: return nil
         }
         let usual = closings.longestReturn(of: nodes[slot].key, in: nodes[slot].group)

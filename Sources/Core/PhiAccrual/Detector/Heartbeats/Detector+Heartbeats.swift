@@ -55,7 +55,10 @@ extension Detector {
         let isCopy = newest.isRepeated(by: heartbeat, interval: schedule)
         let isOld = isCopy || nodes.coldStates[slot].former?.isRepeated(by: heartbeat, interval: schedule) == true
         // A node repeats its newest heartbeat for each new subscriber.
-        if isOld, order == .duplicate { return false }
+        if isOld, order == .duplicate {
+            noteRepetition(slot)
+            return false
+        }
         nodes.coldStates[slot].discarded += 1
         nodes[slot].flags.insert(.contended)
         if let shared = nodes.coldStates[slot].others.observeDiscarded(order, isCopy: isCopy) {
@@ -229,6 +232,10 @@ extension Detector {
         node.missing = 0
         node.senderLate = nil
         node.confirmations = min(node.confirmations, WatchedNode.requiredConfirmations)
+        // A start is no progress: a node that dies before its second heartbeat, again and again, must not become trusted.
+        if interval == 0, nodes.models[slot].samples == 0, node.confirmations < WatchedNode.requiredConfirmations {
+            node.confirmations = 0
+        }
         nodes.coldStates[slot].forgetOtherSenders()
         // How long another sender took to connect says nothing about this one.
         if node.flags.contains(.closed) { schedule.setGrace(slot, to: nil) }

@@ -176,18 +176,31 @@ private struct ConnectedNodes {
         #expect(later.watch.deadline("0") == later.now + .seconds(6))
     }
 
-    // MARK: No evidence
+    // MARK: Without a known interval
 
-    @Test func `keeps its timeout if its interval is unknown`() {
-        for interval in [0, .seconds(1)] as [Int64] {
-            var nodes = ConnectedNodes(1)
-            nodes.watch.announce("new", at: nodes.now)
-            nodes.watch.receive("new", 0, announcing: interval, at: nodes.now)
-            nodes.close("new", at: nodes.now)
-            #expect(nodes.suspected == (interval == 0 ? [] : ["new"]))
+    @Test func `is suspected after five seconds if its interval is unknown, in each of its lives`() {
+        var nodes = ConnectedNodes([])
+        nodes.watch.announce("new", at: 0)
+        for life in 1...5 as ClosedRange<UInt32> {
+            let start = Int64.seconds(100 * Int64(life))
+            nodes.watch.receive("new", 0, incarnation: life, at: start)
+            #expect(nodes.watch.verdict("new") == .learning)
+            nodes.close("new", at: start + .seconds(20))
+            let emitted = nodes.watch.advanceIdeally(before: start + .seconds(90))
+            #expect(emitted == [.change("new", .learning, .suspected, at: start + .seconds(25))])
         }
     }
-    @Test func `keeps its timeout if only the interval of its group is known`() throws {
+    @Test func `is not suspected if its interval is unknown, and it repeats its heartbeat on a new connection`() {
+        var nodes = ConnectedNodes([])
+        nodes.watch.announce("new", at: nodes.now)
+        for _ in 0..<2 {
+            nodes.watch.receive("new", 0, sent: 1, at: nodes.now)
+            #expect(nodes.suspected.isEmpty)
+            nodes.close("new", at: nodes.now)
+            #expect(nodes.suspected == ["new"])
+        }
+    }
+    @Test func `does not get its grace from the interval of its group`() throws {
         var configuration = Detector<AdaptiveModel>.Configuration(levels: [.suspect(.phi(8))], model: .init())
         configuration.rules.all.onClose = .intervals(2)
         var (detector, events) = (Detector(configuration), [Event]())
@@ -201,10 +214,13 @@ private struct ConnectedNodes {
         }
         let now = Instant(nanoseconds: .seconds(101))
         detector.receive(Heartbeat(key: .named("new"), sequence: 0), at: now, into: &events)
-        let deadline = detector.deadline(of: .named("new"))
+        let deadline = try #require(detector.deadline(of: .named("new")))
         detector.close(ClosedConnection(nodes: [.named("new")]), at: now)
-        #expect(detector.deadline(of: .named("new")) == deadline)
+        #expect(detector.deadline(of: .named("new")) == min(deadline, now + .seconds(5)))
     }
+
+    // MARK: No evidence
+
     @Test func `keeps its timeout if the connection ever carried a second node`() {
         var nodes = ConnectedNodes(9)
         nodes.close("0", "1", at: nodes.now, isShared: true)
