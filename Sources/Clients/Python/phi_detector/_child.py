@@ -1,26 +1,38 @@
-"""The child process that sends its parent's heartbeats. Its standard input is the socket to the parent.
-
-It reads the plan from it, and then commands. It answers with lines of JSON.
-"""
-import contextlib
+"""The child process that sends its parent's heartbeats. Its standard input is a socket: it reads the plan from it, and writes reports to it."""
+import _socket
 import json
+import math
 import os
+import signal
 import socket
 import sys
+import time
 
+from ._connection import wait_for_input
 from ._endpoints import Endpoint
+from ._owner import Owner
 from ._sender import Plan, Sender
+from ._sigterm import LATEST_END
 
 
-class _Parent:
-    # The socket closes when the parent ends, unless a process that it forked still has it.
+class _Parent(Owner):
+    # The socket for commands closes when the parent ends, unless a process that it forked still has it.
     check_interval = 0.25
 
-    def __init__(self, process: int, channel: socket.socket) -> None:
+    def __init__(self, process: int, reports: _socket.socket, sigterm: int) -> None:
+        """The descriptor `sigterm` becomes readable when the parent gets a SIGTERM that should end it."""
+        super().__init__(reports)
         self._process = process
-        self._channel = channel
+        self._sigterm = _socket.socket(fileno=sigterm)
+        self._latest_end = math.inf
 
     def exists(self) -> bool:
+        """It ends a parent that cannot handle SIGTERM because a call into C keeps the interpreter's lock."""
+        if self._latest_end == math.inf and self._has_sigterm():
+            self._latest_end = time.monotonic() + LATEST_END
+        if os.getppid() == self._process and time.monotonic() >= self._latest_end:
+            os.kill(self._process, signal.SIGKILL)
+            return False
         return os.getppid() == self._process
 
     def is_stopped(self) -> bool:
@@ -31,25 +43,18 @@ class _Parent:
         except OSError:
             return False
 
-    def note_subscribed(self, is_subscribed: bool) -> None:
-        self._write(subscribed=is_subscribed)
-
-    def log(self, level: int, text: str) -> None:
-        self._write(level=level, text=text)
-
-    def _write(self, **fields: object) -> None:
-        """A parent that does not read must not delay its heartbeats."""
-        with contextlib.suppress(OSError):
-            self._channel.send(json.dumps(fields).encode() + b"\n", socket.MSG_DONTWAIT)
+    def _has_sigterm(self) -> bool:
+        # The socket is also readable, but empty, after the parent has replaced its program by exec.
+        return bool(wait_for_input([self._sigterm.fileno()], 0) and self._sigterm.recv(1, socket.MSG_PEEK))
 
 
 def main() -> None:
-    with socket.socket(fileno=sys.stdin.fileno()) as channel:
-        channel.setblocking(True)
-        # The parent sends no command before it has the first answer, so the reader takes none of them.
-        with channel.makefile("rb") as reader:
+    with socket.socket(fileno=sys.stdin.fileno()) as reports:
+        reports.setblocking(True)
+        with reports.makefile("rb") as reader:
             fields = json.loads(reader.readline())
-        parent = _Parent(fields.pop("parent"), channel)
-        sender = Sender(Plan(**fields | {"endpoints": [Endpoint(**endpoint) for endpoint in fields["endpoints"]]}), channel, parent)
+        parent = _Parent(fields.pop("parent"), reports, fields.pop("sigterm"))
+        commands = _socket.socket(fileno=fields.pop("commands"))
+        sender = Sender(Plan(**fields | {"endpoints": [Endpoint(**endpoint) for endpoint in fields["endpoints"]]}), commands, parent)
         parent.note_subscribed(False)
         sender.run()

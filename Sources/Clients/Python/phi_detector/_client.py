@@ -1,18 +1,24 @@
 """Requests to a detector."""
+import copy
+import functools
 import json
 import math
 import time
 from collections.abc import Mapping
+from typing import cast
 
 import zmq
 
-from ._connection import Connection, wait_for_input
+from . import _own_pauses
+from ._answers import Change, Explanation, Incidents, NodeStatus, Policies, Status
+from ._connection import Connection, wait_in_program
 from ._core.messages import MAX_SIZE, JSONObject, as_object, parse_object
 from ._endpoints import one_address, secured
 from ._errors import NoAnswer, Refused
 from ._keys import KeyPath
 
 _MAX_REQUEST = 65_536  # bytes; a longer one closes the connection
+_RESUME_TIME = 3.0  # s for which a node that fails tries to end its own pause
 _TUNE_TIME = 60.0  # s; all nodes get their new timeouts before the answer
 
 
@@ -35,11 +41,11 @@ class Client:
         self._timeout = timeout
         self._endpoint = secured([one_address(control, "PHI_CONTROL")], key, server_key, insecure)[0]
 
-    def status(self) -> JSONObject:
+    def status(self) -> Status:
         """The detector's levels, its limits, and what it has received."""
-        return self.request("status")
+        return cast(Status, self.request("status"))
 
-    def nodes(self, *, group: str | None = None, state: str | None = None) -> list[JSONObject]:
+    def nodes(self, *, group: str | None = None, state: str | None = None) -> list[NodeStatus]:
         """The nodes that the detector knows, with their verdicts."""
         page = self.request("nodes", group=group, state=state)
         nodes = list(page.get("nodes", []))
@@ -48,41 +54,53 @@ class Client:
             nodes += page.get("nodes", [])
         return nodes
 
-    def explain(self, node: str) -> JSONObject:
+    def explain(self, node: str) -> Explanation:
         """Why a node is trusted or suspected, with its last events."""
-        return self.request("explain", node=node)
+        return cast(Explanation, self.request("explain", node=node))
 
-    def incidents(self) -> JSONObject:
+    def incidents(self) -> Incidents:
         """The `open` incidents, and the last `closed` ones."""
-        return self.request("incidents")
+        return cast(Incidents, self.request("incidents"))
 
     def tune(
         self, level: str | None = None, policy: str | None = None, *, group: str | None = None, node: str | None = None, unset: bool = False,
-    ) -> JSONObject:
+    ) -> Policies:
         """Sets the policy of a level, such as "mistakes=1/1d", or removes it with `unset`. Without a level, it shows the policies.
 
         Once the request is sent, it waits at least a minute for the answer.
         """
         if level is None and (policy is not None or unset):
             raise ValueError("tune needs a level to change a policy, such as 'suspect'")
-        return self._exchange({"do": "tune", "level": level, "policy": policy, "group": group, "node": node, "unset": unset or None}, _TUNE_TIME)
+        fields = {"do": "tune", "level": level, "policy": policy, "group": group, "node": node, "unset": unset or None}
+        return cast(Policies, self._exchange(fields, _TUNE_TIME))
 
     def pause(
         self, node: str | None = None, *, seconds: float, reason: str | None = None, until_heard: bool = False,
         nodes: str | None = None, group: str | None = None, labels: Mapping[str, str] | None = None,
-    ) -> JSONObject:
-        """Announces a planned absence of one node, or of all that match the pattern `nodes`, the group, and the labels."""
-        return self.request("pause", seconds=seconds, reason=reason, until_heard=until_heard or None, **_selection(node, nodes, group, labels))
+    ) -> Change:
+        """Announces a planned absence of one node, or of all that match the pattern `nodes`, the group, and the labels.
+
+        If a node of this process is paused by its name and then fails, it ends the pause, so that the failure counts.
+        """
+        answer = self.request("pause", seconds=seconds, reason=reason, until_heard=until_heard or None, **_selection(node, nodes, group, labels))
+        if node is not None:
+            impatient = copy.copy(self)
+            impatient._timeout = min(self._timeout, _RESUME_TIME)
+            _own_pauses.note_pause(node, seconds, functools.partial(impatient.resume, node))
+        return cast(Change, answer)
 
     def resume(
         self, node: str | None = None, *, nodes: str | None = None, group: str | None = None, labels: Mapping[str, str] | None = None,
-    ) -> JSONObject:
+    ) -> Change:
         """Ends a planned absence. Select the nodes as you did for `pause`."""
-        return self.request("resume", **_selection(node, nodes, group, labels))
+        answer = self.request("resume", **_selection(node, nodes, group, labels))
+        if node is not None:
+            _own_pauses.note_resumption(node)
+        return cast(Change, answer)
 
-    def forget(self, node: str) -> JSONObject:
+    def forget(self, node: str) -> Change:
         """Removes a node that will not come back."""
-        return self.request("forget", node=node)
+        return cast(Change, self.request("forget", node=node))
 
     def request(self, do: str, **fields: object) -> JSONObject:
         """Sends any request of the protocol. Fields that are None are left out."""
@@ -117,7 +135,7 @@ class Client:
             if connection.is_connected and not is_sent:
                 connection.send(request)
                 timeout, is_sent = max(timeout, min_answer_time), True
-            wait_for_input(connection.sources, min(connection.wake_up, start + timeout) - now)
+            wait_in_program(connection.sources, min(connection.wake_up, start + timeout) - now)
 
 
 def _selection(node: str | None, nodes: str | None, group: str | None, labels: Mapping[str, str] | None) -> JSONObject:

@@ -3,6 +3,7 @@ import contextlib
 import itertools
 import math
 import os
+import selectors
 import struct
 import time
 from collections.abc import Iterator, Sequence
@@ -11,9 +12,11 @@ import zmq
 
 from . import _liveness
 from ._core.attempts import Attempts
+from ._descriptors import Uninherited, check_free, is_connection
 from ._endpoints import Endpoint
 from ._lookup import Lookup
 from ._retransmission import pace
+from ._threads import is_green, real_sleep
 
 Socket = zmq.Socket[bytes]
 Options = Sequence[tuple[int, int | bytes]]
@@ -28,6 +31,7 @@ _OPTIONS: Options = [
 _LOOKUP_INTERVAL = 1.0  # s
 _LOOKUP_POLL = 0.02  # s
 _MAX_BATCH = 1000  # messages, so that a flood delays nothing else
+_DESCRIPTORS = 12  # a little more than a context with a socket, its monitor, and its connection needs
 _MAX_WAIT = 3600.0  # s; libzmq counts milliseconds in an int
 
 
@@ -37,14 +41,28 @@ def has_input(socket: Socket) -> bool:
 
 
 def wait_for_input(sources: Sequence[Socket | int], seconds: float) -> list[Socket | int]:
-    """The sockets and file descriptors that can be read."""
+    """The sockets and file descriptors that can be read. It stops the whole thread."""
     poller = zmq.Poller()
     for source in sources:
         poller.register(source, zmq.POLLIN)
     timeout = math.ceil(1000 * min(max(0, seconds), _MAX_WAIT))
     if not sources:
-        time.sleep(timeout / 1000)  # a poller without sources returns at once
+        real_sleep(timeout / 1000)  # a poller without sources returns at once
     return [source for source, _ in poller.poll(timeout)]
+
+
+def wait_in_program(sources: Sequence[Socket], seconds: float) -> None:
+    """Waits for input on a thread of the program, and lets its other green threads run."""
+    if not is_green():
+        wait_for_input(sources, seconds)
+    elif not sources or seconds <= 0 or any(map(has_input, sources)):
+        time.sleep(0 if sources else min(max(0, seconds), _MAX_WAIT))
+    else:
+        # The descriptor of a ZeroMQ socket signals only what happens after the socket was last asked.
+        with selectors.DefaultSelector() as selector:
+            for source in sources:
+                selector.register(source.fileno(), selectors.EVENT_READ)
+            selector.select(min(seconds, _MAX_WAIT))
 
 
 class Connection:
@@ -70,7 +88,8 @@ class Connection:
         self._next_lookup = -math.inf
         self._numbers = itertools.count()
         self._process = os.getpid()
-        self._context: zmq.Context[Socket] = zmq.Context()
+        self._context: zmq.Context[Socket] | None = None
+        self._descriptor: Uninherited | None = None
         self._socket: Socket | None = None
         self._monitor: Socket | None = None
 
@@ -86,13 +105,13 @@ class Connection:
         """Never waits."""
         if self._process != os.getpid():
             self.close()
-            self._process, self._context, self._lookup = os.getpid(), zmq.Context(), None
+            self._process, self._lookup = os.getpid(), None
             self.wake_up = now
         while self._monitor is not None and has_input(self._monitor):
             header, address = self._monitor.recv_multipart()
             event, descriptor = struct.unpack_from("=Hi", header)
-            if event == zmq.EVENT_CONNECTED and self._heartbeat_interval is not None and address.startswith(b"tcp://"):
-                pace(descriptor, int(address.rpartition(b":")[2]), self._heartbeat_interval)
+            if event == zmq.EVENT_CONNECTED:
+                self._note_connection(descriptor, address)
             self._apply(event, now)
         # What a detector sent before it ended is read first.
         if now >= self.wake_up and not (self._socket is not None and has_input(self._socket)):
@@ -120,7 +139,16 @@ class Connection:
     def close(self, linger: int = 0) -> None:
         """Waits up to `linger` milliseconds for what was sent to leave."""
         self._close_socket(linger if self.is_connected else 0)
-        self._context.term()
+        if self._context is not None:
+            self._context.term()
+        self._context = None
+
+    def _note_connection(self, descriptor: int, address: bytes) -> None:
+        # A connection that has closed at once may have left its number to a file of the program.
+        if is_connection(descriptor, address):
+            self._descriptor = Uninherited(descriptor)
+            if self._heartbeat_interval is not None and address.startswith(b"tcp://"):
+                pace(descriptor, self._heartbeat_interval)
 
     def _apply(self, event: int, now: float) -> None:
         if self.wake_up != math.inf:
@@ -150,7 +178,7 @@ class Connection:
             try:
                 self._open(address)
                 self.wake_up = math.inf
-            except zmq.ZMQError as error:
+            except (zmq.ZMQError, OSError) as error:
                 self._close_socket()
                 self._fail(now, f"cannot open a socket: {error}")
         elif self._lookup:
@@ -171,6 +199,9 @@ class Connection:
             self._lookup = Lookup(self.endpoint.host)
 
     def _open(self, address: str) -> None:
+        if self._context is None:
+            check_free(_DESCRIPTORS)
+            self._context = zmq.Context()
         self._socket = socket = self._context.socket(self._kind)
         for option, value in (*_OPTIONS, *self._options, (zmq.IPV6, int("[" in address))):
             socket.set(option, value)
@@ -193,5 +224,5 @@ class Connection:
             self._socket.close(linger)
         if self._monitor is not None:
             self._monitor.close(0)
-        self._socket = self._monitor = None
+        self._socket = self._monitor = self._descriptor = None
         self.is_connected = False

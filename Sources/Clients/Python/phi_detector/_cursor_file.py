@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from ._core.event import Cursor
 from ._core.messages import is_count, parse_object
+from ._descriptors import Uninherited
 from ._errors import CursorError
 
 _MAX_SIZE = 64 << 20  # bytes
@@ -22,13 +23,12 @@ class CursorFile:
     def __init__(self, path: str | os.PathLike[str]) -> None:
         """Locks the file until `close`."""
         self._path = os.path.abspath(path)
-        self._process = os.getpid()
         self._file: int | None = None
         self._is_closed = False
+        self._uninherited: Uninherited | None = None
         with self._explained():
-            self._lock = os.open(self._path + ".lock", os.O_RDWR | os.O_CREAT, 0o644)
+            self._take_lock()
             try:
-                fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 self.cursor = self._read()
             except BaseException:
                 os.close(self._lock)
@@ -43,6 +43,10 @@ class CursorFile:
         fields = {"epoch": cursor.epoch, "finished": [], "started": [], "through": cursor.sequence}
         line = json.dumps(fields, separators=(",", ":")).encode().ljust(_LINE_SIZE - 1) + b"\n"
         with self._explained():
+            if self._process != os.getpid():  # a forked child goes on, which works only if its parent has stopped
+                inherited = self._lock
+                self._take_lock()
+                os.close(inherited)
             if self._file is None:
                 self._replace(line)
             else:
@@ -51,11 +55,23 @@ class CursorFile:
 
     def close(self) -> None:
         self._is_closed = True
+        self._uninherited = None
         if self._process == os.getpid():
-            fcntl.flock(self._lock, fcntl.LOCK_UN)  # forked children have the descriptor too
+            fcntl.flock(self._lock, fcntl.LOCK_UN)  # a child that a library has forked has the descriptor too
         os.close(self._lock)
         if self._file is not None:
             os.close(self._file)
+
+    def _take_lock(self) -> None:
+        lock = os.open(self._path + ".lock", os.O_RDWR | os.O_CREAT, 0o644)
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BaseException:
+            os.close(lock)
+            raise
+        self._lock = lock
+        self._process = os.getpid()
+        self._uninherited = Uninherited(lock)
 
     def _save_after_close(self, cursor: Cursor) -> None:
         """For the event that was being handled at `close`. If another subscriber has taken the file since, the position is its own."""

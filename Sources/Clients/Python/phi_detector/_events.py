@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from types import TracebackType
 from typing import TYPE_CHECKING, get_args
 
-from ._connection import has_input, wait_for_input
+from ._connection import has_input, wait_in_program
 from ._core.event import Cursor, Event
 from ._core.feed import Feed
 from ._core.frames import checked_name
@@ -53,7 +53,7 @@ class Events:
                     return event
                 if (rest := end - time.monotonic()) <= 0:
                     break
-                wait_for_input(self._subscriber.sources, min(rest, self._subscriber.seconds_to_wait))
+                wait_in_program(self._subscriber.sources, min(rest, self._subscriber.seconds_to_wait))
         return None
 
     def close(self) -> None:

@@ -1,6 +1,7 @@
 """Looks a name up on another thread. libzmq would do it on the thread of its connections, and use only the first address."""
 import socket
-import threading
+
+from ._threads import original, start_real_thread
 
 
 class Lookup:
@@ -8,11 +9,16 @@ class Lookup:
         #: IPv4 first. None while the resolver works, and empty if it failed.
         self.hosts: list[str] | None = None
         self.failure = ""
-        threading.Thread(target=self._run, args=(name,), name="phi-lookup", daemon=True).start()
-
-    def _run(self, name: str) -> None:
+        self._name = name
+        self._resolve = original("socket", "getaddrinfo")
         try:
-            found = socket.getaddrinfo(name, None, type=socket.SOCK_STREAM)
+            start_real_thread(self._run)
+        except RuntimeError:  # Python 3.12 starts no thread while the program ends
+            self._run()
+
+    def _run(self) -> None:
+        try:
+            found = self._resolve(self._name, None, type=socket.SOCK_STREAM)
         except (OSError, UnicodeError) as error:
             self.failure = str(error)
             found = []

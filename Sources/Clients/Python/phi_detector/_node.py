@@ -1,18 +1,20 @@
 """What tells a detector that this process is up."""
-import os
-import signal
+import math
 import sys
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from types import TracebackType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NoReturn
 
-from . import _sigterm
-from ._core.frames import MAX_INTERVAL, Announcement, Report
+from . import _exit, _sigterm
+from ._blocks import Function, decorated, without_blocking_the_loop
+from ._core.frames import Announcement, checked_interval
 from ._endpoints import Endpoint, ServerKeys, addresses, secured
+from ._errors import Error
 from ._keys import KeyPath
-from ._runner import Runner
-from ._sender import PROGRESS, Plan, end_command
+from ._life import Life
+from ._runner import logger
+from ._sender import LOOP_TURN, PROGRESS, Ending, Plan
 
 if TYPE_CHECKING:
     if sys.version_info >= (3, 11):
@@ -20,82 +22,159 @@ if TYPE_CHECKING:
     else:
         from typing_extensions import Self
 
-_MIN_INTERVAL = 0.001  # s; the resolution of the sender's timer
-_STOP_STATUSES = (None, 0, 128 + signal.SIGINT, 128 + signal.SIGTERM)
-
 
 class Publisher:
     """A running node, from `heartbeat` or `Node`. It runs until you end it; if the process ends first, the node is suspected.
 
-    A `with` or `async with` block ends it. It says goodbye if the block returns, or is stopped: by KeyboardInterrupt, cancellation,
-    `sys.exit(0)`, or SIGTERM. After any other exception it reports a failure, with the exception's type as the reason.
+    A `with` or `async with` block ends it. It says goodbye if the block returns or calls `sys.exit(0)`. It also says goodbye at
+    KeyboardInterrupt, cancellation, or SIGTERM, unless its work hung. After any other exception it reports a failure, with the
+    exception's type as the reason. A further block, or a further call of a decorated function, begins a new life.
 
-    The first of `leave`, `fail`, and `stop` decides. In a forked child they do nothing: the node belongs to the parent.
+    If the process ends by an uncaught exception or a failing `sys.exit`, the node reports a failure, also without a block, and also
+    if it has said goodbye in the minute before.
+
+    The first of `leave`, `fail`, and `stop` decides. In a forked child they only log a warning: the node belongs to the parent.
     """
 
     def __init__(self, plan: Plan, process: bool, sigterm: bool) -> None:
-        self._process = os.getpid()
+        self._plan = plan
+        self._has_child = process
         self._handles_sigterm = sigterm
-        self._runner = Runner(plan, has_child=process)
+        #: One entry for each open block. A list, because other threads may enter or leave at the same time.
+        self._blocks: list[None] = []
+        self._warnings: set[str] = set()
+        self._begin_life()
 
     @property
     def is_subscribed(self) -> bool:
         """Whether a detector receives the heartbeats at present."""
-        return self._runner.is_subscribed
+        return self._life.is_subscribed
+
+    def pulse(self) -> None:
+        """Says that the work is alive, for `pulse_timeout`. It never blocks. Any thread, and any process forked from this one, may call it.
+
+        Raises:
+            Error: If the node has no `pulse_timeout`.
+        """
+        if self._plan.pulse_timeout is None:
+            raise Error(f"{self._plan.name} has no watchdog: pass pulse_timeout to phi_detector.heartbeat, or call beat() of a Node")
+        self._note_progress(min_pause=self._plan.pulse_timeout / 20)
 
     def leave(self) -> None:
         """Says goodbye, so that the silence is no failure, and returns when that is sent.
 
         A node that has just started first waits up to two seconds for its connections, and for the end of the second of its start.
         """
-        self._end(Report.LEAVING)()
+        self._end(Ending.GOODBYE)
 
     def fail(self, reason: str = "") -> None:
         """Reports a failure, so that detectors suspect the node at once and quote `reason`. It waits like `leave`."""
-        self._end(Report.FAILED, reason)()
+        self._end(Ending.FAILURE, reason)
 
     def stop(self) -> None:
         """Falls silent, like a crash."""
-        self._end(None)()
+        self._end(Ending.SILENCE)
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self._plan.name}, {'running' if self._life.is_running else 'ended'}>"
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError(f"the node {self._plan.name} belongs to this process: start the other process with fork, or give it a node of its own")
+
+    def __call__(self, function: Function) -> Function:
+        """As a decorator, it makes each call of the function a life of the node. The node does not run between the calls."""
+        if not self._blocks:
+            self._end(Ending.WITHDRAWAL)
+        return decorated(function, self)
 
     def __enter__(self) -> "Self":
-        if self._handles_sigterm:
-            _sigterm.add(self._begin_leaving)
+        if self._plan.watches_loop and not _is_in_event_loop():
+            self._end(Ending.WITHDRAWAL)
+            raise Error(f"{self._plan.name} has watch_loop=True, which needs a running event loop of asyncio: use `async with`")
+        self._blocks.append(None)
+        try:
+            if not self._life.is_running:
+                self._begin_life()
+        except BaseException:
+            self._blocks.pop()
+            raise
+        if self._life.is_inherited:
+            self._warn("a block in a forked child does not end the node, which belongs to the parent")
+        elif self._handles_sigterm and len(self._blocks) == 1:
+            _sigterm.add(self._life)
+        self._watch_loop()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        try:
-            self._end_after(error)()
-        finally:
-            _sigterm.remove(self._begin_leaving)
+        if life := self._close_block(error):
+            _finish(life)
 
     async def __aenter__(self) -> "Self":
         return self.__enter__()
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        import asyncio  # here, since it takes as long to load as the rest of this package
+        if life := self._close_block(error):
+            try:
+                # A coroutine that is being closed must not await.
+                if not isinstance(error, GeneratorExit):
+                    await without_blocking_the_loop(life.wait)
+            finally:
+                _finish(life)  # also after a second cancellation, the last frame leaves before the process ends
 
-        try:
-            # A coroutine that is being closed must not wait.
-            if not isinstance(error, GeneratorExit):
-                await asyncio.to_thread(self._end_after(error))
-        finally:
-            self.__exit__(kind, error, traceback)  # also after a second cancellation, the last frame leaves before the process ends
+    def _begin_life(self) -> None:
+        self._life = Life(self._plan, has_child=self._has_child)
+        self._next_progress = time.monotonic() + self._plan.interval if self._plan.follows_work else -math.inf
+        self._is_loop_watched = False
+        self._watch_loop()
 
-    def _begin_leaving(self) -> Callable[[], None]:
-        return self._end(Report.LEAVING)
+    def _close_block(self, error: BaseException | None) -> Life | None:
+        """Of nested or concurrent blocks, the last one ends the life, and returns it."""
+        self._blocks.pop()
+        if self._blocks:
+            return None
+        if error is None or _exit.is_clean(error):
+            self._life.end(Ending.GOODBYE)
+        elif _exit.is_interruption(error):
+            self._life.interrupt()
+        else:
+            self._life.end(Ending.FAILURE, _exit.reason(error))
+        return self._life
 
-    def _end_after(self, error: BaseException | None) -> Callable[[], None]:
-        if error is None or _is_stop(error):
-            return self._begin_leaving()
-        return self._end(Report.FAILED, type(error).__name__)
+    def _end(self, ending: Ending, reason: str = "") -> None:
+        if self._life.is_inherited:
+            self._warn("a forked child cannot end the node, which belongs to the parent")
+        self._life.end(ending, reason)
+        _finish(self._life)
 
-    def _end(self, report: Report | None, reason: str = "") -> Callable[[], None]:
-        """Returns what waits for the end."""
-        if self._process != os.getpid():
-            return lambda: None
-        self._runner.command(end_command(report, reason))
-        return self._runner.join
+    def _note_progress(self, min_pause: float) -> None:
+        now = time.monotonic()
+        if now < self._next_progress:
+            return
+        self._next_progress = now + min_pause
+        if self._life.is_running:
+            self._life.command(PROGRESS)
+        else:
+            self._warn("the node has ended, so it sends no heartbeats: use it in another `with` block to begin a new life")
+
+    def _watch_loop(self) -> None:
+        """Tells the sender, from a timer of the event loop, that the loop runs."""
+        if not self._plan.watches_loop or self._is_loop_watched or not _is_in_event_loop():
+            return
+        self._is_loop_watched = True
+        life, loop = self._life, sys.modules["asyncio"].get_running_loop()
+
+        def turn() -> None:
+            if life.is_running and not life.is_inherited:
+                life.command(LOOP_TURN)
+                loop.call_later(self._plan.interval / 4, turn)
+
+        turn()
+
+    def _warn(self, text: str) -> None:
+        """Once for each text."""
+        if text not in self._warnings:
+            self._warnings.add(text)
+            logger.warning("%s: %s", self._plan.name, text)
 
 
 class Node(Publisher):
@@ -114,23 +193,20 @@ class Node(Publisher):
         labels: Mapping[str, str] | None = None, process: bool = False, sigterm: bool = True,
         key: KeyPath | None = None, server_key: ServerKeys | None = None, insecure: bool | None = None,
     ) -> None:
-        self._min_interval = _checked_interval("min_interval", min_interval)
-        self._next_beat = time.monotonic() + min_interval
+        interval = checked_interval("min_interval", min_interval)
         endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure)
-        super().__init__(_plan(group, node, labels, endpoints, self._min_interval, follows_work=True), process, sigterm)
+        super().__init__(Plan(group, node, *_checked(group, node, labels, endpoints), interval, follows_work=True), process, sigterm)
 
     def beat(self) -> None:
         """Says that the work advances. It never blocks or raises. Any thread, and any process forked from this one, may call it."""
-        now = time.monotonic()
-        if now >= self._next_beat:
-            self._next_beat = now + self._min_interval
-            self._runner.command(PROGRESS)
+        self._note_progress(min_pause=self._plan.interval)
 
 
 def heartbeat(
     group: str, node: str, *, every: float = 1.0, to: str | Sequence[str] | None = None,
     labels: Mapping[str, str] | None = None, process: bool = False, sigterm: bool = True,
     key: KeyPath | None = None, server_key: ServerKeys | None = None, insecure: bool | None = None,
+    pulse_timeout: float | None = None, watch_loop: bool = False,
 ) -> Publisher:
     """Starts to send heartbeats in the background. No detector needs to run yet.
 
@@ -143,39 +219,41 @@ def heartbeat(
         to: One or several detectors or relays. By default PHI_HEARTBEATS, or tcp://127.0.0.1:7710.
         labels: Describe the node, such as its rack.
         process: Send from a child process, which needs no share of the interpreter's lock. It ends with this process, even after SIGKILL.
-        sigterm: Within `with` on the main thread, say goodbye at SIGTERM if the program has no handler for it. Like any handler in
-            Python, this one waits for a running call into C to return.
+        sigterm: Within `with` on the main thread, say goodbye at SIGTERM if the program has no handler for it. If the main thread
+            is stuck in C, the process ends without a goodbye.
         key: File with this program's secret key. By default PHI_KEY.
         server_key: The detector's public key or its file: one for all endpoints, or one for each. By default PHI_SERVER_KEY.
         insecure: Connect to other machines without keys. By default PHI_INSECURE.
+        pulse_timeout: A watchdog: heartbeats stop while `pulse` has not been called for this many seconds.
+        watch_loop: With `async with`, heartbeats stop while the event loop is blocked.
 
     Raises:
         ValueError: If a name, a label, the interval, an endpoint, or a key is invalid.
     """
     endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure)
-    return Publisher(_plan(group, node, labels, endpoints, _checked_interval("every", every), follows_work=False), process, sigterm)
+    plan = Plan(
+        group, node, *_checked(group, node, labels, endpoints), checked_interval("every", every), follows_work=False,
+        pulse_timeout=None if pulse_timeout is None else checked_interval("pulse_timeout", pulse_timeout), watches_loop=watch_loop)
+    return Publisher(plan, process, sigterm)
 
 
-def _plan(group: str, node: str, labels: Mapping[str, str] | None, endpoints: list[Endpoint], interval: float, *, follows_work: bool) -> Plan:
+def _checked(group: str, node: str, labels: Mapping[str, str] | None, endpoints: list[Endpoint]) -> tuple[dict[str, str], list[Endpoint]]:
+    """A copy of the labels, and each endpoint once."""
     labels = dict(labels or {})
     Announcement(group, node, labels)  # raises here, and not in a child process
-    return Plan(group, node, labels, list(dict.fromkeys(endpoints)), int(time.time()), interval, follows_work)
+    return labels, list(dict.fromkeys(endpoints))
 
 
-def _checked_interval(name: str, seconds: float) -> float:
-    if not isinstance(seconds, (int, float)):
-        raise TypeError(f"{name} must be a number of seconds, found {seconds!r}")
-    if not _MIN_INTERVAL <= seconds <= MAX_INTERVAL:
-        raise ValueError(f"{name} must be between {_MIN_INTERVAL} seconds and 366 days, found {seconds!r}")
-    return float(seconds)
+def _finish(life: Life) -> None:
+    try:
+        life.wait()
+    finally:
+        _sigterm.remove(life)
 
 
-def _is_stop(error: BaseException) -> bool:
-    """Whether the work was ended on purpose."""
-    if isinstance(error, SystemExit):
-        return error.code in _STOP_STATUSES
-    # Task groups wrap what ended them. Python 3.10 has the class only from a library.
-    if type(error).__name__ == "BaseExceptionGroup":
-        return all(map(_is_stop, getattr(error, "exceptions", ())))
+def _is_in_event_loop() -> bool:
     asyncio = sys.modules.get("asyncio")
-    return isinstance(error, (KeyboardInterrupt, GeneratorExit)) or asyncio is not None and isinstance(error, asyncio.CancelledError)
+    try:
+        return asyncio is not None and asyncio.get_running_loop() is not None
+    except RuntimeError:
+        return False

@@ -1,25 +1,33 @@
-"""Runs a `Sender` on a thread or in a child process, and is its owner's end of the socket between them."""
+"""Runs a `Sender` on a thread or in a child process, and is its owner's end of the two sockets between them.
+
+One socket carries commands to the sender. The sender shuts it down when it has ended. The other carries the sender's reports, as lines of
+JSON. An ordinary thread of the program reads and logs them, so that a handler that waits, as for a full pipe, delays no heartbeat.
+"""
+import _socket
 import contextlib
 import dataclasses
 import json
 import logging
-import math
 import os
-import queue
-import signal
 import socket
 import subprocess
 import sys
 import threading
+import time
 import weakref
+from collections.abc import Callable
 
+from . import _sigterm
 from ._core.messages import parse_object
 from ._errors import Error
-from ._sender import Plan, Sender
+from ._owner import Owner
+from ._sender import Ending, Plan, Sender, end_command
+from ._threads import leave_signals_to_the_program, real_ident, start_real_thread
 
 _FLAGS = socket.MSG_DONTWAIT | getattr(socket, "MSG_NOSIGNAL", 0)
 _START_TIMEOUT = 60.0  # s
-_END_TIMEOUT = 10.0  # s; a sender needs at most 2 s for its connections, and 0.5 s for each that is stuck
+_RESTART_PAUSE = 0.2  # s; it doubles while children end again and again
+_LOG_TIME = 1.0  # s for the last messages of a sender that has ended
 # A service manager signals all processes of a service, and the child must outlast its parent's shutdown.
 _CHILD_PROGRAM = """import sys
 sys.path[:] = sys.argv[1:]
@@ -35,102 +43,138 @@ logger = logging.getLogger("phi_detector")
 class Runner:
     """It takes no lock, so any thread, a signal handler, or a forked child may call it."""
 
-    check_interval = math.inf
-
     def __init__(self, plan: Plan, *, has_child: bool) -> None:
+        #: A child that replaces another one has a new incarnation.
+        self.plan = plan
         self.is_subscribed = False
-        self._name = f"{plan.group}/{plan.node}"
+        self._process = os.getpid()
+        self._is_ending = False
+        self._is_following = True
         self._child: subprocess.Popen[bytes] | None = None
-        self._messages: queue.SimpleQueue[tuple[int, str] | None] = queue.SimpleQueue()
-        self._channel, other_end = socket.socketpair()
+        self._commands, self._commands_of_sender = _socket.socketpair()
+        self._commands.setblocking(False)
         # Not at the node's end: another thread may be about to write to the descriptor.
-        weakref.finalize(self, self._channel.close).atexit = False
-        other_end.setblocking(True)
-        if has_child:
-            with other_end:
-                self._child = self._start_child(plan, other_end)
-            self._thread = threading.Thread(target=self._follow, args=(self._child,), name="phi-beat", daemon=True)
-        else:
-            threading.Thread(target=self._send, args=(Sender(plan, other_end, self), other_end), name="phi-beat", daemon=True).start()
-            self._thread = threading.Thread(target=self._write_messages, name="phi-log", daemon=True)
-        self._channel.setblocking(True)
-        self._thread.start()
+        for end in (self._commands, self._commands_of_sender):
+            weakref.finalize(self, end.close).atexit = False
+        reports = self._start_child() if has_child else self._start_thread()
+        threading.Thread(target=self._follow, args=(reports, real_ident()), name="phi-log", daemon=True).start()
 
     def command(self, line: bytes) -> None:
         """Never waits. A sender that has ended, or has not read thousands of lines, misses it."""
         with contextlib.suppress(OSError):
-            self._channel.send(line, _FLAGS)
+            self._commands.send(line, _FLAGS)
 
-    def join(self) -> None:
-        self._thread.join(_END_TIMEOUT)
-        if self._child and self._thread.is_alive():
+    def end(self, ending: Ending, reason: str) -> None:
+        self._is_ending = True
+        self.command(end_command(ending, reason))
+
+    def join(self, seconds: float, sleep: Callable[[float], None] | None) -> None:
+        """Waits for the sender to end. With its own `sleep`, the caller is about to end the process, and does not wait for the log."""
+        if sys.is_finalizing():
+            return  # no other thread runs any more
+        end = time.monotonic() + seconds
+        while not self._has_sender_ended() and time.monotonic() < end:
+            (sleep or time.sleep)(0.002)
+        if sleep:
+            return
+        if self._child and not self._has_sender_ended():
             self._child.kill()
-
-    def exists(self) -> bool:
-        return True
-
-    def is_stopped(self) -> bool:
-        return False
-
-    def note_subscribed(self, is_subscribed: bool) -> None:
-        self.is_subscribed = is_subscribed
+        end = time.monotonic() + _LOG_TIME
+        while self._is_following and time.monotonic() < end:
+            time.sleep(0.002)
 
     def log(self, level: int, text: str) -> None:
-        """Another thread writes it: a handler that waits, as for a full pipe, must not delay the heartbeats."""
-        self._messages.put((level, text))
+        with contextlib.suppress(Exception):  # a handler may raise
+            logger.log(level, "%s: %s", self.plan.name, text)
 
-    def _write(self, level: int, text: str) -> None:
-        logger.log(level, "%s: %s", self._name, text)
-
-    def _send(self, sender: Sender, commands: socket.socket) -> None:
-        _leave_signals_to_the_program()
+    def _has_sender_ended(self) -> bool:
         try:
-            with commands:
+            return not self._commands.recv(1)
+        except BlockingIOError:
+            return not self._is_following
+        except OSError:
+            return True
+
+    def _start_thread(self) -> int:
+        """Returns the descriptor for the reports."""
+        reports, other_end = _socket.socketpair()
+        sender = Sender(self.plan, self._commands_of_sender, Owner(other_end))
+
+        def send() -> None:
+            with contextlib.closing(other_end):
                 sender.run()
-        finally:
-            self._messages.put(None)
+                other_end.shutdown(socket.SHUT_WR)  # forked children have the descriptor too
 
-    def _write_messages(self) -> None:
-        """Until the sender has ended, also if a handler raises: `join` waits for this thread."""
-        _leave_signals_to_the_program()
-        for level, text in iter(self._messages.get, None):
-            with contextlib.suppress(Exception):
-                self._write(level, text)
+        start_real_thread(send)
+        return reports.detach()
 
-    def _start_child(self, plan: Plan, other_end: socket.socket) -> "subprocess.Popen[bytes]":
+    def _start_child(self) -> int:
+        """Returns the descriptor for the reports, once the child has sent the first one."""
         if not sys.executable or getattr(sys, "frozen", False):
             raise Error("process=True needs a Python interpreter in sys.executable, and this program has none")
-        # A new interpreter, since a fork would keep a copy of the parent's memory. In its own session, Ctrl-C does not reach it.
-        child = subprocess.Popen(
-            [sys.executable, "-c", _CHILD_PROGRAM, *map(str, sys.path)], stdin=other_end.fileno(), stdout=subprocess.DEVNULL, start_new_session=True)
-        other_end.close()
-        try:
-            self._channel.settimeout(_START_TIMEOUT)
-            # Through the socket, since other users can read the arguments of a process, and the plan has the secret key.
-            self._channel.sendall(json.dumps(dataclasses.asdict(plan) | {"parent": os.getpid()}).encode() + b"\n", _FLAGS & ~socket.MSG_DONTWAIT)
-            if self._channel.recv(1, socket.MSG_PEEK):
-                return child
-            problem = "it ended"
-        except OSError as error:
-            problem = str(error)
+        descriptors = {"commands": self._commands_of_sender.fileno(), "sigterm": _sigterm.notice_descriptor()}
+        reports, other_end = socket.socketpair()
+        with reports:
+            with other_end:
+                # A new interpreter, since a fork would keep a copy of the parent's memory. In its own session, Ctrl-C does not reach it.
+                self._child = child = subprocess.Popen(
+                    [sys.executable, "-c", _CHILD_PROGRAM, *map(str, sys.path)], stdin=other_end.fileno(), stdout=subprocess.DEVNULL,
+                    pass_fds=list(descriptors.values()), start_new_session=True)
+            try:
+                reports.settimeout(_START_TIMEOUT)
+                # Through the socket, since other users can read the arguments of a process, and the plan has the secret key.
+                fields = dataclasses.asdict(self.plan) | descriptors | {"parent": os.getpid()}
+                reports.sendall(json.dumps(fields).encode() + b"\n", _FLAGS & ~socket.MSG_DONTWAIT)
+                if reports.recv(1, socket.MSG_PEEK):
+                    return os.dup(reports.fileno())
+                problem = "it ended"
+            except OSError as error:
+                problem = str(error)
         child.kill()
         child.wait()
         raise Error(f"cannot start {sys.executable} to send heartbeats: {problem}; its standard error may have the cause")
 
-    def _follow(self, child: "subprocess.Popen[bytes]") -> None:
-        _leave_signals_to_the_program()
-        with contextlib.suppress(OSError), self._channel.makefile("rb") as reader:
-            for fields in map(parse_object, reader):
-                if "subscribed" in fields:
-                    self.note_subscribed(fields["subscribed"])
-                elif fields:
-                    self._write(fields["level"], fields["text"])
-        self.note_subscribed(False)
-        if status := child.wait():
-            self._write(logging.ERROR, f"heartbeats have stopped: the process that sent them ended with status {status}")
+    def _follow(self, reports: int, starter: int) -> None:
+        """Until the sender has ended. `starter` is the real thread that started this one, which may be a green one."""
+        if real_ident() != starter:
+            leave_signals_to_the_program()
+        try:
+            self._read_reports(reports)
+            pause = _RESTART_PAUSE
+            while self._child and self._process == os.getpid():
+                status = self._child.wait()
+                if self._is_ending:
+                    return
+                self.log(logging.ERROR, f"the process that sends the heartbeats ended with status {status}, and is started again")
+                time.sleep(pause)
+                began = time.monotonic()
+                self._restart_child()
+                pause = _RESTART_PAUSE if time.monotonic() - began > _START_TIMEOUT else min(2 * pause, _START_TIMEOUT)
+        finally:
+            self._is_following = False
 
+    def _restart_child(self) -> None:
+        """Returns when the new child has ended too."""
+        incarnation = max(int(time.time()), self.plan.incarnation + 1)
+        self.plan = dataclasses.replace(self.plan, incarnation=incarnation, is_resumed=True)
+        try:
+            reports = self._start_child()
+        except (Error, OSError, TypeError) as error:  # gevent starts no process on a real thread, and raises TypeError
+            self.log(logging.ERROR, str(error))
+        else:
+            self._read_reports(reports)
 
-def _leave_signals_to_the_program() -> None:
-    """A signal that this thread received would not interrupt a call in which the main thread waits."""
-    faults = {signal.SIGSEGV, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGABRT}
-    signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals() - faults)
+    def _read_reports(self, descriptor: int) -> None:
+        unread = b""
+        # The socket is made here, because a green one belongs to the thread that has made it.
+        with contextlib.suppress(OSError), socket.socket(fileno=descriptor) as reports:
+            reports.settimeout(None)
+            # A green thread survives a fork, and must not take the parent's reports.
+            while reports.recv(1, socket.MSG_PEEK) and self._process == os.getpid():
+                *lines, unread = (unread + reports.recv(65_536)).split(b"\n")
+                for fields in map(parse_object, lines):
+                    if "subscribed" in fields:
+                        self.is_subscribed = fields["subscribed"]
+                    elif fields:
+                        self.log(fields["level"], fields["text"])
+        self.is_subscribed = False

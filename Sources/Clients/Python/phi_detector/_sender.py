@@ -1,41 +1,46 @@
 """The loop that sends a node's frames, on a thread or in a child process.
 
-The owner writes lines to a socket: an empty one for progress, and a JSON object to end the node. If the socket closes, the node falls silent.
+The owner writes lines to a socket: `PROGRESS`, `LOOP_TURN`, or a JSON object to end the node. If the socket closes, the node falls silent.
 """
+import _socket
 import contextlib
+import enum
 import json
 import logging
 import math
-import socket
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol
 
-import zmq
-
-from . import _liveness
-from ._connection import Connection, Options, wait_for_input
+from ._connection import wait_for_input
 from ._core.frames import MAX_REASON, Announcement, Report
 from ._core.messages import parse_object
-from ._core.pacing import Pacing, Rhythm, Schedule
+from ._core.pacing import Pacing, Rhythm, Schedule, Watchdog
+from ._detectors import LINGER, STARTING_TIME, Detector
 from ._endpoints import Endpoint
+from ._owner import Owner
+from ._threads import real_sleep
 
+#: The work has made a step, or has shown life.
 PROGRESS = b"\n"
-
-# docs/reference/protocol.md#socket-options-for-nodes has the reasons.
-_OPTIONS: Options = [
-    (zmq.XPUB_VERBOSE, 1), (zmq.IMMEDIATE, 1), (zmq.SNDHWM, 16), (zmq.MAXMSGSIZE, 1024), (zmq.TCP_MAXRT, _liveness.TCP_MAXRT),
-    (zmq.HEARTBEAT_IVL, _liveness.HEARTBEAT_IVL), (zmq.HEARTBEAT_TIMEOUT, _liveness.HEARTBEAT_TIMEOUT),
-]
-_LINGER = 500  # ms for the last frames to leave
-_STARTING_TIME = 2.0  # s in which a node's first connections may still be under way
-_WARNING_DELAY = 3.0  # s without a subscriber; a quick restart of the detector is not logged
+#: The event loop runs.
+LOOP_TURN = b"loop\n"
 
 
-def end_command(report: Report | None, reason: str = "") -> bytes:
-    """Without a report, the node falls silent."""
-    return json.dumps({"report": report, "reason": reason[:MAX_REASON]}).encode() + b"\n"
+class Ending(enum.Enum):
+    """How a life ends."""
+
+    SILENCE = "silence"
+    GOODBYE = "goodbye"
+    FAILURE = "failure"
+    #: The work was stopped from outside. The node says goodbye, unless its work hung: then the suspicion must stay.
+    INTERRUPTION = "interruption"
+    #: The node was not meant to start yet. It says goodbye if a detector has heard it.
+    WITHDRAWAL = "withdrawal"
+
+
+def end_command(ending: Ending, reason: str) -> bytes:
+    return json.dumps({"ending": ending.value, "reason": reason[:MAX_REASON]}).encode() + b"\n"
 
 
 @dataclass(frozen=True)
@@ -44,92 +49,37 @@ class Plan:
     node: str
     labels: Mapping[str, str]
     endpoints: list[Endpoint]
-    incarnation: int
     #: Seconds between heartbeats, or their minimum if they follow the work.
     interval: float
     follows_work: bool
-
-
-class Owner(Protocol):
-    """The process that the heartbeats speak for."""
-
-    #: Seconds after which the sender asks `exists` again at the latest.
-    check_interval: float
-
-    def exists(self) -> bool: ...
-    def is_stopped(self) -> bool: ...
-    def note_subscribed(self, is_subscribed: bool) -> None: ...
-    def log(self, level: int, text: str) -> None: ...
-
-
-class _Detector:
-    """The connection to a detector or a relay, and what it has subscribed to."""
-
-    def __init__(self, endpoint: Endpoint, announcement: Announcement, interval: float, log: Callable[[int, str], None], now: float) -> None:
-        self.connection = Connection(endpoint, zmq.XPUB, _OPTIONS, interval)
-        self.has_subscribed = False  # to any nodes, through the present connection
-        self.prefixes: set[bytes] = set()  # those that cover this node: at most eleven
-        self._announcement = announcement
-        self._log = log
-        self._warning_due = now + _WARNING_DELAY
-        self._has_warned = False
+    #: Seconds without `PROGRESS` after which scheduled heartbeats stop.
+    pulse_timeout: float | None = None
+    #: Whether heartbeats stop after an interval without `LOOP_TURN`.
+    watches_loop: bool = False
+    incarnation: int = 0
+    #: Whether the sender replaces one that was killed. Its start is then no sign of life of the work.
+    is_resumed: bool = False
 
     @property
-    def wake_up(self) -> float:
-        return min(self.connection.wake_up, self._warning_due)
-
-    @property
-    def is_starting(self) -> bool:
-        return not self.has_subscribed and (self.connection.is_connected or not self.connection.has_failed)
-
-    def advance(self, now: float) -> bool:
-        """Returns whether there is a new subscriber of this node."""
-        self.connection.advance(now)
-        is_new = False
-        for message, *_ in self.connection.receive():
-            self.has_subscribed = True
-            if message.startswith(b"\x01") and self._announcement.is_selected_by(message[1:]):
-                self.prefixes.add(message[1:])
-                is_new = True
-            elif message.startswith(b"\x00"):
-                self.prefixes.discard(message[1:])
-        if is_new:
-            self.connection.advance(now)  # the report of the handshake comes before the subscription
-        if not self.connection.is_connected:
-            self.has_subscribed = False
-            self.prefixes.clear()
-        self._log_changes(now)
-        return is_new
-
-    def warn(self) -> None:
-        """Once for each outage."""
-        if not self._has_warned:
-            problem = self.connection.problem or "it is connected, but has not subscribed"
-            self._log(logging.WARNING, f"no detector receives heartbeats at {self.connection.endpoint.address}: {problem}")
-        self._has_warned = True
-        self._warning_due = math.inf
-
-    def _log_changes(self, now: float) -> None:
-        if self.has_subscribed:
-            if self._has_warned:
-                self._log(logging.INFO, f"a detector receives heartbeats at {self.connection.endpoint.address}")
-            self._has_warned = False
-            self._warning_due = math.inf
-        elif now >= self._warning_due:
-            self.warn()
-        elif not self._has_warned:
-            self._warning_due = min(self._warning_due, now + _WARNING_DELAY)
+    def name(self) -> str:
+        return f"{self.group}/{self.node}"
 
 
 class Sender:
-    def __init__(self, plan: Plan, commands: socket.socket, owner: Owner) -> None:
+    def __init__(self, plan: Plan, commands: _socket.socket, owner: Owner) -> None:
         announcement = Announcement(plan.group, plan.node, plan.labels)
         self._start = time.monotonic()
         self._incarnation = plan.incarnation
         self._commands = commands
         self._owner = owner
-        self._pacing = Pacing(announcement, plan.incarnation, Rhythm(plan.interval) if plan.follows_work else Schedule(plan.interval, self._start))
-        self._detectors = [_Detector(endpoint, announcement, plan.interval, owner.log, self._start) for endpoint in plan.endpoints]
+        commands.setblocking(False)
+        timing = Rhythm(plan.interval, has_progress=not plan.is_resumed) if plan.follows_work else Schedule(plan.interval, self._start)
+        self._pacing = Pacing(announcement, plan.incarnation, timing)
+        last_sign = -math.inf if plan.is_resumed else self._start
+        self._work = Watchdog(plan.pulse_timeout or math.inf, last_sign)
+        self._loop = Watchdog(plan.interval if plan.watches_loop else math.inf, last_sign)
+        self._was_stalled = plan.is_resumed
+        self._detectors = [Detector(endpoint, announcement, plan.interval, owner.log, self._start) for endpoint in plan.endpoints]
         self._is_subscribed = False
         self._unread = b""
         self._is_ending = False
@@ -139,6 +89,13 @@ class Sender:
     def run(self) -> None:
         """Until the owner ends the node, or is gone."""
         try:
+            self._live()
+        finally:
+            with contextlib.suppress(OSError):
+                self._commands.shutdown(_socket.SHUT_RDWR)  # tells the owner
+
+    def _live(self) -> None:
+        try:
             while not self._is_ending and self._owner.exists():
                 wake_up = self._advance()
                 if self._commands.fileno() in self._wait(wake_up, self._commands.fileno()):
@@ -147,11 +104,11 @@ class Sender:
                 self._send_last(self._report)
         finally:
             for detector in self._detectors:
-                detector.connection.close(0 if self._report is None else _LINGER)
+                detector.connection.close(0 if self._report is None else LINGER)
             self._owner.note_subscribed(False)
         # A successor that started within the same second would have the same incarnation, and detectors would discard its frames.
         if self._report is not None and self._is_subscribed and 0 < (rest := self._incarnation + 1 - time.time()) <= 1:
-            time.sleep(rest)
+            real_sleep(rest)
 
     def _advance(self) -> float:
         """Does what is due, and returns when to call it again."""
@@ -160,12 +117,21 @@ class Sender:
             if detector.advance(now):
                 self._pacing.note_subscription(now)
         now = time.monotonic()
-        if (frame := self._pacing.frame(now)) and not self._owner.is_stopped():
+        if (frame := self._pacing.frame(now)) and not self._owner.is_stopped() and not self._is_stalled(now):
             self._send(frame)
         if self._is_subscribed != any(detector.prefixes for detector in self._detectors):
             self._is_subscribed = not self._is_subscribed
             self._owner.note_subscribed(self._is_subscribed)
         return min(now + self._owner.check_interval, self._pacing.wake_up(now), *(detector.wake_up for detector in self._detectors))
+
+    def _is_stalled(self, now: float) -> bool:
+        """Whether a watchdog has expired. It logs when that begins."""
+        is_stalled = self._work.is_expired(now) or self._loop.is_expired(now)
+        if is_stalled and not self._was_stalled:
+            cause = "the event loop is blocked" if self._loop.is_expired(now) else f"pulse() was not called for {self._work.timeout:g} s"
+            self._owner.log(logging.WARNING, f"heartbeats stop, because {cause}")
+        self._was_stalled = is_stalled
+        return is_stalled
 
     def _wait(self, until: float, *descriptors: int) -> Sequence[object]:
         sources = [source for detector in self._detectors for source in detector.connection.sources]
@@ -176,21 +142,38 @@ class Sender:
             detector.connection.send(frame)
 
     def _read_commands(self) -> None:
-        data = b""
-        with contextlib.suppress(ConnectionError):
+        try:
             data = self._commands.recv(65_536)
+        except BlockingIOError:
+            return
+        except OSError:
+            data = b""
+        now = time.monotonic()
         *lines, self._unread = (self._unread + data).split(b"\n")
-        if b"" in lines:
+        if PROGRESS.strip() in lines:
             self._pacing.note_progress()
+            self._work.feed(now)
+        if LOOP_TURN.strip() in lines:
+            self._loop.feed(now)
         # The first command to end decides.
-        if command := next((parse_object(line) for line in lines if line), None):
-            self._report = None if command["report"] is None else Report(command["report"])
+        if command := next((parse_object(line) for line in lines if line.startswith(b"{")), None):
+            self._report = self._last_word(Ending(command["ending"]), now)
             self._reason = command["reason"]
         self._is_ending = bool(command) or not data
 
+    def _last_word(self, ending: Ending, now: float) -> Report | None:
+        if ending is Ending.FAILURE:
+            return Report.FAILED
+        if ending is Ending.INTERRUPTION:
+            is_hung = self._pacing.is_overdue(now) or self._work.is_expired(now) or self._loop.is_expired(now)
+            return None if is_hung else Report.LEAVING
+        if ending is Ending.WITHDRAWAL:
+            return Report.LEAVING if any(detector.connection.is_connected for detector in self._detectors) else None
+        return Report.LEAVING if ending is Ending.GOODBYE else None
+
     def _send_last(self, report: Report) -> None:
         # A short life would be over before its connections are there. Heartbeats continue meanwhile.
-        end = self._start + _STARTING_TIME
+        end = self._start + STARTING_TIME
         wake_up = self._advance()
         while time.monotonic() < end and any(detector.is_starting for detector in self._detectors):
             self._wait(min(wake_up, end))

@@ -100,3 +100,23 @@ def test_addresses_are_tried_in_rounds_and_the_one_that_worked_comes_first():
     assert (attempts.next_address(), attempts.fail(jitter=0), attempts.next_address()) == ("a", 0, "b")
     attempts.succeed()
     assert attempts.fail(jitter=0) == 0.1 and attempts.next_address() == "b"
+
+
+def test_a_step_is_overdue_when_it_takes_longer_than_three_usual_ones_and_than_any_recent_one():
+    rhythm = Rhythm(0.25)
+    rhythm.next_sequence(0)
+    assert not rhythm.is_overdue(299) and rhythm.is_overdue(301)
+    for now in range(20, 30):
+        rhythm.next_sequence(now)
+    assert not rhythm.is_overdue(29 + 19) and rhythm.is_overdue(29 + 21)
+    for now in range(30, 50):
+        rhythm.next_sequence(now)
+    assert not rhythm.is_overdue(49 + 2.9) and rhythm.is_overdue(49 + 3.1)
+
+
+def test_a_sender_that_replaces_another_sends_nothing_before_the_next_step():
+    node = pacing(Rhythm(0.25, has_progress=False))
+    node.note_subscription(0)
+    assert node.frame(0) is None and node.wake_up(0) == math.inf
+    node.note_progress()
+    assert sequence(node.frame(1)) == 0

@@ -1,9 +1,14 @@
 """What a loop over `events` receives."""
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple, cast
 
 from .messages import JSONObject, as_object
+
+# A later detector may have further values, so let a `match` on one of these have a default case.
+Kind = Literal["transition", "notice", "hold", "tune", "live", "gap", "silent", "listening"]
+Verdict = Literal["new", "learning", "trusted", "suspected", "left", "forgotten"]
+Cause = Literal["timeout", "connection-closed", "failure-reported", "not-back", "join-timeout", "displaced", "retention", "state-lost", "restored"]
 
 
 class Cursor(NamedTuple):
@@ -26,14 +31,14 @@ class Event:
     listening   `code` says whether the detector would notice a silent node in time: only if it is `yes`.
     """
 
-    kind: str
+    kind: Kind
     explanation: str
     group: str | None = None
     node: str | None = None
     level: str | None = None
-    from_: str | None = None
-    to: str | None = None
-    cause: str | None = None
+    from_: Verdict | None = None
+    to: Verdict | None = None
+    cause: Cause | None = None
     code: str | None = None
     labels: Mapping[str, str] = field(default_factory=dict, hash=False)
     #: Pass it to `events` to continue after this event.
@@ -43,10 +48,10 @@ class Event:
 
 
 def published_event(cursor: Cursor, data: JSONObject) -> Event:
-    def text(name: str) -> str | None:
+    def text(name: str) -> Any:
         value = data.get(name)
         return value if isinstance(value, str) else None
 
     return Event(
-        kind=text("kind") or "unknown", explanation=text("explanation") or "", group=text("group"), node=text("node"), level=text("level"),
+        kind=cast(Kind, text("kind") or "unknown"), explanation=text("explanation") or "", group=text("group"), node=text("node"), level=text("level"),
         from_=text("from"), to=text("to"), cause=text("cause"), code=text("code"), labels=as_object(data.get("labels")), cursor=cursor, data=data)

@@ -10,11 +10,13 @@ from dataclasses import dataclass
 MAGIC = b"PH"
 MAX_SIZE = 1024  # bytes of a frame
 MAX_INTERVAL = 366 * 86_400  # s; a detector treats a longer one as unknown
+MIN_INTERVAL = 0.001  # s; the resolution of the sender's timer
 MAX_REASON = 200  # bytes
 
 _HEAD = struct.Struct("<2s8sBBfIIq")
 _LONG_FORM = 2
 _REASON = 8
+_PING = 16
 _CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 
 
@@ -48,6 +50,14 @@ def checked_name(part: str, name: str) -> bytes:
     raise ValueError(f"invalid {part} name {name!r}: {reason}; use 1 to 64 bytes of UTF-8 without '/' or control characters")
 
 
+def checked_interval(name: str, seconds: float) -> float:
+    if not isinstance(seconds, (int, float)):
+        raise TypeError(f"{name} must be a number of seconds, found {seconds!r}")
+    if not MIN_INTERVAL <= seconds <= MAX_INTERVAL:
+        raise ValueError(f"{name} must be between {MIN_INTERVAL} seconds and 366 days, found {seconds!r}")
+    return float(seconds)
+
+
 @dataclass(frozen=True)
 class Heartbeat:
     interval: float  # s; 0 if it is unknown
@@ -65,11 +75,16 @@ class Announcement:
         self.key = hashlib.sha256(b"/".join(names)).digest()[:8]
         self._names = b"".join(bytes([len(name)]) + name for name in names)
         self._tail = self._with_labels(labels)
+        self._has_labels = bool(labels)
 
     def frame(self, beat: Heartbeat, *, is_long: bool = True) -> bytes:
         if is_long:
             return self._head(beat, beat.report | _LONG_FORM) + self._tail
         return self._head(beat, beat.report)
+
+    def ping_frame(self, beat: Heartbeat) -> bytes:
+        """The end of a job's run. Without labels, the job keeps those that it has."""
+        return self._head(beat, beat.report | _LONG_FORM | _PING) + (self._tail if self._has_labels else self._names + bytes(2))
 
     def reason_frame(self, reason: str) -> bytes:
         """Says why the node failed. Any text is accepted, since the caller is already handling an error."""

@@ -1,4 +1,5 @@
 """When a node sends which frame: docs/reference/protocol.md#rules-for-senders."""
+import collections
 import math
 from dataclasses import replace
 
@@ -29,6 +30,20 @@ class Repetitions:
         self.is_requested = False
 
 
+class Watchdog:
+    """Whether something has shown life within `timeout` seconds."""
+
+    def __init__(self, timeout: float, last: float) -> None:
+        self.timeout = timeout
+        self._last = last
+
+    def feed(self, now: float) -> None:
+        self._last = now
+
+    def is_expired(self, now: float) -> bool:
+        return now - self._last > self.timeout
+
+
 class Schedule:
     """Heartbeats at a constant interval. Their numbers count the slots, so a pause of the process shows as heartbeats never sent."""
 
@@ -44,6 +59,9 @@ class Schedule:
     def note_progress(self) -> None:
         """A schedule does not depend on the work."""
 
+    def is_overdue(self, now: float) -> bool:
+        return False
+
     def next_sequence(self, now: float) -> int:
         sequence = max(self._slot, int((now - self._start) / self.announced_interval))
         self._slot = sequence + 1
@@ -58,9 +76,12 @@ class Rhythm:
 
     announced_interval = 0.0
 
-    def __init__(self, min_interval: float) -> None:
+    _FIRST_STEP_TIME = 300.0  # s that a detector allows before it knows the rhythm
+
+    def __init__(self, min_interval: float, *, has_progress: bool = True) -> None:
         self._min_interval = min_interval
-        self._has_progress = True
+        self._has_progress = has_progress
+        self._recent_gaps: collections.deque[float] = collections.deque(maxlen=16)
         self._count = 0
         self._last = -math.inf
         self._gap = math.inf  # between the last two heartbeats
@@ -72,9 +93,17 @@ class Rhythm:
     def note_progress(self) -> None:
         self._has_progress = True
 
+    def is_overdue(self, now: float) -> bool:
+        """Whether the present step has taken so long that a detector may suspect the node."""
+        gaps = self._recent_gaps
+        usual = max(3 * sum(gaps) / len(gaps), *gaps) if gaps else self._FIRST_STEP_TIME
+        return not self._has_progress and now - self._last > usual
+
     def next_sequence(self, now: float) -> int:
         self._has_progress = False
         self._gap = now - self._last
+        if self._count:
+            self._recent_gaps.append(self._gap)
         self._last = now
         self._count += 1
         return self._count - 1
@@ -106,6 +135,9 @@ class Pacing:
     def note_progress(self) -> None:
         self._timing.note_progress()
 
+    def is_overdue(self, now: float) -> bool:
+        return self._timing.is_overdue(now)
+
     def wake_up(self, now: float) -> float:
         return min(self._timing.due, self._copy_due(now))
 
@@ -126,11 +158,11 @@ class Pacing:
 
     def last_frames(self, report: Report, reason: str, now: float) -> list[bytes]:
         """A detector ignores the goodbye of a node that it does not know, so a copy that is still owed comes first."""
-        frames = [self._announcement.frame(self._beat)] if self._repetitions.is_requested else []
+        frames = [self._announcement.frame(self._beat)] if self._repetitions.is_requested and self._beat.sequence >= 0 else []
         if reason:
             frames.append(self._announcement.reason_frame(reason))
         last = replace(self._beat, sequence=self._beat.sequence + 1, sent=int(now * 1e9), report=report)
         return [*frames, self._announcement.frame(last)]
 
     def _copy_due(self, now: float) -> float:
-        return max(self._repetitions.due, self._timing.earliest_copy(now))
+        return max(self._repetitions.due, self._timing.earliest_copy(now)) if self._beat.sequence >= 0 else math.inf

@@ -1,0 +1,127 @@
+"""The answers of `Client`. They are plain dictionaries, and these types name their keys for a type checker.
+
+docs/reference/protocol.md#requests says what each key means, and when it is absent.
+"""
+from typing import Any, Literal, TypedDict
+
+from ._core.event import Cause, Verdict
+
+#: What a node is at present. Unlike a verdict, it shows a pause or a hold.
+State = Literal["new", "learning", "trusted", "suspected", "left", "paused", "held"]
+
+
+class Pause(TypedDict, total=False):
+    seconds_left: float
+    reason: str
+
+
+class NodeAtLevel(TypedDict, total=False):
+    state: State
+    verdict: Verdict
+    since: str
+    threshold_seconds: float
+    seconds_left: float
+
+
+class NodeStatus(TypedDict, total=False):
+    group: str
+    node: str
+    labels: dict[str, str]
+    key: str
+    state: State
+    since: str
+    cause: Cause
+    late: bool
+    incarnation: int
+    sequence: int
+    life: int
+    restarts: int
+    expected_seconds: float
+    phi: float
+    samples: int
+    silence_seconds: float
+    silence_is_minimum: bool
+    missing: int
+    lost: int
+    discarded: int
+    pause: Pause
+    levels: dict[str, NodeAtLevel]
+
+
+class LevelPolicy(TypedDict, total=False):
+    name: str
+    policy: str
+    origin: str
+    state: State
+    since: str
+    threshold_seconds: float
+    seconds_left: float
+    allows: dict[str, float]
+    budget_in_force: str
+    budget_schedule: str
+    timeout_reason: str
+
+
+class Status(TypedDict, total=False):
+    endpoints: dict[str, Any]
+    epoch: int
+    sequence: int
+    uptime_seconds: float
+    nodes: int
+    levels: list[LevelPolicy]
+    overrides: dict[str, int]
+    security: dict[str, Any]
+    http_failure: str
+    cluster: dict[str, Any]
+    gossip: dict[str, Any]
+    heartbeats: dict[str, int]
+    malformed: dict[str, int]
+    timestamp_uncertainty_seconds: float
+    #: The former name of the key above.
+    stamp_error_seconds: float
+    holds: list[str]
+    limits: list[dict[str, Any]]
+    open_incidents: int
+    alert_scope: str
+    receivers: list[dict[str, Any]]
+    state_store: dict[str, Any]
+
+
+class Explanation(TypedDict, total=False):
+    at: str
+    node: NodeStatus
+    levels: list[LevelPolicy]
+    verdicts: list[dict[str, Any]]
+    disconnected_seconds: float
+    failure: str
+    held_seconds: float
+    pause: Pause
+    discarded: dict[str, Any]
+
+
+class Incidents(TypedDict, total=False):
+    open: list[dict[str, Any]]
+    closed: list[dict[str, Any]]
+    dropped: list[dict[str, Any]]
+
+
+class Policies(TypedDict, total=False):
+    """Without a level, `tune` gives the first three keys. With a level, it gives the others."""
+
+    levels: list[LevelPolicy]
+    overrides: list[dict[str, Any]]
+    node: str
+    level: str
+    policy: str
+    origin: str
+    allows: dict[str, float]
+    warning: str
+
+
+class Change(TypedDict, total=False):
+    """The answer to `pause`, `resume`, or `forget`: one `node`, or the number of `nodes` in a selection."""
+
+    node: str
+    nodes: int
+    until: str
+    was_paused: bool
