@@ -114,6 +114,44 @@ PROGRAMS = {
                 sys.exit(4)
         raise SystemExit(main())
         """, "left", 0),
+    "caught-at-the-top": Case("""
+        with phi.heartbeat("lab", NAME) as node: ready(node)
+        try: sys.exit(2)
+        except SystemExit: pass
+        raise SystemExit(0)
+        """, "left", 0),
+    "status-of-main": Case("""
+        def main():
+            with phi.heartbeat("lab", NAME) as node: ready(node)
+            return 1
+        try: sys.exit(main())
+        finally: print()
+        """, "suspected", 1, "exit status 1"),
+    "ctrl-c-in-forked-child": Case("""
+        import multiprocessing
+        def work():
+            with phi.heartbeat("lab", NAME) as node:
+                ready(node)
+                raise KeyboardInterrupt
+        multiprocessing.get_context("fork").Process(target=work).start()
+        """, "left", 0),
+    "sigterm-in-own-pause": Case("""
+        with phi.Node("lab", NAME, min_interval=0.05) as node:
+            ready(node)
+            for step in range(30):
+                node.beat()
+                time.sleep(0.06)
+            phi.Client().pause(f"lab/{NAME}", seconds=600)
+            time.sleep(2)
+            os.kill(os.getpid(), signal.SIGTERM)
+        """, "left", -signal.SIGTERM),
+    "sigterm-after-another-handler": Case("""
+        with phi.heartbeat("lab", NAME, every=0.1) as node:
+            signal.signal(signal.SIGTERM, signal.signal(signal.SIGTERM, print))
+            ready(node)
+            stuck()
+        """, "suspected", -signal.SIGTERM),
+    "sigterm-in-job": Case("with phi.job('lab', NAME): os.kill(os.getpid(), signal.SIGTERM)", "suspected", -signal.SIGTERM, "SIGTERM"),
     "leave-at-exit": Case("""
         import atexit
         node = phi.heartbeat("lab", NAME)

@@ -1,5 +1,6 @@
 """The package changes nothing for the program that uses it, and says so if it is misused."""
 import asyncio
+import gzip
 import importlib.util
 import os
 import pickle
@@ -67,6 +68,36 @@ def test_a_lack_of_descriptors_is_an_error_and_no_abort(detector):
     assert re.search("Too many open files.* 0$", program.communicate(timeout=BOUND)[0]) and program.returncode == 0
 
 
+@pytest.mark.parametrize("status", [0, 3])
+def test_the_files_of_a_function_that_calls_exit_are_closed_as_usual(bed, detector, status):
+    program = detector.script(f"""
+        import gzip
+        def main():
+            file = gzip.open("out.gz", "wb")
+            file.write(b"results")
+            phi.heartbeat("lab", "n").leave()
+            sys.exit({status})
+        main()
+        """)
+    assert program.wait(BOUND) == status and gzip.decompress((bed.folder / "out.gz").read_bytes()) == b"results"
+
+
+def test_many_lives_without_a_detector_leave_no_descriptors_and_no_threads(bed):
+    def use():
+        return len(os.listdir("/proc/self/fd")), len(os.listdir("/proc/self/task"))
+
+    def live(name):
+        with phi.heartbeat("lab", name, to=away):
+            pass
+
+    away = bed.planned_detector().heartbeats
+    live("first")
+    before = use()
+    for number in range(100):
+        live(str(number // 2))
+    until(lambda: all(now <= earlier for now, earlier in zip(use(), before, strict=True)))
+
+
 def test_a_forked_child_keeps_neither_the_connection_nor_the_cursor(bed, detector):
     program = detector.script("""
         with phi.heartbeat("lab", "n", every=3600) as node, phi.events(cursor="cursor"):
@@ -121,7 +152,8 @@ def test_each_call_of_a_decorated_function_is_a_life(detector):
         return double(number - 1) + 2 if number else 0
 
     assert (double(1), double(2), double.__name__) == (2, 4, "double")
-    assert verdicts(until(lambda: (events := read(detector.feed(), kind="live")) and len(verdicts(events, "n")) >= 4 and events), "n")[-4:] == ["learning", "left"] * 2
+    feed = detector.feed()
+    assert verdicts(read(feed, to="left") + read(feed, to="left"), "n") == ["learning", "left"] * 2
 
 
 def test_misuse_is_loud(detector, caplog):

@@ -37,7 +37,7 @@ def decorated(function: Function, block: Block) -> Function:
 
 
 async def without_blocking_the_loop(wait: Callable[[], None]) -> None:
-    """Under another event loop than asyncio's, it does block."""
+    """Calls `wait` on another thread. Without a running loop of asyncio, as under trio, it calls `wait` directly."""
     import asyncio  # here, since it takes as long to load as the rest of this package
 
     try:

@@ -1,7 +1,8 @@
 """Finds out whether the program ends by a failure.
 
 Python does not tell a function of `atexit` why the program ends. It keeps an uncaught exception in `sys.last_value`, but it keeps no
-exit status. So `sys.exit` gets a wrapper, which remembers its status and its callers, and changes nothing else.
+exit status. So `sys.exit` gets a wrapper, which remembers the status. It is set when the package is imported, because
+`sys.exit(main())` looks the function up before `main` starts a node.
 """
 import atexit
 import dis
@@ -11,12 +12,48 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from types import FrameType
-from typing import NoReturn
+from typing import NamedTuple, NoReturn
 
 _STOP_STATUSES = (128 + signal.SIGINT, 128 + signal.SIGTERM)
 
-#: The last call of `sys.exit` on the main thread: its status, and the frames that were running.
-_last_exit: tuple[str | int | None, list[FrameType]] | None = None
+
+class _FailingExit(NamedTuple):
+    """A call of `sys.exit` with a failing status. It holds no frame of a function, whose variables must be freed as usual."""
+
+    status: str | int | None
+    #: The frame of the program's main module, and the instruction in which it was.
+    main: FrameType
+    instruction: int
+
+    @property
+    def has_ended_the_program(self) -> bool:
+        """If a caller has caught the exception, the main module has gone on, and has ended elsewhere."""
+        operation, argument = self.main.f_code.co_code[self.main.f_lasti:self.main.f_lasti + 2]
+        is_raised_again = dis.opname[operation] == "RERAISE" or dis.opname[operation] == "RAISE_VARARGS" and argument == 0
+        return self.main.f_lasti == self.instruction or is_raised_again
+
+
+_last_exit: _FailingExit | None = None
+_plain_exit = sys.exit
+
+
+@functools.wraps(_plain_exit)
+def _remembering_exit(status: str | int | None = None, /) -> NoReturn:
+    _remember(status)
+    _plain_exit(status)
+
+
+def _remember(status: str | int | None) -> None:
+    global _last_exit
+    # Another thread has no such frame, and `sys.exit` ends only that thread.
+    for frame in _frames():
+        if frame.f_code.co_name == "<module>" and frame.f_globals.get("__name__") == "__main__":
+            _last_exit = None if status in (None, 0) else _FailingExit(status, frame, frame.f_lasti)
+
+
+def _release_frame() -> None:
+    global _last_exit
+    _last_exit = None
 
 
 def is_clean(error: BaseException | None) -> bool:
@@ -46,21 +83,11 @@ def reason(error: BaseException) -> str:
 def call_at_failure(report: Callable[[str], None]) -> None:
     """Calls `report` with the reason if the program ends by an uncaught exception or a failing status. It may be called twice."""
     earlier = getattr(sys, "last_value", None)
-    plain_exit = sys.exit
-
-    @functools.wraps(plain_exit)
-    def remembering_exit(status: str | int | None = None, /) -> NoReturn:
-        global _last_exit
-        frames = list(_frames())
-        if _is_outermost(frames[-1]):
-            _last_exit = (status, frames)
-        plain_exit(status)
 
     def check() -> None:
         if failure := _failure(earlier):
             report(failure)
 
-    sys.exit = remembering_exit
     atexit.register(check)
     # This hook runs before Python waits for the other threads, and also in a child of multiprocessing, which skips atexit.
     try:
@@ -77,8 +104,8 @@ def _failure(earlier: BaseException | None) -> str | None:
         error = None
     if (status := _status_of_multiprocessing()) is not None:
         error = SystemExit(status)
-    elif error is None and _last_exit and not any(map(_has_returned, _last_exit[1])):  # otherwise a caller has caught it
-        error = SystemExit(_last_exit[0])
+    elif error is None and _last_exit and _last_exit.has_ended_the_program:
+        error = SystemExit(_last_exit.status)
     return None if error is None or is_clean(error) or is_interruption(error) else reason(error)
 
 
@@ -86,25 +113,16 @@ def _has_ended_the_program(error: BaseException) -> bool:
     if error.__traceback__ is None or hasattr(sys, "ps1"):
         return False
     frame = error.__traceback__.tb_frame
-    return _is_outermost(frame) and not _has_returned(frame)
+    is_outermost = frame.f_back is None and frame.f_globals.get("__name__") in ("__main__", "runpy")
+    return is_outermost and not dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
 
 
 def _frames() -> Iterator[FrameType]:
-    """Those of this thread, from the innermost to the outermost."""
-    frame: FrameType | None = sys._getframe(1)
+    """The frames that have called the caller, from the innermost to the outermost."""
+    frame: FrameType | None = sys._getframe(1).f_back
     while frame is not None:
         yield frame
         frame = frame.f_back
-
-
-def _is_outermost(frame: FrameType) -> bool:
-    """Whether the frame is the first one of the main thread."""
-    return frame.f_back is None and frame.f_globals.get("__name__") in ("__main__", "runpy")
-
-
-def _has_returned(frame: FrameType) -> bool:
-    """Whether a frame that has ended did so normally, and not by an exception."""
-    return dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
 
 
 def _status_of_multiprocessing() -> int | None:
@@ -114,3 +132,7 @@ def _status_of_multiprocessing() -> int | None:
             status = frame.f_locals.get("exitcode")
             return status if isinstance(status, int) else None
     return None
+
+
+sys.exit = _remembering_exit
+atexit.register(_release_frame)  # it runs after the functions that are registered later

@@ -1,12 +1,11 @@
 """What tells a detector that a scheduled run has ended."""
 import functools
-import logging
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from types import TracebackType
 from typing import TYPE_CHECKING
 
-from . import _exit
+from . import _exit, _sigterm
 from ._blocks import Function, decorated, without_blocking_the_loop
 from ._core.frames import Announcement, Heartbeat, Report, checked_interval
 from ._detectors import deliver
@@ -32,6 +31,7 @@ class Job:
         self._announcement = announcement
         self._interval = interval
         self._endpoints = endpoints
+        self._termination = _Termination(functools.partial(self._report, "SIGTERM", patience=0))
 
     def __repr__(self) -> str:
         return f"<Job {self._name}>"
@@ -40,32 +40,48 @@ class Job:
         return decorated(function, self)
 
     def __enter__(self) -> "Self":
+        _sigterm.add(self._termination)
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        self._report(error)
+        _sigterm.remove(self._termination)
+        self._report(_failure(error))
 
     async def __aenter__(self) -> "Self":
-        return self
+        return self.__enter__()
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+        _sigterm.remove(self._termination)
         if isinstance(error, GeneratorExit):  # a coroutine that is being closed must not await
-            self._report(error)
+            self._report(_failure(error))
         else:
-            await without_blocking_the_loop(functools.partial(self._report, error))
+            await without_blocking_the_loop(functools.partial(self._report, _failure(error)))
 
-    def _report(self, error: BaseException | None) -> None:
-        """A run that was interrupted has not done its work either, so it is a failure."""
+    def _report(self, failure: str | None, patience: float = _PATIENCE) -> None:
         frames, report = [], Report.ALIVE
-        if error is not None and not _exit.is_clean(error):
+        if failure is not None:
             end_pause(self._name)
-            frames, report = [self._announcement.reason_frame(_exit.reason(error))], Report.FAILED
+            frames, report = [self._announcement.reason_frame(failure)], Report.FAILED
         frames.append(self._announcement.ping_frame(Heartbeat(self._interval, 0, 0, 0, report)))
-        deliver(frames, self._announcement, self._endpoints, self._log, patience=_PATIENCE)
+        deliver(frames, self._announcement, self._endpoints, lambda level, text: logger.log(level, "%s: %s", self._name, text), patience=patience)
 
-    def _log(self, level: int, text: str) -> None:
-        if level >= logging.WARNING:
-            logger.log(level, "%s: %s", self._name, text)
+
+class _Termination:
+    """What SIGTERM does to a run."""
+
+    def __init__(self, report: Callable[[], None]) -> None:
+        self._report = report
+
+    def terminate(self) -> None:
+        self._report()
+
+    def wait(self, seconds: float, sleep: Callable[[float], None]) -> None:
+        """The report has left already."""
+
+
+def _failure(error: BaseException | None) -> str | None:
+    """A run that was interrupted has not done its work either, so it is a failure."""
+    return None if error is None or _exit.is_clean(error) else _exit.reason(error)
 
 
 def job(

@@ -1,6 +1,6 @@
 """One life of a node, from its first heartbeat to its last word, and the lives that this process has."""
+import contextlib
 import dataclasses
-import math
 import os
 import time
 from collections.abc import Callable
@@ -8,7 +8,7 @@ from collections.abc import Callable
 from . import _exit
 from ._core.frames import Announcement, Heartbeat, Report
 from ._detectors import deliver
-from ._own_pauses import end_pause
+from ._own_pauses import end_pause, is_paused
 from ._runner import Runner, logger
 from ._sender import Ending, Plan
 
@@ -17,34 +17,53 @@ _END_TIMEOUT = 10.0  # s; a sender needs at most 2 s for its connections, and 0.
 #: cancels the task of the node first, and a server may fail after its shutdown hooks.
 _REVOCATION_TIME = 60.0
 
-#: Those that run, and those whose goodbye may still be revoked.
+
+@dataclasses.dataclass
+class _Record:
+    """What is kept of a life for a minute after its end. It holds no file descriptor. Times are those of the monotonic clock."""
+
+    plan: Plan
+    start: float
+    end: float
+    is_revocable: bool
+
+    def revoke_goodbye(self, reason: str) -> None:
+        """Sends a failure report after the goodbye."""
+        self.is_revocable = False
+        plan = self.plan
+        end_pause(plan.name)
+        announcement = Announcement(plan.group, plan.node, plan.labels)
+        now = time.monotonic()
+        # The report needs a higher sequence number than the goodbye. The sender has used at most one number in each interval.
+        sequence = int((now - self.start) / plan.interval) + 3
+        failure = Heartbeat(0 if plan.follows_work else plan.interval, plan.incarnation, sequence, int(now * 1e9), Report.FAILED)
+        frames = [announcement.reason_frame(reason), announcement.frame(failure)]
+        deliver(frames, announcement, plan.endpoints, lambda level, text: logger.log(level, "%s: %s", plan.name, text))
+
+
+#: The lives of this process whose senders may still run.
 _lives: list["Life"] = []
+#: The lives that have ended lately, by the names of their nodes.
+_records: dict[str, _Record] = {}
 
 
 class Life:
     is_running: bool
-    #: Until when a failure of the process replaces its goodbye, on the monotonic clock.
-    _revocable_until: float
     _runner: Runner
 
     def __init__(self, plan: Plan, *, has_child: bool) -> None:
         """It replaces a life with the same name in this process, whose heartbeats would otherwise undo this one's last word."""
-        incarnation = int(time.time())
-        for other in [other for other in _lives if other._has_name_of(plan)]:
+        for other in [other for other in _lives if _is_same_node(other._runner.plan, plan)]:
             if other.is_running:
                 logger.warning("%s: this process has started the node again, so its earlier heartbeats stop", plan.name)
                 other.end(Ending.SILENCE)
             other.wait()
-            other._revocable_until = -math.inf
-            incarnation = max(int(time.time()), other._runner.plan.incarnation + 1)
-        for other in [other for other in _lives if not other._is_needed]:
-            other._forget()
-        self._plan = plan
         self._process = os.getpid()
         self._start = time.monotonic()
-        self._revocable_until = -math.inf
+        self._is_revocable = False
+        self._is_recorded = False
         self.is_running = True
-        self._runner = Runner(dataclasses.replace(plan, incarnation=incarnation), has_child=has_child)
+        self._runner = Runner(dataclasses.replace(plan, incarnation=_next_incarnation(plan)), has_child=has_child)
         _lives.append(self)
         _exit.call_at_failure(_report_failure)
 
@@ -60,62 +79,58 @@ class Life:
     def command(self, line: bytes) -> None:
         self._runner.command(line)
 
-    def end(self, ending: Ending, reason: str = "") -> None:
-        """The first call decides. It does not wait for the last frames to leave."""
+    def end(self, ending: Ending, reason: str = "", *, is_final: bool = False) -> None:
+        """The first call decides. It does not wait for the last frames to leave. No failure of the process revokes a final goodbye."""
         if self.is_inherited or not self.is_running:
             return
         self.is_running = False
+        name = self._runner.plan.name
+        is_stop = ending in (Ending.INTERRUPTION, Ending.SIGTERM)
+        self._is_revocable = not is_final and (is_stop or ending is Ending.GOODBYE)
         if ending is Ending.FAILURE:
-            end_pause(self._plan.name)
-        elif ending in (Ending.GOODBYE, Ending.INTERRUPTION):
-            self._revocable_until = time.monotonic() + _REVOCATION_TIME
-        self._runner.end(ending, reason)
+            end_pause(name)
+        # The work of a paused node may take as long as it likes.
+        self._runner.end(Ending.GOODBYE if is_stop and is_paused(name) else ending, reason)
 
-    def interrupt(self) -> None:
-        self.end(Ending.INTERRUPTION)
+    def terminate(self) -> None:
+        self.end(Ending.SIGTERM)
 
     def wait(self, seconds: float = _END_TIMEOUT, sleep: Callable[[float], None] | None = None) -> None:
-        """Waits for the last frames to leave. By default, other green threads run meanwhile."""
-        if not self.is_inherited:
-            self._runner.join(seconds, sleep)
+        """Waits for the last frames of an ended life to leave. By default, other green threads run meanwhile."""
+        if self.is_inherited:
+            return
+        self._runner.join(seconds, sleep)
+        if not self._is_recorded:
+            self._is_recorded = True
+            _records[self._runner.plan.name] = _Record(self._runner.plan, self._start, time.monotonic(), self._is_revocable)
+            with contextlib.suppress(ValueError):  # another thread was faster
+                _lives.remove(self)
 
-    def report_failure_of_process(self, reason: str) -> None:
-        if self.is_running:
-            self.end(Ending.FAILURE, reason)
-        elif time.monotonic() < self._revocable_until:
-            self._revocable_until = -math.inf
-            self.wait()
-            self._revoke_goodbye(reason)
 
-    def _revoke_goodbye(self, reason: str) -> None:
-        plan = self._runner.plan
-        end_pause(plan.name)
-        announcement = Announcement(plan.group, plan.node, plan.labels)
-        now = time.monotonic()
-        after_goodbye = int((now - self._start) / plan.interval) + 3  # no interval has had more than one number
-        failure = Heartbeat(0 if plan.follows_work else plan.interval, plan.incarnation, after_goodbye, int(now * 1e9), Report.FAILED)
-        deliver([announcement.reason_frame(reason), announcement.frame(failure)], announcement, plan.endpoints, self._runner.log)
+def _is_same_node(one: Plan, other: Plan) -> bool:
+    addresses = {endpoint.address for endpoint in one.endpoints}
+    return one.name == other.name and any(endpoint.address in addresses for endpoint in other.endpoints)
 
-    def _has_name_of(self, plan: Plan) -> bool:
-        addresses = {endpoint.address for endpoint in plan.endpoints}
-        return self._plan.name == plan.name and any(endpoint.address in addresses for endpoint in self._plan.endpoints)
 
-    @property
-    def _is_needed(self) -> bool:
-        """A successor within the same second needs its incarnation."""
-        return self.is_running or time.monotonic() < self._revocable_until or time.time() < self._runner.plan.incarnation + 1
-
-    def _forget(self) -> None:
-        if self in _lives:
-            _lives.remove(self)
+def _next_incarnation(plan: Plan) -> int:
+    """Detectors tell two lives apart by the second of their start, so a life that follows in the same second takes the next one."""
+    for name, record in list(_records.items()):
+        if time.monotonic() - record.end > _REVOCATION_TIME:
+            _records.pop(name, None)
+    now, earlier = int(time.time()), _records.pop(plan.name, None)
+    return now + 1 if earlier and _is_same_node(earlier.plan, plan) and earlier.plan.incarnation >= now else now
 
 
 def _report_failure(reason: str) -> None:
     lives = list(_lives)
     for life in lives:
-        life.report_failure_of_process(reason)
+        life.end(Ending.FAILURE, reason)
     for life in lives:
         life.wait()
+    for record in list(_records.values()):
+        if record.is_revocable and time.monotonic() - record.end < _REVOCATION_TIME:
+            record.revoke_goodbye(reason)
 
 
 os.register_at_fork(after_in_child=_lives.clear)
+os.register_at_fork(after_in_child=_records.clear)

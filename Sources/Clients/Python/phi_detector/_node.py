@@ -135,7 +135,8 @@ class Publisher:
         if error is None or _exit.is_clean(error):
             self._life.end(Ending.GOODBYE)
         elif _exit.is_interruption(error):
-            self._life.interrupt()
+            # multiprocessing turns Ctrl-C into a failing status.
+            self._life.end(Ending.INTERRUPTION, is_final=isinstance(error, KeyboardInterrupt))
         else:
             self._life.end(Ending.FAILURE, _exit.reason(error))
         return self._life

@@ -25,6 +25,11 @@ def note_resumption(node: str) -> None:
     _pauses.pop(node, None)
 
 
+def is_paused(node: str) -> bool:
+    pause = _pauses.get(node)
+    return pause is not None and time.monotonic() < pause[0]
+
+
 def end_pause(node: str) -> None:
     """Does nothing unless this process has paused the node. It raises nothing, since its caller is handling an error."""
     if (pause := _pauses.pop(node, None)) and time.monotonic() < pause[0]:

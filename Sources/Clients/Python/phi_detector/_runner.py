@@ -53,7 +53,7 @@ class Runner:
         self._child: subprocess.Popen[bytes] | None = None
         self._commands, self._commands_of_sender = _socket.socketpair()
         self._commands.setblocking(False)
-        # Not at the node's end: another thread may be about to write to the descriptor.
+        # The sockets close only when no one refers to this object, since another thread may be about to write a command.
         for end in (self._commands, self._commands_of_sender):
             weakref.finalize(self, end.close).atexit = False
         reports = self._start_child() if has_child else self._start_thread()

@@ -25,6 +25,9 @@ from ._threads import real_sleep
 PROGRESS = b"\n"
 #: The event loop runs.
 LOOP_TURN = b"loop\n"
+_CLEANUP_TIME = 5.0  # s
+#: Seconds before the first connection. A node that is made only to decorate a function is withdrawn in this time.
+_START_DELAY = 0.05
 
 
 class Ending(enum.Enum):
@@ -33,7 +36,9 @@ class Ending(enum.Enum):
     SILENCE = "silence"
     GOODBYE = "goodbye"
     FAILURE = "failure"
-    #: The work was stopped from outside. The node says goodbye, unless its work hung: then the suspicion must stay.
+    #: The node says goodbye, unless its work hung: then the suspicion must stay.
+    SIGTERM = "sigterm"
+    #: The same after an exception such as KeyboardInterrupt. The program may have needed some seconds to clean up.
     INTERRUPTION = "interruption"
     #: The node was not meant to start yet. It says goodbye if a detector has heard it.
     WITHDRAWAL = "withdrawal"
@@ -96,6 +101,8 @@ class Sender:
 
     def _live(self) -> None:
         try:
+            if self._wait(time.monotonic() + _START_DELAY, self._commands.fileno()):
+                self._read_commands()
             while not self._is_ending and self._owner.exists():
                 wake_up = self._advance()
                 if self._commands.fileno() in self._wait(wake_up, self._commands.fileno()):
@@ -107,7 +114,7 @@ class Sender:
                 detector.connection.close(0 if self._report is None else LINGER)
             self._owner.note_subscribed(False)
         # A successor that started within the same second would have the same incarnation, and detectors would discard its frames.
-        if self._report is not None and self._is_subscribed and 0 < (rest := self._incarnation + 1 - time.time()) <= 1:
+        if self._report is not None and self._is_subscribed and 0 < (rest := self._incarnation + 1 - time.time()) <= 2:
             real_sleep(rest)
 
     def _advance(self) -> float:
@@ -164,8 +171,9 @@ class Sender:
     def _last_word(self, ending: Ending, now: float) -> Report | None:
         if ending is Ending.FAILURE:
             return Report.FAILED
-        if ending is Ending.INTERRUPTION:
-            is_hung = self._pacing.is_overdue(now) or self._work.is_expired(now) or self._loop.is_expired(now)
+        if ending in (Ending.SIGTERM, Ending.INTERRUPTION):
+            stop = now if ending is Ending.SIGTERM else now - _CLEANUP_TIME
+            is_hung = self._pacing.is_overdue(stop) or self._work.is_expired(stop) or self._loop.is_expired(stop)
             return None if is_hung else Report.LEAVING
         if ending is Ending.WITHDRAWAL:
             return Report.LEAVING if any(detector.connection.is_connected for detector in self._detectors) else None
