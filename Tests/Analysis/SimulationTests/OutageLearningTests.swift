@@ -69,6 +69,29 @@ private struct PunctualNode {
         #expect(watch.transitions.count { $0.to == .suspected && $0.level == 0 } <= 3)
     }
 
+    @Test func `one that is much shorter than an earlier one is no repetition`() throws {
+        var node = PunctualNode()
+        var watch = try DefaultDetector()
+        node.live(60, in: &watch)
+        for length in [120, 7] as [Int64] {
+            node.stop(length, in: &watch)
+            #expect(node.live(500, in: &watch) <= 100)
+            #expect(abs(try #require(watch.status("a")?.expected) - node.interval) < node.interval / 50)
+        }
+    }
+
+    @Test func `one that many nodes share lengthens no timeout for long`() throws {
+        var watch = try DefaultDetector()
+        for second in 0..<600 as Range<Int64> {
+            let members = (60..<85).contains(second) ? 5..<8 : 0..<(second < 200 ? 8 : 9)
+            for member in members {
+                watch.hear("\(member)", second, announcing: .seconds(1), at: .seconds(second) + Int64(member))
+            }
+            if second > 185 { #expect(watch.timeout("0") < .seconds(4)) }
+            if second > 230 { #expect(watch.timeout("8") < .seconds(4)) }
+        }
+    }
+
     enum Cause: CaseIterable { case failure, domain, pause }
 
     @Test(arguments: Cause.allCases, 0..<6 as Range<UInt64>)
@@ -176,7 +199,8 @@ private struct PunctualNode {
         node.live(11, in: &watch)
         let long = try #require(watch.detector.longTimeout(of: .named("a")))
         let cause =
-            outages == 1 ? "heartbeats stopped for 25 s, until 10 s ago" : "2 of the last 210 heartbeats came after"
+            outages == 1
+            ? "heartbeats stopped for 25 s and returned 10 s ago" : "2 of the last 210 heartbeats came after"
         #expect(long.explanation(afterSilence: 0).hasPrefix("The timeout is 15 s instead of 3.2 s, because \(cause)"))
         let forecast = try #require(long.heartbeatsLeft)
         #expect(abs(node.live(5000, in: &watch) - forecast) <= max(10, forecast / 4))

@@ -12,7 +12,7 @@ extension LongTimeout {
         switch cause {
         case .silence(let length, let before):
             let ago = before.addingSaturated(silence).seconds.formattedDuration
-            return "heartbeats stopped for \(length.seconds.formattedDuration), until \(ago) ago"
+            return "heartbeats stopped for \(length.seconds.formattedDuration) and returned \(ago) ago"
         case .longGaps(let count, let all):
             return "\(count) of the last \(counted(all, "heartbeat")) came after a gap of two intervals or more"
         case .batches(let period):

@@ -235,7 +235,7 @@ extension AdaptiveModel {
             stated: Float(rate.perHeartbeat(interval: expectedInterval)),
             initially: rule.initially.map { Float($0.perHeartbeat(interval: expectedInterval)) },
             evidence: evidence(group), limit: maximum == .max ? .infinity : inIntervals(maximum),
-            isPromised: rule.isBudget, hasLongGaps: hasLongGap)
+            isPromised: rule.isBudget, hasLongGaps: hasLongGap && longGaps.count >= 2)
     }
 
     package func timeout(until threshold: Threshold, in levelState: LevelState) -> Int64? { levelState.timeout }

@@ -145,8 +145,10 @@ package struct AdaptiveModel: ArrivalModel {
             if !isTogether { exceptional.isDraining = false }
             // However long the queue behind an exceptional silence is, it must not prolong the caution.
             let felt = exceptional.isDraining ? meanGap : Float(gap)
+            let usualGap = meanGap
             tally(gap, in: &group.tables)
             learnVolatility(felt, keeping: isTogether ? min(meanGap, unit) : 0)
+            if exceptional.isDraining { meanGap = usualGap }
         }
         count()
         drift.observe(
@@ -248,33 +250,33 @@ package struct AdaptiveModel: ArrivalModel {
         group.tally(buckets, states: states, deviation: min(8, deviation / unit))
     }
 
-    /// A gap of two intervals or more can shape the tail, so it needs company: it counts for the node unless it is exceptional, and
-    /// for the group if other nodes confirm it. Two gaps are similar if one is at least half as late as the other.
+    /// A gap of two intervals or more can shape the tail, so it needs company. It counts for the node unless it is exceptional, and
+    /// for the group if other nodes confirm it.
     @inline(never) private mutating func tallyLongGap(
         _ gap: Float, _ buckets: InlineArray<3, Int>, states: InlineArray<3, Int>, in group: inout GroupHistograms
     ) {
-        let firstSimilar = Family.last.bucket(of: (gap - unit) / 2 / scale(of: .last), inState: 0)
-        var similar = tables.count(from: firstSimilar)
-        if let earlier = exceptional.buckets {
-            if earlier[Family.last.rawValue] >= firstSimilar { similar += 1 }
-            if gap - unit >= (exceptional.length.value - unit) / 2 {
-                exceptional = ExceptionalSilence()
-                tallyOwn(earlier)
-            }
+        let isRepetition = exceptional.isRepeated(by: gap, unit: unit)
+        if isRepetition, let earlier = exceptional.buckets {
+            exceptional = ExceptionalSilence()
+            tallyOwn(earlier)
         }
-        let isExceptional = similar == 0 && gap >= ExceptionalSilence.shortest * unit
+        let halfAsLate = Family.last.bucket(of: (gap - unit) / 2 / scale(of: .last), inState: 0)
+        let precedents = tables.count(from: halfAsLate)
+        if precedents == 0, !isRepetition, gap >= ExceptionalSilence.shortest * unit {
+            group.noteUnconfirmed(buckets[Family.last.rawValue])
+            exceptional = ExceptionalSilence(length: gap, buckets: buckets)
+            isWithheld = true
+            needsChoice = true
+            return
+        }
         if gap < Self.shortestOddGap * unit
-            || group.confirms(
-                latenessFrom: firstSimilar, own: similar, among: tables.total, isExceptional: isExceptional)
+            || group.confirms(latenessFrom: halfAsLate, own: precedents, among: tables.total)
         {
             group.tally(buckets, states: states, deviation: min(8, deviation / unit))
         } else {
             group.noteUnconfirmed(buckets[Family.last.rawValue])
         }
-        guard isExceptional else { return tallyOwn(buckets) }
-        exceptional = ExceptionalSilence(length: gap, buckets: buckets)
-        isWithheld = true
-        needsChoice = true
+        tallyOwn(buckets)
     }
 
     private mutating func tallyOwn(_ buckets: InlineArray<3, Int>) {

@@ -66,8 +66,8 @@ struct BudgetController: Sendable {
     /// Factor by which a young node aims below its budget. With little evidence the choice that looks best flatters
     /// more, and there are no mistakes yet that could correct the prediction.
     private static let cautionOfYoung: Float = 1.25
-    /// The same for a node that has had long gaps. Its predictions flatter more, since they leave out what only happened once.
-    private static let cautionAfterLongGaps: Float = 1.75
+    /// The same for a node that has had several long gaps. Its predictions flatter more, since they leave out what only happened once.
+    private static let cautionAfterLongGaps: Float = 2.5
     /// How much of its evidence a young node's budget claims: with n heartbeats it allows one mistake in 10 n.
     static let heartbeatsPerEvidence: Float = 10
 
@@ -94,7 +94,7 @@ struct BudgetController: Sendable {
         var isPromised: Bool
         /// Whether silences beyond the longest timeout of the model are mistakes.
         var countsDropouts = true
-        /// Whether any gap of the node was two intervals or longer.
+        /// Whether several gaps of the node were two intervals or longer.
         var hasLongGaps = false
     }
 

@@ -65,9 +65,9 @@ struct DeliveryRuns: Sendable {
     private static let alike: Float = 3
     /// The shortest gap on the schedule, and the longest gap of heartbeats that waited together, in intervals.
     private static let (regularGap, storedGap): (Float, Float) = (0.9, 0.75)
-    /// A run that looks like a batch adds 1 to the evidence, or 2 if the silences before and after it agree within a quarter. So it
-    /// takes at least three silences, and four if they all differ.
-    private static let requiredEvidence: UInt8 = 3
+    /// A run that looks like a batch adds 1 to the evidence, or 2 if the silences before and after it agree within a quarter. So three
+    /// silences of 30 s are batches, but silences of 30, 60, and 55 s are not yet.
+    private static let requiredEvidence: UInt8 = 4
     /// How many regular heartbeats show a pace roughly, and how many show it exactly.
     private static let fewRegular: UInt16 = 8
     private static let manyRegular: UInt16 = 100

@@ -18,9 +18,10 @@ struct ExceptionalSilence: Sendable {
     /// Whether the heartbeats that queued up behind it are still arriving.
     var isDraining = false
 
-    /// The shortest silence that can be exceptional, in intervals. With the default policies, the level `evict` of a new node waits
-    /// for 6.4 intervals. So each silence that is an outage by its length can be exceptional.
+    /// The shortest silence that can be exceptional, in intervals. Shorter gaps are everyday losses.
     static let shortest: Float = 6
+    /// A gap repeats it if neither of the two is more than this many times as late as the other.
+    private static let similarity: Float = 8
     /// For how many heartbeats it counts.
     private static let caution: UInt8 = 60
     /// For how many heartbeats it may still show in the model's moving means.
@@ -40,6 +41,12 @@ struct ExceptionalSilence: Sendable {
     /// Whether timeouts are chosen as if it had been learned.
     @inline(__always) var isCautious: Bool { age < Self.caution }
     @inline(__always) var isRecent: Bool { age < Self.recent }
+
+    /// - Parameter unit: The node's interval, in nanoseconds.
+    func isRepeated(by gap: Float, unit: Float) -> Bool {
+        let ratio = (gap - unit) / (length.value - unit)
+        return length != .zero && (1 / Self.similarity...Self.similarity).contains(ratio)
+    }
 
     /// Notes a later heartbeat.
     /// - Precondition: `isRecent`.

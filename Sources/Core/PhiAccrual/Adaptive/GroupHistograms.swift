@@ -51,21 +51,21 @@ struct GroupHistograms: Sendable {
     }
 
     /// Whether the lateness of a heartbeat is the group's, and not only that of one odd member. The other nodes together must have
-    /// been similarly late, and at least a quarter as often as this node. A silence that is exceptional for its node needs two others.
+    /// been similarly late, and at least a quarter as often as this node.
     ///
     /// - Parameters:
     ///   - first: The first bucket of `last` that is similar to the heartbeat's.
     ///   - own: How many heartbeats the node has in that bucket and in later ones.
     ///   - heartbeats: How many heartbeats the node has in all.
-    func confirms(latenessFrom first: Int, own: Float, among heartbeats: UInt32, isExceptional: Bool) -> Bool {
-        guard nodeCount > 1 else { return !isExceptional }
+    func confirms(latenessFrom first: Int, own: Float, among heartbeats: UInt32) -> Bool {
+        guard nodeCount > 1 else { return true }
         // The counts of a group fade sooner than those of its nodes.
         let remembered = Self.halvedAt / Float(nodeCount)
         let ownPart = own * min(1, remembered / Float(max(1, heartbeats)))
         var all: Float = 0
         for bucket in first..<Family.last.bucketCount { all += counts[bucket] + unconfirmed[bucket] }
         let others = all - ownPart + Self.rounding
-        return others >= max(isExceptional ? 2 : 1, ownPart / 4)
+        return others >= max(1, ownPart / 4)
     }
     /// Counts have fractions, so a whole heartbeat may come out as a little less than 1.
     private static let rounding: Float = 0.1

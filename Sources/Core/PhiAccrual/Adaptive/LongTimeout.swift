@@ -28,9 +28,9 @@ extension AdaptiveModel {
     ) -> LongTimeout? {
         guard hasGap, let timeout = levelStates.first?.timeout else { return nil }
         if case .timeout = thresholds[0].rule { return nil }
-        let minimum = thresholds[0].minimum(unit: interval, isYoung: true, hasGap: true)
+        let minimum = thresholds[0].minimum(unit: interval, isYoung: levelStates[0].controller.isYoung, hasGap: true)
         let nearMinimum = minimum.addingSaturated(minimum / 4)
-        guard timeout > nearMinimum else { return nil }
+        guard minimum > 0, timeout > nearMinimum else { return nil }
         var long = LongTimeout(timeout: timeout, minimum: minimum, cause: cause(levelStates[0].basis))
         switch long.cause {
         case .batches, .slowDetector: break

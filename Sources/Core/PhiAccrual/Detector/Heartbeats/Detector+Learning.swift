@@ -1,7 +1,7 @@
 // Which gaps between heartbeats are learned.
 //
 // A silence with a known cause teaches nothing, because it is an outage and no lateness. The known causes are a restart or a goodbye of
-// the node, a reported failure, a failed domain, a pause, a hold, and a pause or downtime of the detector. All other gaps go to the
+// the node, a reported failure, a failed domain or parent, a pause, a hold, and a pause or downtime of the detector. All other gaps go to the
 // model, which keeps a single long one apart as an `ExceptionalSilence`.
 
 extension Detector {
