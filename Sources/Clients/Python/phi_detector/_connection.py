@@ -12,11 +12,11 @@ import zmq
 
 from . import _liveness
 from ._core.attempts import Attempts
-from ._descriptors import Uninherited, check_free, is_connection
 from ._endpoints import Endpoint
+from ._host.descriptors import Uninherited, check_free, is_connection
+from ._host.threads import is_green, real_sleep
 from ._lookup import Lookup
 from ._retransmission import pace
-from ._threads import is_green, real_sleep
 
 Socket = zmq.Socket[bytes]
 Options = Sequence[tuple[int, int | bytes]]

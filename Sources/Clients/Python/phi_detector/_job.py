@@ -5,11 +5,12 @@ from collections.abc import Callable, Mapping, Sequence
 from types import TracebackType
 from typing import TYPE_CHECKING
 
-from . import _exit, _sigterm
+from . import _sigterm
 from ._blocks import Function, decorated, without_blocking_the_loop
 from ._core.frames import Announcement, Heartbeat, Report, checked_interval
 from ._detectors import deliver
 from ._endpoints import Endpoint, ServerKeys, addresses, secured
+from ._host import endings
 from ._keys import KeyPath
 from ._own_pauses import end_pause
 from ._runner import logger
@@ -81,7 +82,7 @@ class _Termination:
 
 def _failure(error: BaseException | None) -> str | None:
     """A run that was interrupted has not done its work either, so it is a failure."""
-    return None if error is None or _exit.is_clean(error) else _exit.reason(error)
+    return None if error is None or endings.is_clean(error) else endings.reason(error)
 
 
 def job(

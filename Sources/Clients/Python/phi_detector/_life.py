@@ -5,9 +5,9 @@ import os
 import time
 from collections.abc import Callable
 
-from . import _exit
 from ._core.frames import Announcement, Heartbeat, Report
 from ._detectors import deliver
+from ._host import endings
 from ._own_pauses import end_pause, is_paused
 from ._runner import Runner, logger
 from ._sender import Ending, Plan
@@ -65,7 +65,7 @@ class Life:
         self.is_running = True
         self._runner = Runner(dataclasses.replace(plan, incarnation=_next_incarnation(plan)), has_child=has_child)
         _lives.append(self)
-        _exit.call_at_failure(_report_failure)
+        endings.call_at_failure(_report_failure)
 
     @property
     def is_inherited(self) -> bool:

@@ -1,7 +1,7 @@
 """Looks a name up on another thread. libzmq would do it on the thread of its connections, and use only the first address."""
 import socket
 
-from ._threads import original, start_real_thread
+from ._host.threads import original, start_real_thread
 
 
 class Lookup:

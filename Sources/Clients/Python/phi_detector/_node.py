@@ -6,11 +6,12 @@ from collections.abc import Mapping, Sequence
 from types import TracebackType
 from typing import TYPE_CHECKING, NoReturn
 
-from . import _exit, _sigterm
+from . import _sigterm
 from ._blocks import Function, decorated, without_blocking_the_loop
 from ._core.frames import Announcement, checked_interval
 from ._endpoints import Endpoint, ServerKeys, addresses, secured
 from ._errors import Error
+from ._host import endings
 from ._keys import KeyPath
 from ._life import Life
 from ._runner import logger
@@ -132,13 +133,13 @@ class Publisher:
         self._blocks.pop()
         if self._blocks:
             return None
-        if error is None or _exit.is_clean(error):
+        if error is None or endings.is_clean(error):
             self._life.end(Ending.GOODBYE)
-        elif _exit.is_interruption(error):
+        elif endings.is_interruption(error):
             # multiprocessing turns Ctrl-C into a failing status.
             self._life.end(Ending.INTERRUPTION, is_final=isinstance(error, KeyboardInterrupt))
         else:
-            self._life.end(Ending.FAILURE, _exit.reason(error))
+            self._life.end(Ending.FAILURE, endings.reason(error))
         return self._life
 
     def _end(self, ending: Ending, reason: str = "") -> None:

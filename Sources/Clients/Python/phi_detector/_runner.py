@@ -20,9 +20,9 @@ from collections.abc import Callable
 from . import _sigterm
 from ._core.messages import parse_object
 from ._errors import Error
+from ._host.threads import leave_signals_to_the_program, real_ident, start_real_thread
 from ._owner import Owner
 from ._sender import Ending, Plan, Sender, end_command
-from ._threads import leave_signals_to_the_program, real_ident, start_real_thread
 
 _FLAGS = socket.MSG_DONTWAIT | getattr(socket, "MSG_NOSIGNAL", 0)
 _START_TIMEOUT = 60.0  # s

@@ -18,8 +18,8 @@ from ._core.messages import parse_object
 from ._core.pacing import Pacing, Rhythm, Schedule, Watchdog
 from ._detectors import LINGER, STARTING_TIME, Detector
 from ._endpoints import Endpoint
+from ._host.threads import real_sleep
 from ._owner import Owner
-from ._threads import real_sleep
 
 #: The work has made a step, or has shown life.
 PROGRESS = b"\n"

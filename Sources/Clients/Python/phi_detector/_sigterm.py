@@ -20,7 +20,7 @@ from typing import Any, Protocol
 import zmq
 
 from ._connection import wait_for_input
-from ._threads import real_ident, real_sleep, start_real_thread
+from ._host.threads import real_ident, real_sleep, start_real_thread
 
 #: Seconds after which a main thread that has not begun to handle the signal counts as stuck.
 _STUCK_TIME = 0.5

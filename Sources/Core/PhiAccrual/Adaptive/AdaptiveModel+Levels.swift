@@ -5,6 +5,18 @@ import BinaryCoding
 extension AdaptiveModel {
     package typealias Threshold = TimeoutRule
 
+    /// Users choose a profile apart from the detector, so it has no name here.
+    package struct Parameters: DetectorParameters {
+        /// The profile that every group starts with; nil for none.
+        package var profile: LatenessProfile?
+        package init() {}
+        package init(profile: LatenessProfile?) { self.profile = profile }
+
+        package typealias Model = AdaptiveModel
+        package static let detectorName = "adaptive"
+        package static let named: [NamedParameter<Self>] = []
+    }
+
     /// State that one node keeps per level.
     package struct LevelState: Sendable {
         /// Timeout in nanoseconds after the last arrival; nil while no interval is known.
@@ -38,6 +50,32 @@ extension AdaptiveModel {
     @inline(__always) var batchTimeout: Int64 {
         batchPeriod > 0 ? Int64(saturating: 1.25 * Double(batchPeriod)) : 0
     }
+
+    /// Whether the levels should choose again. With n gaps observed: after 4 + n/16 heartbeats, and after 128 from the
+    /// 1,024th on. The choices of young nodes must not lag behind what they learn, and those of grown nodes cost time.
+    /// Choosing only every 250 heartbeats saves little, and exceeds budgets on links that change.
+    var isChoiceDue: Bool {
+        needsChoice || observed < 4
+            || UInt32(heartbeatsSinceChoice) >= (observed < 1024 ? 4 + observed / 16 : 128)
+    }
+    /// The same while heartbeats wait. A choice takes as long as a hundred heartbeats, so that a million nodes that begin at once
+    /// would keep a detector busy for minutes.
+    var isChoiceOverdue: Bool { heartbeatsSinceChoice >= 128 }
+
+    /// Number of heartbeats that a budget can rely on: the node's own, and those that its group lends.
+    func evidence(_ group: borrowing GroupState) -> Float {
+        Float(observed) + group.tables.evidence(forNodeWith: observed)
+    }
+    var hasGap: Bool { observed > 0 }
+    /// Whether the node has so few heartbeats that its estimates still change quickly.
+    var isYoung: Bool { observed < BudgetController.searchedUntil }
+    /// Whether a gap exceeds the maximum timeout of both `last` and the choice's family, so that no edge avoids the
+    /// mistake.
+    @inline(__always) func isOutage(_ gap: Int64, for choice: TimeoutChoice) -> Bool {
+        guard inIntervals(gap) > Family.maxTimeout else { return false }
+        return gap > timeout(TimeoutChoice(choice.family, edge: UInt8(choice.family.edgeCount - 1)))
+    }
+    @inline(__always) func inIntervals(_ timeout: Int64) -> Float { Float(timeout) / unit }
 
     @inline(__always) package var latenessOfLast: Int64 { Int64(saturating: Double(max(0, drift.lateness))) }
 

@@ -7,17 +7,6 @@ import BinaryCoding
 /// Each family has histograms of lateness. A level uses the family and the lateness with the lowest cost. φ always uses
 /// one family. `docs/explanation/arithmetic.md` derives the formulas.
 package struct AdaptiveModel: ArrivalModel {
-    /// Users choose a profile apart from the detector, so it has no name here.
-    package struct Parameters: DetectorParameters {
-        /// The profile that every group starts with; nil for none.
-        package var profile: LatenessProfile?
-        package init() {}
-        package init(profile: LatenessProfile?) { self.profile = profile }
-
-        package typealias Model = AdaptiveModel
-        package static let detectorName = "adaptive"
-        package static let named: [NamedParameter<Self>] = []
-    }
     package static let usesPolicy = true
 
     // Times are in nanoseconds. The order leaves no padding.
@@ -29,13 +18,13 @@ package struct AdaptiveModel: ArrivalModel {
     private(set) var heartbeatsSinceChoice: UInt8 = 0
     /// The interval in which lateness is counted. It is frozen after `unitGaps` gaps: a unit that moves blurs every
     /// bucket.
-    private var unit: Float = 0
+    private(set) var unit: Float = 0
     private var meanGap: Float = 0
     /// Moving mean of the difference between a gap and the mean gap.
     private var deviation: Float = 0
     /// Moving mean of the time by which gaps exceed the unit. It is large during a burst of lateness.
     private var excess: Float = 0
-    private var observed: UInt32 = 0
+    private(set) var observed: UInt32 = 0
     // `deviation` and `excess` as they were before a possible interval change began.
     private var deviationBefore = ShortFloat.zero
     private var excessBefore = ShortFloat.zero
@@ -72,9 +61,6 @@ package struct AdaptiveModel: ArrivalModel {
     /// interval that is not known.
     private static let shortestHistory: Float = 100_000_000  // ns
     private static let longestInterval: Float = 1e18  // ns
-    /// The shortest gap that other nodes must confirm before it counts for the group, in intervals. Shorter gaps hardly lengthen a
-    /// default timeout, and young nodes make more mistakes without them.
-    private static let shortestOddGap: Float = 4
     private static let volatilityRate: Float = 0.05
     /// Gaps of one length are new while they are less than this share of all gaps. Only new gaps change the interval:
     /// a node that alternates between two intervals would otherwise change its unit again and again.
@@ -250,38 +236,18 @@ package struct AdaptiveModel: ArrivalModel {
         group.tally(buckets, states: states, deviation: min(8, deviation / unit))
     }
 
-    /// A gap of two intervals or more can shape the tail, so it needs company. It counts for the node unless it is exceptional, and
-    /// for the group if other nodes confirm it.
     @inline(never) private mutating func tallyLongGap(
-        _ gap: Float, _ buckets: InlineArray<3, Int>, states: InlineArray<3, Int>, in group: inout GroupHistograms
+        _ length: Float, _ buckets: InlineArray<3, Int>, states: InlineArray<3, Int>, in group: inout GroupHistograms
     ) {
-        let isRepetition = exceptional.isRepeated(by: gap, unit: unit)
-        if isRepetition, let earlier = exceptional.buckets {
-            exceptional = ExceptionalSilence()
-            tallyOwn(earlier)
-        }
-        let halfAsLate = Family.last.bucket(of: (gap - unit) / 2 / scale(of: .last), inState: 0)
-        let precedents = tables.count(from: halfAsLate)
-        if precedents == 0, !isRepetition, gap >= ExceptionalSilence.shortest * unit {
-            group.noteUnconfirmed(buckets[Family.last.rawValue])
-            exceptional = ExceptionalSilence(length: gap, buckets: buckets)
+        let gap = LongGap(
+            length: length, unit: unit, buckets: buckets, states: states, centre: Float(drift.expectedGap) / unit,
+            scale: scale / unit, deviation: min(8, deviation / unit))
+        if gap.tally(in: &tables, &exceptional, &group) {
+            hasLongGap = true
+        } else {
             isWithheld = true
             needsChoice = true
-            return
         }
-        if gap < Self.shortestOddGap * unit
-            || group.confirms(latenessFrom: halfAsLate, own: precedents, among: tables.total)
-        {
-            group.tally(buckets, states: states, deviation: min(8, deviation / unit))
-        } else {
-            group.noteUnconfirmed(buckets[Family.last.rawValue])
-        }
-        tallyOwn(buckets)
-    }
-
-    private mutating func tallyOwn(_ buckets: InlineArray<3, Int>) {
-        tables.tally(buckets, centre: Float(drift.expectedGap) / unit, scale: scale / unit)
-        hasLongGap = true
     }
 
     /// - Parameter least: The mean gap does not fall below it: heartbeats that waited together are no shorter interval.
@@ -340,16 +306,6 @@ package struct AdaptiveModel: ArrivalModel {
         family == .last ? Family.lastScale * unit : scale
     }
 
-    /// Whether the levels should choose again. With n gaps observed: after 4 + n/16 heartbeats, and after 128 from the
-    /// 1,024th on. The choices of young nodes must not lag behind what they learn, and those of grown nodes cost time.
-    /// Choosing only every 250 heartbeats saves little, and exceeds budgets on links that change.
-    var isChoiceDue: Bool {
-        needsChoice || observed < 4
-            || UInt32(heartbeatsSinceChoice) >= (observed < 1024 ? 4 + observed / 16 : 128)
-    }
-    /// The same while heartbeats wait. A choice takes as long as a hundred heartbeats, so that a million nodes that begin at once
-    /// would keep a detector busy for minutes.
-    var isChoiceOverdue: Bool { heartbeatsSinceChoice >= 128 }
     /// The next heartbeat that comes while no other waits is followed by a choice.
     mutating func postponeChoice() { needsChoice = true }
     mutating func choiceIsMade() { (heartbeatsSinceChoice, needsChoice) = (0, false) }
@@ -364,24 +320,10 @@ package struct AdaptiveModel: ArrivalModel {
             lendable: group.tables.lendable(toNodeWith: observed),
             extra: exceptional.isCautious ? exceptional.buckets : nil)
     }
-    /// Number of heartbeats that a budget can rely on: the node's own, and those that its group lends.
-    func evidence(_ group: borrowing GroupState) -> Float {
-        Float(observed) + group.tables.evidence(forNodeWith: observed)
-    }
     /// How many of the gaps that count were about two intervals or longer.
     var longGaps: (count: Int, among: Int) {
         (Int(tables.count(from: Family.last.bucket(of: 0.9, inState: 0))), Int(tables.total))
     }
-    var hasGap: Bool { observed > 0 }
-    /// Whether the node has so few heartbeats that its estimates still change quickly.
-    var isYoung: Bool { observed < BudgetController.searchedUntil }
-    /// Whether a gap exceeds the maximum timeout of both `last` and the choice's family, so that no edge avoids the
-    /// mistake.
-    @inline(__always) func isOutage(_ gap: Int64, for choice: TimeoutChoice) -> Bool {
-        guard inIntervals(gap) > Family.maxTimeout else { return false }
-        return gap > timeout(TimeoutChoice(choice.family, edge: UInt8(choice.family.edgeCount - 1)))
-    }
-    @inline(__always) func inIntervals(_ timeout: Int64) -> Float { Float(timeout) / unit }
     /// The time between batches of heartbeats, in nanoseconds; 0 if they arrive one by one.
     var batchPeriod: Float { runs.period }
     /// The interval in nanoseconds, in which bounds are counted.

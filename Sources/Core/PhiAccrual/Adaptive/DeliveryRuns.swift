@@ -158,7 +158,9 @@ struct DeliveryRuns: Sendable {
         if batch == nil {
             evidence = 0
         } else if longest == .zero, usedToBeRegular(before: arrival, interval: interval) {
-            let isPeriodic = abs(gap - silence.value) < silence.value / 4
+            // The silence before the first batch also has the time that a handover takes.
+            let deviation = min(abs(gap - silence.value), abs(duration + gap - silence.value))
+            let isPeriodic = deviation < silence.value / 4
             evidence = min(Self.requiredEvidence, evidence + (isPeriodic ? 2 : 1))
             if evidence < Self.requiredEvidence { batch = nil }
         }
