@@ -17,6 +17,17 @@ package struct FailureReason: Hashable, Sendable {
         (self.node, self.text) = (node, text.escapingControls.prefix(bytes: Self.maxBytes))
     }
 
+    /// One line that fits into a reason: the heading, and the end of a program's output, where its error is. Nil if both are empty.
+    package static func summary(_ heading: String?, output: String) -> String? {
+        let line = output.split(whereSeparator: \.isWhitespace).joined(separator: " ").escapingControls
+        guard !line.isEmpty else { return heading }
+        let start = heading.map { $0 + ": " } ?? ""
+        let room = maxBytes - start.utf8.count
+        guard line.utf8.count > room else { return start + line }
+        let ellipsis = "…"
+        return start + ellipsis + String(String(line.reversed()).prefix(bytes: room - ellipsis.utf8.count).reversed())
+    }
+
     /// Nil for any other frame.
     package init?(decoding frame: UnsafeRawBufferPointer) {
         guard frame.count > HeartbeatFrame.compactSize, frame[Self.flagsOffset] == Self.flags else { return nil }

@@ -128,6 +128,8 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
 
     private let table: ConnectionTable
     private var timeout: Scheduled<Void>?
+    /// The last bytes of a ping's body, after those that were passed on.
+    private var endOfBody: [UInt8] = []
     private var (hasRequest, isRefused, isStream, isPing) = (false, false, false, false)
     /// Nil unless a long body must wait before more of it is read.
     private var nextRead: NIODeadline?
@@ -168,10 +170,14 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
             if room > 0, let kept = bytes.readSlice(length: min(count, room)) {
                 context.fireChannelRead(wrapInboundOut(.body(kept)))
             }
+            endOfBody += bytes.readableBytesView.suffix(PingURL.keptBytes)
+            endOfBody.removeFirst(max(0, endOfBody.count - PingURL.keptBytes))
         case .body(let bytes):
             bodySize += bytes.readableBytes
             if bodySize > Self.maxSize { refuseAsTooLarge(context) } else { context.fireChannelRead(data) }
-        case .end: context.fireChannelRead(data)
+        case .end:
+            if !endOfBody.isEmpty { context.fireChannelRead(wrapInboundOut(.body(ByteBuffer(bytes: endOfBody)))) }
+            context.fireChannelRead(data)
         }
     }
 

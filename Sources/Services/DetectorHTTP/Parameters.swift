@@ -40,6 +40,23 @@ struct Parameters {
         return String(validating: bytes, as: UTF8.self)
     }
 
+    /// Decodes text that must never be refused. A % without two hexadecimal digits stays as it is.
+    static func decodedFreely(_ text: Substring) -> String {
+        let parts = text.utf8.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }.split(
+            separator: UInt8(ascii: "%"), omittingEmptySubsequences: false)
+        var bytes = Array(parts[0])
+        for part in parts.dropFirst() {
+            let digits = String(decoding: part.prefix(2), as: UTF8.self)
+            if part.count >= 2, digits.allSatisfy(\.isHexDigit), let byte = UInt8(digits, radix: 16) {
+                bytes += [byte] + part.dropFirst(2)
+            } else {
+                bytes += [UInt8(ascii: "%")] + part
+            }
+        }
+        // Old programs send Latin-1, whose bytes are the first 256 characters of Unicode.
+        return String(validating: bytes, as: UTF8.self) ?? String(bytes.map { Character(Unicode.Scalar($0)) })
+    }
+
     mutating func all(_ name: String) -> [String] {
         known.append(name)
         return values.removeValue(forKey: name) ?? []

@@ -53,6 +53,13 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/api/push/S?status=up&msg=OK&ping=", "g/n", "g/n alive"),
         ("/api/push/S?status=&ping&every=1m", "g/n", "g/n alive|1m"),
         ("/api/push/S?status=UP&msg=disk+full", "g/n", "g/n failed|disk full"),
+        ("/api/push/S?status=down&msg=disk+95%&ping=", "g/n", "g/n failed|disk 95%"),
+        ("/api/push/S?status=down&msg=gr%FCn+%+1&msg=%C3%BC", "g/n", "g/n failed|grün % 1 ü"),
+        ("/api/push/S?msg=42%&msg", "g/n", "g/n alive"),
+        ("/api/push/S?status=up&status=%", "g/n", "g/n failed|no reason given"),
+        ("/ping/S?msg=100%&label=nightly", "g/n", "g/n alive"), ("/ping/S/backup?create=1/start", "g", "ignored"),
+        ("/ping/S/backup?create=1/fail", "g", "g/backup failed|no reason given"),
+        ("/ping/S?rid=728b3763-ea80-4113-9fc0-f49b3adf226a/7?create=1", "g/n", "g/n failed|exit status 7"),
         ("/api/push/S?ping=-1", "g/n", "invalid ping: expected 0 to 100000000000 ms"),
         ("/api/push/S", "g", "the secret stands for a group: write /ping/SECRET/NODE"),
     ])
@@ -60,9 +67,11 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         #expect(read(path, as: target) == meaning)
     }
 
-    @Test func `gives the beginning of a body as one line without controls`() {
-        let reason = read("/beat/a/b/2", body: "\ndisk\r\n  full \u{1b}[2J" + String(repeating: "ü", count: 500))
-        #expect(reason.hasPrefix("a/b failed|exit status 2: disk full \\u{1b}[2Jüü") && reason.utf8.count < 220)
+    @Test func `gives the end of a body as one line without controls`() {
+        let end = "\ndisk\r\n  full \u{1b}[2J\n"
+        #expect(read("/beat/a/b/2", body: end) == "a/b failed|exit status 2: disk full \\u{1b}[2J")
+        let reason = read("/beat/a/b/2", body: String(repeating: "ü", count: 500) + end)
+        #expect(reason.hasPrefix("a/b failed|exit status 2: …üü") && reason.hasSuffix("üü disk full \\u{1b}[2J"))
     }
 
     @Test func `takes the end of Alertmanager's alert for a failure`() {

@@ -32,7 +32,8 @@ struct PingURL: Sendable {
     /// With its question mark.
     private let query: String
 
-    /// Of a body, in bytes: more than a reason can have.
+    /// How many bytes are kept of the beginning of a body, and how many of its end. The beginning has Alertmanager's status, and the
+    /// end has the error of a failed run.
     static let keptBytes = 1024
 
     /// Nil for all other paths.
@@ -41,8 +42,9 @@ struct PingURL: Sendable {
         var path = Substring(target.utf8.dropFirst(dialect.rawValue.utf8.count).prefix { $0 != UInt8(ascii: "?") })
         var query = String(target[path.endIndex...])
         // Clients append their suffix, and perhaps another query, to a whole URL: `?every=1d/fail?create=1`.
-        if let every = query.firstRange(of: "?every=") ?? query.firstRange(of: "&every=") {
-            let value = query[every.upperBound...].prefix { $0 != "&" }
+        for name in dialect == .kuma ? ["every"] : ["every", "create", "rid"] {
+            guard let start = query.firstRange(of: "?\(name)=") ?? query.firstRange(of: "&\(name)=") else { continue }
+            let value = query[start.upperBound...].prefix { $0 != "&" }
             let suffix = value.prefix { $0 != "?" }.drop { $0 != "/" }
             path += suffix
             query.replaceSubrange(
@@ -64,14 +66,16 @@ struct PingURL: Sendable {
         var rest = segments.dropFirst(secret == nil ? 0 : 1)
         let node = try node(in: &rest, for: target)
         // The other services ignore what they do not know.
-        let known: Set<Substring> = ["every", "label", "rid", "create", "status", "msg", "ping"]
+        let known: Set<Substring> =
+            dialect == .kuma ? ["every", "label", "ping"] : ["every", "label", "rid", "create"]
         var parameters = try Parameters(of: query) {
             dialect == .native || known.contains($0) && query.contains($0 + "=")
         }
-        let (interval, labels) = (try Self.interval(parameters.text("every")), try labels(parameters.all("label")))
+        let interval = try Self.interval(parameters.text("every"))
+        let labels = try labels(parameters.all("label").filter { dialect == .native || $0.contains("=") })
         var (suffix, text) = (try suffix(rest), String(decoding: body, as: UTF8.self))
         if dialect == .kuma {
-            (suffix, text) = try Self.push(&parameters)
+            (suffix, text) = try push(&parameters)
         } else if let run = try parameters.text("rid"), run.wholeMatch(of: Self.uuid) == nil {
             throw ControlError(.malformed, "invalid uuid format")
         }
@@ -86,9 +90,7 @@ struct PingURL: Sendable {
         case .success, .leave:
             request.ping = Ping(suffix == .leave ? .leaving : .alive, of: announcement, interval: interval)
         case .failure(let status):
-            let parts = [status.map { "exit status \($0)" }, text.allSatisfy(\.isWhitespace) ? nil : text].compactMap(
-                \.self)
-            let reason = parts.isEmpty ? "no reason given" : parts.joined(separator: ": ")
+            let reason = FailureReason.summary(status.map { "exit status \($0)" }, output: text) ?? "no reason given"
             request.ping = Ping(.failed, of: announcement, interval: interval, reason: reason)
         }
         return request
@@ -174,12 +176,19 @@ struct PingURL: Sendable {
     }
 
     /// As in Uptime Kuma, any status but `up` is a failure.
-    private static func push(_ parameters: inout Parameters) throws(ControlError) -> (Suffix, message: String) {
+    private func push(_ parameters: inout Parameters) throws(ControlError) -> (Suffix, message: String) {
         if let time = try parameters.text("ping").flatMap(Double.init), time < 0 || time > 1e11 {
             throw ControlError(.malformed, "invalid ping: expected 0 to 100000000000 ms")
         }
-        let isUp = ["", "up"].contains(try parameters.text("status") ?? "")
-        return (isUp ? .success : .failure(status: nil), try parameters.text("msg") ?? "")
+        let isUp = freeTexts("status").allSatisfy(["", "up"].contains)
+        return (isUp ? .success : .failure(status: nil), freeTexts("msg").joined(separator: " "))
+    }
+
+    /// The values of a parameter that is free text. No text may cost the ping.
+    private func freeTexts(_ name: String) -> [String] {
+        query.dropFirst().split(separator: "&").filter { $0.hasPrefix(name + "=") }.map {
+            Parameters.decodedFreely($0.dropFirst(name.count + 1))
+        }
     }
 
     /// Whether a webhook of Alertmanager reports the end of its alerts. Their common status comes before that of each.

@@ -72,6 +72,7 @@ extension Detector {
         nodes[slot].flags.insert(.exempt)
         nodes.coldStates[slot].silentSince = now.nanoseconds
         for level in 0..<levelCount {
+            if !wasRenewed { restoreDeadlineOfJob(slot, level, silence: silence, at: now.nanoseconds) }
             let deadline = schedule[slot, level]
             guard deadline != DeadlineSchedule.none, deadline <= now.nanoseconds else { continue }
             var full = allowance(slot, level) ?? deadline.subtractingSaturated(nodes[slot].lastArrival)

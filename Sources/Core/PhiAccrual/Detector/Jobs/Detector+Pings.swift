@@ -9,6 +9,10 @@ extension Detector {
         }
         var ping = ping
         (ping.incarnation, ping.sequence, ping.sent) = (nodes[slot].incarnation, nodes[slot].sequence &+ 1, nil)
+        if ping.report == .alive, staysNode(slot, despite: ping) {
+            acceptStray(ping, slot, at: now, into: &events)
+            return .fresh
+        }
         guard ping.report == .failed else {
             accept(ping, slot, at: now, into: &events)
             if nodes[slot].isJob { nodes.coldStates[slot].job?.hasFailed = false }
@@ -18,6 +22,26 @@ extension Detector {
         if nodes[slot].state.phase == .new { announceJob(ping, slot) }
         if nodes[slot].isJob { nodes.coldStates[slot].job?.hasFailed = true }
         return applyFailure(ping, at: now, into: &events)
+    }
+
+    /// Whether a node that sends numbered heartbeats keeps its timeouts. As a job it could have none for a month, so one ping by
+    /// mistake must not make it one. It becomes a job after a goodbye, or if all levels suspect it and the ping states an interval.
+    private func staysNode(_ slot: Int, despite ping: Heartbeat) -> Bool {
+        let node = nodes[slot]
+        guard !node.isJob, node.state.isWatched, nodes.models[slot].expectedGap != nil else { return false }
+        return ping.announcedInterval == 0 || !node.state.isSuspected(atLevel: levelCount - 1)
+    }
+
+    /// The ping counts as one sign of life. It takes no number from the node's sender, and neither gap beside it is learned.
+    private mutating func acceptStray(_ ping: Heartbeat, _ slot: Int, at now: Instant, into events: inout [Event]) {
+        let before = nodes[slot]
+        var heartbeat = ping
+        heartbeat.isPing = false
+        heartbeat.announcedInterval = Int64(saturating: Double(before.announcedInterval.value))
+        nodes[slot].flags.insert(.exempt)
+        accept(heartbeat, slot, at: now, into: &events)
+        nodes[slot].flags.insert(.exempt)
+        nodes[slot].sequence = before.sequence
     }
 
     /// The job learns each gap, and the model only those of about one interval.
@@ -69,6 +93,21 @@ extension Detector {
     }
 
     // MARK: Timeouts
+
+    /// A restart in a pause has given the job the time that it had left when the pause began. But its runs keep to the clock, so when
+    /// the pause ends, it gets back the deadline that it would have had without the restart.
+    mutating func restoreDeadlineOfJob(_ slot: Int, _ level: Int, silence: Int64, at now: Int64) {
+        let spared = nodes.coldStates[slot].spared
+        guard nodes[slot].isJob, nodes[slot].state.isWatched, let listening = spared.countsFrom,
+            let allowance = allowance(slot, level)
+        else { return }
+        let deadline = now.subtractingSaturated(silence).addingSaturated(allowance)
+        if deadline <= now {
+            schedule.set(slot, level, to: deadline)
+        } else if spared.heartbeatDue != .min {  // otherwise the downtime has excused a run
+            schedule.set(slot, level, to: max(deadline, listening))
+        }
+    }
 
     /// What a job has at a level in place of the timeout of its policy.
     enum JobTimeout {

@@ -197,7 +197,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         #expect(other.suspicions.count == 1 && abs(other.suspicions[0] - deadline) < 0.1)
     }
 
-    @Test func `becomes an ordinary node with its first numbered heartbeat, and back`() throws {
+    @Test func `becomes an ordinary node with its first numbered heartbeat, and a job again after a goodbye`() throws {
         var job = try RunningJob(every: day)
         job.ping(at: 0)
         for sequence in 0..<20 as Range<UInt32> {
@@ -206,8 +206,44 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
                 at: 10 + Double(sequence))
         }
         #expect(try #require(job.timeouts[0]) < 16)
+        job.send(Heartbeat(key: RunningJob.key, incarnation: 5, sequence: 20, isLeaving: true), at: 29.5)
         job.ping(at: 30)
         #expect(job.timeouts[0] == 1.5 * day && job.suspicions.isEmpty)
+    }
+
+    @Test(arguments: [0, day]) func `is not what one stray ping makes of a node`(every: Double) throws {
+        var node = try RunningJob(every: every)
+        for sequence in 0..<100 as Range<UInt32> {
+            node.send(
+                Heartbeat(key: RunningJob.key, incarnation: 5, sequence: sequence, announcedInterval: 1_000_000_000),
+                at: Double(sequence))
+            if sequence == 60 { node.ping(at: 60.5) }
+        }
+        #expect(node.status?.samples == 98 && node.status?.discarded == 0 && node.status?.lost == 0)
+        node.ping(at: 110)
+        node.advance(to: 200)
+        #expect(node.suspicions.count == 2 && node.suspicions[1] < 126)
+    }
+
+    @Test(arguments: 0..<60 as Range<UInt64>) func `keeps its deadline through a restart in a pause`(seed: UInt64)
+        throws
+    {
+        var random = SplitMix64(seed: seed)
+        let start = Double.random(in: hour...10 * hour, using: &random)
+        let end = start + .random(in: hour...3 * day, using: &random)
+        // Away from the runs, since downtime may excuse one.
+        let candidates = (0..<100).map { _ in Double.random(in: start...end - 60, using: &random) }
+        let stop = try #require(
+            candidates.first { ($0 + 5 * hour).truncatingRemainder(dividingBy: day) > 10 * hour || $0 < 5 * hour })
+        let suspicions = try [false, true].map { isRestarted in
+            var job = try RunningJob(every: day)
+            job.ping(at: 0)
+            job.pause(from: start, to: end)
+            if isRestarted { job.restart(from: stop, to: stop + 10) }
+            job.advance(to: 10 * day)
+            return try #require(job.suspicions.first)
+        }
+        #expect(abs(suspicions[0] - suspicions[1]) < 1)
     }
 
     @Test func `continues from a checkpoint as it would have`() throws {

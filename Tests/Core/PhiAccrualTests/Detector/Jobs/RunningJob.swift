@@ -64,6 +64,7 @@ struct RunningJob {
             incarnation: 0, persistedArrival: node.lastArrival, soonest: now + .seconds(5), latest: now + .seconds(60),
             at: now,
             into: &events)
+        if let pause = before.status(of: Self.key, at: now)?.pause { detector.restore(pause, of: Self.key) }
     }
 
     var status: NodeStatus? { detector.status(of: Self.key, at: Self.instant(0)) }
