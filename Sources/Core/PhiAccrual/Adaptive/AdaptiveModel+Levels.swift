@@ -77,6 +77,15 @@ extension AdaptiveModel {
     }
     @inline(__always) func inIntervals(_ timeout: Int64) -> Float { Float(timeout) / unit }
 
+    @inline(__always) func centre(of family: Family) -> Double {
+        family == .schedule ? drift.expectedGap : Double(unit)
+    }
+
+    /// The minimum timeout: the expected arrival plus the timestamp uncertainty. 0 where the uncertainty is not known.
+    @inline(__always) func earliestTimeout(of family: Family, timestampUncertainty: Int64) -> Int64 {
+        timestampUncertainty > 0 ? Int64(saturating: max(0, centre(of: family)) + Double(timestampUncertainty)) : 0
+    }
+
     @inline(__always) package var latenessOfLast: Int64 { Int64(saturating: Double(max(0, drift.lateness))) }
 
     package static func refusal(of policy: Policy) -> String? { nil }

@@ -329,10 +329,6 @@ package struct AdaptiveModel: ArrivalModel {
     /// The interval in nanoseconds, in which bounds are counted.
     var interval: Float { unit }
 
-    @inline(__always) private func centre(of family: Family) -> Double {
-        family == .schedule ? drift.expectedGap : Double(unit)
-    }
-
     /// The state of a family that applies to the next heartbeat.
     @inline(__always) private func state(of family: Family) -> Int {
         switch family {
@@ -353,10 +349,6 @@ package struct AdaptiveModel: ArrivalModel {
         let lateness = choice.lateness(inState: state(of: choice.family))
         let timeout = centre(of: choice.family) + Double(lateness * scale(of: choice.family))
         return Int64(saturatingRoundedUp: max(0, timeout))
-    }
-    /// The minimum timeout: the expected arrival plus the timestamp uncertainty. 0 where the uncertainty is not known.
-    @inline(__always) func earliestTimeout(of family: Family, timestampUncertainty: Int64) -> Int64 {
-        timestampUncertainty > 0 ? Int64(saturating: max(0, centre(of: family)) + Double(timestampUncertainty)) : 0
     }
 
     // MARK: Suspicion
