@@ -170,7 +170,8 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
             if room > 0, let kept = bytes.readSlice(length: min(count, room)) {
                 context.fireChannelRead(wrapInboundOut(.body(kept)))
             }
-            endOfBody += bytes.readableBytesView.suffix(PingURL.keptBytes)
+            bytes.moveReaderIndex(forwardBy: max(0, bytes.readableBytes - PingURL.keptBytes))
+            bytes.withUnsafeReadableBytes { endOfBody.append(contentsOf: $0) }
             endOfBody.removeFirst(max(0, endOfBody.count - PingURL.keptBytes))
         case .body(let bytes):
             bodySize += bytes.readableBytes

@@ -159,8 +159,9 @@ def rights(run):
 def bodies(run):
     """a body of any size is read and cut, also when the ping is refused"""
     site = Site(run)
-    assert site.send("/beat/jobs/a/1", "POST", b"<b>\xff\x1b" + b"x" * 20_000_000) == (200, "OK\n")
-    assert site.wait("a", to="suspected")["failure"].startswith("exit status 1: <b>\ufffd\\u{1b}xxx")
+    assert site.send("/beat/jobs/a/1", "POST", b"x" * 20_000_000 + b"<b>\xff\x1b") == (200, "OK\n")
+    reason = site.wait("a", to="suspected")["failure"]
+    assert reason.startswith("exit status 1: …xxx") and reason.endswith("xxx<b>\ufffd\\u{1b}"), reason
     assert site.send("/beat/jobs/a", "POST", (b"y" * 1000 for _ in range(300)), Expect="100-continue")[0] == 200
     assert site.send("/beat/jobs/-", "POST", b"z" * 1_000_000)[0] == 400
 
