@@ -59,15 +59,16 @@ extension SystemTests {
             }
         }
 
-        @Test func `a recording of version 0.2.0 replays its heartbeats with the same verdicts`() async throws {
+        @Test(arguments: ["0.2.0", "0.3.0"])
+        func `a recording of a release replays its heartbeats with the same verdicts`(version: String) async throws {
             try await TestBed.run { bed in
-                try Fixture.unpack("0.2.0/recording", to: bed.path("recording"))
+                try Fixture.unpack("\(version)/recording", to: bed.path("recording"))
                 let replay = try bed.phi("replay", "recording", "--events", "events", "--deadlines", "deadlines")
                 #expect(try await replay.exit() == 0 && replay.errors.isEmpty, "\(replay.errors)")
                 let rows = try arrivals(bed.contents("deadlines").utf8)
-                #expect(rows == (try arrivals(Fixture.bytes("0.2.0/recording.deadlines"))))
+                #expect(rows == (try arrivals(Fixture.bytes("\(version)/recording.deadlines"))))
                 // The present rules move some deadlines by a fraction of an interval.
-                let before = try summaries(Fixture.bytes("0.2.0/recording.events"))
+                let before = try summaries(Fixture.bytes("\(version)/recording.events"))
                 #expect(before.count > 50)
                 #expect(try summaries(bed.contents("events").utf8) == before)
             }
