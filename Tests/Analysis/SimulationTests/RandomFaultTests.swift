@@ -131,9 +131,11 @@ import Testing
             onClose: .intervals(2))
         var bound = SilenceBound(timeouts: [.seconds(timeout), .seconds(2 * timeout)], scenario: scenario)
         let outcome = try Simulation(scenario, seed: seed).run([settings], onStep: { bound.note($0, at: $1) })[0]
-        let start = scenario.learning + Int64(settling) * 1_000_000_000
+        let settled = scenario.learning + .seconds(Int64(settling))
+        // Behind a gateway, a default timeout can be longer than the time in which all else has settled.
+        let start = max(settled, scenario.learning + .seconds(Int64(faults) + timeout))
         // Names end with the number of the node.
-        let spared = bound.spared(from: start - .seconds(40)).compactMap {
+        let spared = bound.spared(from: settled - .seconds(40)).compactMap {
             Int($0.name.split(separator: "-").last ?? "")
         }
         return bound.violations
