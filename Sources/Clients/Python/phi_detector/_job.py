@@ -13,7 +13,7 @@ from ._endpoints import Endpoint, ServerKeys, addresses, secured
 from ._host import endings
 from ._keys import KeyPath
 from ._own_pauses import end_pause
-from ._runner import logger
+from ._runner import log_about
 
 if TYPE_CHECKING:
     if sys.version_info >= (3, 11):
@@ -64,7 +64,7 @@ class Job:
             end_pause(self._name)
             frames, report = [self._announcement.reason_frame(failure)], Report.FAILED
         frames.append(self._announcement.ping_frame(Heartbeat(self._interval, 0, 0, 0, report)))
-        deliver(frames, self._announcement, self._endpoints, lambda level, text: logger.log(level, "%s: %s", self._name, text), patience=patience)
+        deliver(frames, self._announcement, self._endpoints, functools.partial(log_about, self._name), patience=patience)
 
 
 class _Termination:

@@ -1,6 +1,8 @@
 """One life of a node, from its first heartbeat to its last word, and the lives that this process has."""
 import contextlib
 import dataclasses
+import functools
+import logging
 import os
 import time
 from collections.abc import Callable
@@ -9,7 +11,7 @@ from ._core.frames import Announcement, Heartbeat, Report
 from ._detectors import deliver
 from ._host import endings
 from ._own_pauses import end_pause, is_paused
-from ._runner import Runner, logger
+from ._runner import Runner, log_about
 from ._sender import Ending, Plan
 
 _END_TIMEOUT = 10.0  # s; a sender needs at most 2 s for its connections, and 0.5 s for each that is stuck
@@ -38,7 +40,7 @@ class _Record:
         sequence = int((now - self.start) / plan.interval) + 3
         failure = Heartbeat(0 if plan.follows_work else plan.interval, plan.incarnation, sequence, int(now * 1e9), Report.FAILED)
         frames = [announcement.reason_frame(reason), announcement.frame(failure)]
-        deliver(frames, announcement, plan.endpoints, lambda level, text: logger.log(level, "%s: %s", plan.name, text))
+        deliver(frames, announcement, plan.endpoints, functools.partial(log_about, plan.name))
 
 
 #: The lives of this process whose senders may still run.
@@ -55,7 +57,7 @@ class Life:
         """It replaces a life with the same name in this process, whose heartbeats would otherwise undo this one's last word."""
         for other in [other for other in _lives if _is_same_node(other._runner.plan, plan)]:
             if other.is_running:
-                logger.warning("%s: this process has started the node again, so its earlier heartbeats stop", plan.name)
+                log_about(plan.name, logging.WARNING, "this process has started the node again, so its earlier heartbeats stop")
                 other.end(Ending.SILENCE)
             other.wait()
         self._process = os.getpid()

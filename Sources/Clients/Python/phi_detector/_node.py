@@ -1,4 +1,5 @@
 """What tells a detector that this process is up."""
+import logging
 import math
 import sys
 import time
@@ -14,7 +15,7 @@ from ._errors import Error
 from ._host import endings
 from ._keys import KeyPath
 from ._life import Life
-from ._runner import logger
+from ._runner import log_about
 from ._sender import LOOP_TURN, PROGRESS, Ending, Plan
 
 if TYPE_CHECKING:
@@ -176,7 +177,7 @@ class Publisher:
         """Once for each text."""
         if text not in self._warnings:
             self._warnings.add(text)
-            logger.warning("%s: %s", self._plan.name, text)
+            log_about(self._plan.name, logging.WARNING, text)
 
 
 class Node(Publisher):

@@ -40,6 +40,11 @@ main()"""
 logger = logging.getLogger("phi_detector")
 
 
+def log_about(name: str, level: int, text: str) -> None:
+    """Logs a text about the node or job with this name."""
+    logger.log(level, "%s: %s", name, text)
+
+
 class Runner:
     """It takes no lock, so any thread, a signal handler, or a forked child may call it."""
 
@@ -85,7 +90,7 @@ class Runner:
 
     def log(self, level: int, text: str) -> None:
         with contextlib.suppress(Exception):  # a handler may raise
-            logger.log(level, "%s: %s", self.plan.name, text)
+            log_about(self.plan.name, level, text)
 
     def _has_sender_ended(self) -> bool:
         try:
