@@ -13,6 +13,7 @@ from pathlib import Path
 
 import phi_detector as phi
 import pytest
+from phi_detector._host import threads
 from support import BOUND, ROOT, read, until, verdicts
 
 
@@ -197,3 +198,10 @@ for event in phi.events():
 """)
     found = subprocess.run([sys.executable, "-m", "mypy", "--strict", "user.py"], cwd=tmp_path, capture_output=True, text=True, check=False).stdout
     assert re.findall(r"user.py:(\d): error", found) == ["4", "5"], found
+
+
+def test_a_thread_of_the_package_blocks_signals_from_its_first_moment(monkeypatch):
+    masks = []
+    monkeypatch.setattr(threads, "_start_new_thread", lambda *_: masks.append(signal.pthread_sigmask(signal.SIG_BLOCK, ())))
+    threads.start_real_thread(print)
+    assert signal.SIGTERM in masks[0] and signal.SIGTERM not in signal.pthread_sigmask(signal.SIG_BLOCK, ())

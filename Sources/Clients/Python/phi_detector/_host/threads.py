@@ -33,15 +33,17 @@ def is_green() -> bool:
 
 
 def start_real_thread(work: Callable[[], None]) -> None:
-    """The thread does not keep the process from ending."""
-    def run() -> None:
+    """The thread does not keep the process from ending, and receives none of its signals."""
+    # The thread inherits the mask. If it blocked signals itself, it could catch one first, while the main thread runs on unaware.
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+    try:
         leave_signals_to_the_program()
-        work()
-
-    _start_new_thread(run, ())
+        _start_new_thread(work, ())
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
 
 def leave_signals_to_the_program() -> None:
-    """A signal that this thread received would not interrupt a call in which the main thread waits. Never call it on a green thread."""
+    """A signal that this thread received would not interrupt a call in which the main thread waits. It concerns all green threads too."""
     faults = {signal.SIGSEGV, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGABRT}
     signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals() - faults)
