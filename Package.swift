@@ -39,7 +39,7 @@ let base: [Target] = [
     .target(name: "CRandomFill", path: "Sources/Base/Platform/CRandomFill"),
     .target(name: "CWorkerPriority", path: "Sources/Base/Platform/CWorkerPriority"),
     .module(.base, "PlatformFoundation", folder: "Platform/Foundation"),
-    .module(.base, "CivilTime", ["Platform"], settings: .computing),
+    .module(.base, "CivilTime", ["Basics", "Platform"], settings: .computing),
     .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
     .module(.base, "EventLoop", ["Basics", "CSodium", "Platform", "ZeroMQ"]),
     .module(.base, "Curl", ["Basics", "CCurl", "EventLoop", "Platform"]),
@@ -114,8 +114,8 @@ let services: [Target] = [
     .module(
         .services, "PhiConfiguration",
         [
-            "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual", "PlainText", "Platform",
-            "Probes", "Roles", "ZeroMQ", .yams,
+            "CivilTime", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual", "PlainText",
+            "Platform", "Probes", "Roles", "ZeroMQ", .yams,
         ]),
     .module(
         .services, "StateStore",

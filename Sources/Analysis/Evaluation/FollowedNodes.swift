@@ -76,8 +76,7 @@ package struct FollowedNodes: Sendable {
         let isClosed = level.deadline.map { ($0 - last).nanoseconds < level.timeout ?? 0 } ?? false
         let ending = SuspicionEnding(
             cause: isReported ? .failureReported : isClosed ? .connectionClosed : .timeout,
-            isAway: isExempt || isLong == true
-                || SuspicionEnding.isMissedRun((now - last).nanoseconds, status.expected, under: level.effectivePolicy))
+            isAway: isExempt || isLong == true || status.job?.hasMissedRun == true)
         return JudgedGap(
             end: now.nanoseconds, seconds: (now - last).nanoseconds.seconds,
             lost: max(1, Int64(Int32(bitPattern: heartbeat.sequence &- sequence))) - 1, phi: status.phi,

@@ -14,15 +14,10 @@ package enum SuspicionEnding: Hashable, Sendable {
     /// - Parameter isAway: Whether the node restarted, or its silence overlapped a pause or outlasted the last level.
     init(cause: Evidence.Cause, isAway: Bool) {
         switch cause {
-        case .timeout where !isAway: self = .mistake
+        case .timeout where !isAway, .runTimeout where !isAway: self = .mistake
         case .connectionClosed where !isAway: self = .closingMistake
         default: self = .outage
         }
-    }
-
-    /// Whether a job left out a run, which is an outage. Times are nanoseconds.
-    static func isMissedRun(_ silence: Int64, _ expected: Int64?, under policy: PolicyTable.EffectivePolicy) -> Bool {
-        policy.origin.source == .job && Job.isMissedRun(silence, interval: expected ?? .max)
     }
 
     /// The index of the level whose suspicion makes a silence an outage. Nil if there is only one level: each of its suspicions would
@@ -126,9 +121,7 @@ package struct SuspicionEndings: Sendable {
 
     private mutating func end(_ change: Transition) -> (start: Instant, ending: SuspicionEnding)? {
         if change.to == .forgotten { pauseEnds[change.node] = nil }
-        let evidence = change.evidence
-        let isMissedRun = SuspicionEnding.isMissedRun(
-            evidence.silence, evidence.expected, under: change.effectivePolicy)
+        let isMissedRun = change.evidence.job?.hasMissedRun == true
         if change.to == .forgotten || change.life != open[change.node]?.life || isMissedRun {
             noteOutage(of: change.node)
         }

@@ -27,6 +27,7 @@ package struct TraceReplay<Model: ArrivalModel> {
 
     private var detector: Detector<Model>
     private let announcedInterval: Int64?
+    private var job: ReplayedJob?
     private let needsSteps: Bool
     private var quality: QualityRecorder
     private var tally: MistakeTally
@@ -42,11 +43,14 @@ package struct TraceReplay<Model: ArrivalModel> {
 
     /// - Parameters:
     ///   - interval: The interval that every node announces; nil: that of each row, or else the detector learns it.
+    ///   - job: If it is set, each arrival is the ping of a successful run.
     ///   - warmUp: Number of fresh heartbeats per node before judging begins.
     ///   - needsSteps: If false, steps have no gap, and may give a φ below 1 as 0. The report stays the same.
     package init(
-        levels: [Level], model: Model.Parameters, interval: Duration? = nil, warmUp: Int = 0, needsSteps: Bool = true
+        levels: [Level], model: Model.Parameters, interval: Duration? = nil, job: ReplayedJob? = nil, warmUp: Int = 0,
+        needsSteps: Bool = true
     ) {
+        self.job = job
         self.needsSteps = needsSteps
         detector = Detector(.init(levels: levels, model: model, retention: nil, capacity: Int(Int32.max)))
         announcedInterval = interval?.nanoseconds
@@ -80,7 +84,7 @@ package struct TraceReplay<Model: ArrivalModel> {
             if rows % 1024 == 0 { onProgress(trace.share) }
             let now = Instant(nanoseconds: row.arrival)
             if rows == 1 { (first, last) = (row.arrival, row.arrival) }
-            if rows > 100 {
+            if rows > 100, job == nil {
                 noteHole(after: last, before: row.arrival, meanGap: last.subtractingSaturated(first) / Int64(rows))
             }
             last = row.arrival
@@ -97,15 +101,19 @@ package struct TraceReplay<Model: ArrivalModel> {
             let isExempt = row.silence != .gap || nodes[row.node].lastArrival < lastHole
             if row.silence != .gap { exemptSilence(before: row) }
             if isExempt { tally.noteOutage(of: identities[row.node]) }
-            let heartbeat = Heartbeat(
+            var heartbeat = Heartbeat(
                 key: key, incarnation: nodes[row.node].restarts, sequence: UInt32(truncatingIfNeeded: row.sequence),
                 sent: row.sent, announcedInterval: announcedInterval ?? row.announcedInterval)
+            if let details = try job?.details(at: now) {
+                heartbeat.isPing = true
+                detector.apply(.pingDetails(details, of: key, at: now), into: &events)
+            }
             let replayed = detector.replay(heartbeat, at: now, needsEveryPhi: needsSteps, into: &events)
             let ending = events.isEmpty ? nil : try emit(&events, to: onEvent)
             guard let replayed else { continue }
 
             let (phi, previousDeadline, deadline) = (
-                replayed.phi, replayed.previousDeadline, replayed.deadline?.nanoseconds
+                heartbeat.isPing ? nil : replayed.phi, replayed.previousDeadline, replayed.deadline?.nanoseconds
             )
             let arrival = JudgedArrival(
                 node: row.node, at: row.arrival,
@@ -197,6 +205,12 @@ package struct TraceReplay<Model: ArrivalModel> {
     }
 
     package func report() -> QualityReport { quality.report(with: tally) }
+
+    /// The state of the first nodes at the end of the trace.
+    package func statuses(limit: Int) -> [NodeStatus] {
+        let end = Instant(nanoseconds: nodes.map(\.lastArrival).max() ?? 0)
+        return detector.statuses(from: 0, limit: limit, at: end).page
+    }
 
     /// Six hours and a thousand usual gaps without any arrival are no silence of nodes: the recording has a hole.
     private mutating func noteHole(after last: Int64, before next: Int64, meanGap: Int64) {

@@ -53,6 +53,15 @@ extension BinaryWriter {
         case .commonCause(let keys, let now):
             begin(.commonCause, now)
             for key in keys { write(key) }
+        case .pingDetails(let details, let key, let now):
+            begin(.pingDetails, now, key)
+            write(details)
+        case .runStart(let details, let key, let now):
+            begin(.runStart, now, key)
+            write(details)
+        case .wallOffset(let offset, let now):
+            begin(.wallOffset, now)
+            write(offset)
         case .rules(let rules, let now):
             begin(.rules, now)
             write(rules)
@@ -140,6 +149,14 @@ extension DetectorInput {
             var keys: [NodeKey] = []
             while !reader.isAtEnd { keys.append(try reader.state()) }
             self = .commonCause(keys, at: now)
+        case .pingDetails, .runStart:
+            let now = try reader.instant()
+            let key: NodeKey = try reader.state()
+            let details: PingDetails = try reader.state()
+            self = kind == .runStart ? .runStart(details, of: key, at: now) : .pingDetails(details, of: key, at: now)
+        case .wallOffset:
+            let now = try reader.instant()
+            self = .wallOffset(try reader.integer(), at: now)
         case .rules:
             let now = try reader.instant()
             self = .rules(try reader.state(), at: now)

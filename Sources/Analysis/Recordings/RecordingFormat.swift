@@ -10,14 +10,20 @@ enum RecordingFormat {
     /// Format 4 has the records of format 3. Its checkpoints store notice codes by name, which programs that write
     /// format 3 cannot read. Format 5 has closed connections as evidence instead of `disconnection`, and bounds of
     /// timeouts in policies. Format 6 has refusals, and rules for goodbyes and for holds after closed connections.
-    /// Format 7 has pings. Format 8 has common causes.
+    /// Format 7 has pings. Format 8 has common causes, and the schedules and runs of jobs.
     static let version: UInt32 = 8
     /// A checkpoint names its own layout, and records of earlier formats are read as well, so one reader is enough.
     static let readableVersions: ClosedRange<UInt32> = 3...version
     /// The first format whose closed connections can be evidence.
     static let closings: UInt32 = 5
     /// The layout of the rules in the records of a format.
-    static func layout(of version: UInt32) -> UInt32 { version < 6 ? StateLayout.lives : StateLayout.current }
+    static func layout(of version: UInt32) -> UInt32 {
+        switch version {
+        case ..<6: StateLayout.lives
+        case 6...7: StateLayout.jobs
+        default: StateLayout.current
+        }
+    }
     /// The first bytes of a file, before its first record.
     static let prefix = prefix(of: version)
     static func prefix(of version: UInt32) -> [UInt8] {
@@ -66,6 +72,9 @@ enum RecordKind: UInt8, CaseIterable {
     case peerAnswer = 34
     case refusal = 35
     case commonCause = 36
+    case pingDetails = 37
+    case runStart = 38
+    case wallOffset = 39
 
     case clock = 64
 }

@@ -113,6 +113,10 @@ package struct HeartbeatSender: ~Copyable {
 
     borrowing func send(_ reason: FailureReason) throws(ZeroMQError) { try socket.send(reason.frame) }
 
+    borrowing func send(_ ping: Ping) throws(ZeroMQError) {
+        for frame in ping.frames { try socket.send(frame) }
+    }
+
     /// Gives the last heartbeats 500 ms to leave after the socket is closed.
     package borrowing func lingerOnClose() throws(ZeroMQError) { try socket.set(.linger, to: 500) }
 }

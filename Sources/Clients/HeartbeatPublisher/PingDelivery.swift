@@ -22,8 +22,7 @@ extension Ping {
         }
         guard sender.hasSubscribers(for: node.key) else { return false }
         try sender.lingerOnClose()
-        if let reason { try sender.send(reason) }
-        try sender.send(heartbeat, announcing: node)
+        try sender.send(self)
         return true
     }
 

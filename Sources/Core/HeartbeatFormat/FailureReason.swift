@@ -2,7 +2,7 @@ import Basics
 
 /// Why a probe of a node failed, such as `status 503`. It is no heartbeat and changes no verdict: a detector only quotes it.
 ///
-/// Its frame is that of a long heartbeat with flag 8. In place of the labels it has the key `reason`.
+/// It travels in a `SideFrame`.
 package struct FailureReason: Hashable, Sendable {
     package let node: NodeIdentity
     /// Without control characters.
@@ -10,8 +10,6 @@ package struct FailureReason: Hashable, Sendable {
 
     /// Even if JSON must escape all of them, the frame stays below `HeartbeatFrame.maximumSize`.
     package static let maxBytes = 200
-    private static let flags: UInt8 = 2 | 8
-    private static let flagsOffset = 11
 
     package init(_ text: String, of node: NodeIdentity) {
         (self.node, self.text) = (node, text.escapingControls.prefix(bytes: Self.maxBytes))
@@ -22,30 +20,18 @@ package struct FailureReason: Hashable, Sendable {
         let line = output.split(whereSeparator: \.isWhitespace).joined(separator: " ").escapingControls
         guard !line.isEmpty else { return heading }
         let start = heading.map { $0 + ": " } ?? ""
-        let room = maxBytes - start.utf8.count
-        guard line.utf8.count > room else { return start + line }
-        let ellipsis = "…"
-        return start + ellipsis + String(String(line.reversed()).prefix(bytes: room - ellipsis.utf8.count).reversed())
+        return start + line.end(bytes: maxBytes - start.utf8.count)
     }
 
-    /// Nil for any other frame.
-    package init?(decoding frame: UnsafeRawBufferPointer) {
-        guard frame.count > HeartbeatFrame.compactSize, frame[Self.flagsOffset] == Self.flags else { return nil }
-        var plain = Array(frame)
-        plain[Self.flagsOffset] = 2
-        let announcement = try? plain.withUnsafeBytes { bytes in
-            let tail = UnsafeRawBufferPointer(rebasing: bytes[HeartbeatFrame.compactSize...])
-            return try NodeAnnouncement(decoding: tail, key: HeartbeatFrame.decode(bytes).heartbeat.key)
-        }
-        guard let announcement, let text = announcement.labels["reason"], !text.isEmpty else { return nil }
-        self.init(text, of: announcement.identity)
+    /// Nil for a frame of another kind.
+    package init?(_ frame: SideFrame) {
+        guard frame.kind == .reason, let text = frame.node.labels["reason"] else { return nil }
+        self.init(text, of: frame.node.identity)
     }
 
     package var frame: [UInt8] {
         guard let announcement = try? NodeAnnouncement(identity: node, labels: ["reason": text]) else { return [] }
-        var frame = HeartbeatFrame.encode(Heartbeat(key: announcement.key, sequence: 0), announcing: announcement)
-        frame[Self.flagsOffset] = Self.flags
-        return frame
+        return SideFrame(.reason, announcement).bytes
     }
 }
 
@@ -58,5 +44,17 @@ extension String {
                 size += character.utf8.count
                 return size <= limit
             })
+    }
+
+    /// The text if it fits into so many bytes of UTF-8, and otherwise an ellipsis and its last characters.
+    func end(bytes limit: Int) -> String {
+        guard utf8.count > limit else { return self }
+        let ellipsis = "…"
+        var size = ellipsis.utf8.count
+        let kept = reversed().prefix { character in
+            size += character.utf8.count
+            return size <= limit
+        }
+        return ellipsis + String(kept.reversed())
     }
 }

@@ -271,6 +271,7 @@ package struct IncidentTracker: Sendable {
         case Notice.Code.restarted.rawValue: troubles.noteRestart(of: node, labels: notice.labels, at: now)
         case Notice.Code.flapping.rawValue: troubles.noteDamping(of: node, at: now)
         case NodeNotice.relabelledCode: troubles.relabel(node, notice.labels, at: now)
+        case NodeNotice.runFailedCode: if let reason = notice.reason { troubles.noteFailure(reason, of: node, at: now) }
         case NodeNotice.forgottenCode:
             if troubles[node]?.isDown == true || troubles.dropped[node] != nil { troubles.forget(node, at: now) }
         default: break

@@ -194,6 +194,13 @@ struct NodeTroubles: Sendable {
         fleet.remove(slot)
     }
 
+    /// A job that is suspected already has said why its run failed.
+    mutating func noteFailure(_ reason: String, of identity: NodeIdentity, at now: Instant) {
+        guard let slot = fleet.slots[identity], fleet[slot].isSuspected else { return }
+        fleet.change(slot, at: now) { $0.failure = reason }
+        noteChange(of: slot)
+    }
+
     // MARK: Flapping
 
     /// A node that is back before its timeout has failed too, unless its restart was planned.

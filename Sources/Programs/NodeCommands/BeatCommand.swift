@@ -22,8 +22,8 @@ package struct BeatCommand: AsyncParsableCommand {
             Signals are passed on to the program, so SIGHUP can reload it. After SIGTERM, SIGINT, or the time of --for, \
             heartbeats continue until all processes of the program's group have ended. The node then says goodbye.
 
-            With --once, the node is a job, as with a URL: the command runs the program, if there is one, and then sends one \
-            heartbeat, or a failure with the exit status. If no detector subscribes within ten seconds, it exits with status 2, \
+            With --once, the node is a job, as with a URL: the command reports the start of the program, if there is one, and then \
+            its success, or its failure with the exit status. If no detector subscribes within ten seconds, it exits with status 2, \
             unless the program has failed.
 
             With --lines, each line of standard input is a heartbeat of the node that it names. When the input ends, \
@@ -31,7 +31,7 @@ package struct BeatCommand: AsyncParsableCommand {
 
             Examples:
             phi beat --group edge --node edge-1 --every 1s -- ./my-service --port 8080
-            phi beat --group jobs --node backup --once --every 1d -- ./backup
+            phi beat --group jobs --node backup --once --schedule '0 3 * * *' -- ./backup
             mosquitto_sub -v -t 'fleet/+/state' | phi beat --group fleet --lines --pattern 'fleet/([^/]+)/'
             """)
 
@@ -53,7 +53,7 @@ package struct BeatCommand: AsyncParsableCommand {
     var group: String
     @Option(help: "Name of the node within its group. Not with --lines.")
     var node: String?
-    @Flag(help: "Send one heartbeat of a job, after the program has succeeded.")
+    @Flag(help: "Report one run of a job.")
     var once = false
     @Flag(help: "Send a heartbeat for each line of standard input, as the node with this name.")
     var lines = false
@@ -85,6 +85,7 @@ package struct BeatCommand: AsyncParsableCommand {
             "Send SIGKILL to the program's processes if they still run this long after a stop, or after the program's end (default: no limit).",
             valueName: "duration"), transform: Parsing.duration)
     var stopTimeout: Duration?
+    @OptionGroup(title: "Jobs, with --once") var job: JobArguments
     @OptionGroup(title: "Security") var keys: KeyOptions
     @Argument(
         parsing: .postTerminator,
@@ -100,6 +101,7 @@ package struct BeatCommand: AsyncParsableCommand {
             throw ValidationError("\(option) cannot be combined with --lines: leave one of them out")
         }
         if once, lines { throw ValidationError("--once cannot be combined with --lines: leave one of them out") }
+        if !once, let option = job.firstGiven { throw ValidationError("\(option) needs --once") }
         try validateProgram()
         guard lines || pattern == nil else { throw ValidationError("--pattern needs --lines") }
         _ = try Parsing.explained {
@@ -162,16 +164,27 @@ package struct BeatCommand: AsyncParsableCommand {
     /// A run that was stopped has not done its work.
     private func runOnce() async throws {
         let (node, (connect, bind)) = (try announcement, try keys.secured(connect: detectors, bind: bind))
+        let options = try job.options
+        func ping(_ report: Ping.Report, reason: String? = nil) -> Ping {
+            var ping = Ping(report, of: node, interval: every?.nanoseconds ?? 0, reason: reason)
+            ping.options = options
+            return ping
+        }
         var (status, isInterrupted) = (Int32(0), false)
         if let program {
-            status = await run(program, under: try Supervisor()) { if $0 == .interrupted { isInterrupted = true } }
+            let supervisor = try Supervisor()
+            // The program does not wait for a detector, but its end must not overtake its start.
+            let start = Task.detached { [start = ping(.started)] in
+                _ = try? start.deliver(to: connect, binding: bind, within: .seconds(2))
+            }
+            status = await run(program, under: supervisor) { if $0 == .interrupted { isInterrupted = true } }
+            await start.value
         }
         if isInterrupted, status == 0 { status = 128 + SIGTERM }
-        let ping = Ping(
-            status == 0 ? .alive : .failed, of: node, interval: every?.nanoseconds ?? 0,
-            reason: isInterrupted ? "stopped before its end" : "exit status \(status)")
+        let end = ping(
+            status == 0 ? .alive : .failed, reason: isInterrupted ? "stopped before its end" : "exit status \(status)")
         try connect.reportSecurityProblems(as: .publish)
-        if try !ping.deliver(to: connect, binding: bind, within: .seconds(10)) {
+        if try !end.deliver(to: connect, binding: bind, within: .seconds(10)) {
             Console.error(Self.noDetector(at: connect + bind))
             if status == 0 { status = 2 }
         }

@@ -131,7 +131,7 @@ struct RelayRun: ~Copyable {
             // The announcement at the end of a long frame is left to the detector, which parses it only when it
             // changes.
             key = try message.withUnsafeBytes { (bytes) throws(MalformedHeartbeat) in
-                if let reason = FailureReason(decoding: bytes) { return NodeKey(of: reason.node) }
+                if let frame = SideFrame(decoding: bytes) { return frame.node.key }
                 return try HeartbeatFrame.decode(bytes).heartbeat.key
             }
             if try gate?.admits(message, of: key) == false { return }

@@ -74,7 +74,7 @@ struct ConfigurationText {
     mutating func addGroups() {
         let expected = Dictionary(grouping: builder.configuration.expected, by: \.group)
         let locations = Dictionary(builder.expected.map { ($0.node, $0.location) }) { first, _ in first }
-        let overridden = overrides.keys.compactMap { if case .group(let name) = $0 { name } else { nil } }
+        let overridden = scopes.compactMap { if case .group(let name) = $0 { name } else { nil } }
         let groups = Set(overridden).union(expected.keys).union(builder.groupSettings.keys).union(
             builder.minTrusted.keys)
         if !groups.isEmpty { lines.append("groups:") }
@@ -84,6 +84,7 @@ struct ConfigurationText {
             if let count = configuration.incidents.minTrusted[group], let location = builder.minTrusted[group] {
                 add(depth: 2, "min_trusted", "\(count)", location.description)
             }
+            addJobSettings(for: .group(group))
             addPolicies(for: .group(group))
             guard let nodes = expected[group] else { continue }
             lines.append("    expect:")
@@ -94,11 +95,22 @@ struct ConfigurationText {
     }
 
     mutating func addNodes() {
-        let nodes = overrides.keys.compactMap { if case .node(let node) = $0 { node } else { nil } }
+        let nodes = scopes.compactMap { if case .node(let node) = $0 { node } else { nil } }
         if !nodes.isEmpty { lines.append("nodes:") }
         for node in nodes.sorted(by: { $0.description < $1.description }) {
             lines.append("  \(node.description.asYAML):")
+            addJobSettings(for: .node(node))
             addPolicies(for: .node(node))
+        }
+    }
+
+    /// The groups and nodes that have their own policies, or settings of jobs.
+    private var scopes: Set<PolicyScope> { Set(overrides.keys).union(builder.jobSettings.keys) }
+
+    private mutating func addJobSettings(for scope: PolicyScope) {
+        for key in ConfigurationBuilder.jobKeysOfNodes {
+            guard let (text, location) = builder.jobSettings[scope]?.written[key] else { continue }
+            add(depth: 2, key, text.asYAML, location.description)
         }
     }
 

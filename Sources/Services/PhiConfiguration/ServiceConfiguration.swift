@@ -35,6 +35,8 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var suspicion = Suspicion()
     /// What groups have instead of the settings above, by name.
     package var groups: [String: GroupSettings] = [:]
+    /// The schedules and limits of jobs.
+    package var jobs = JobTable()
     /// With the `min_trusted` of groups.
     package var incidents = IncidentSettings()
     package var notify: [Receiver] = []

@@ -37,6 +37,9 @@ extension DetectorInput {
         case .heartbeats: .heartbeats
         case .advance: .advance
         case .commonCause: .commonCause
+        case .pingDetails: .pingDetails
+        case .runStart: .runStart
+        case .wallOffset: .wallOffset
         case .ignoredSilence: .ignoredSilence
         case .timestampUncertainty: .timestampUncertainty
         case .backlog: .backlog

@@ -36,12 +36,17 @@ import Testing
 }
 
 extension DetectorInput {
-    fileprivate var inFormat7: DetectorInput? { if case .commonCause = self { nil } else { self } }
+    fileprivate var inFormat7: DetectorInput? {
+        switch self {
+        case .commonCause, .pingDetails, .runStart, .wallOffset: nil
+        default: self
+        }
+    }
 
     /// Nil if that format has no such record.
     fileprivate var inFormat5: DetectorInput? {
         switch self {
-        case .refusal, .commonCause: nil
+        case .refusal, .commonCause, .pingDetails, .runStart, .wallOffset: nil
         case .formerRules(let recovery, let hold): .formerRules(recovery, hold?.inFormat5)
         case .rules(let table, let now):
             .rules(RuleTable(table.all.inFormat5, groups: table.groups.mapValues(\.inFormat5)), at: now)

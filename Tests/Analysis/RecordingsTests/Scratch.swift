@@ -88,6 +88,20 @@ extension DetectorInput {
                 at: instant(6_013)),
             .refusal(DiscardedHeartbeats(count: 3, outcome: .keyNotValid), of: key, at: instant(6_014)),
             .commonCause([key, NodeKey(rawValue: 7)], at: instant(6_015)), .backlog(false),
+            .pingDetails(try detailsOfPing(), of: key, at: instant(6_016)),
+            .runStart(PingDetails(), of: key, at: instant(6_017)), .wallOffset(-9, at: instant(6_018)),
         ]
+    }
+
+    private static func detailsOfPing() throws -> PingDetails {
+        var details = PingDetails()
+        details.terms.schedule = try CronSchedule(parsing: "0 3 * * mon")
+        details.terms.zone = ZoneOffsets(CivilZone(name: "Z") { $0 < 0 ? 3600 : 7200 }, around: 0)
+        details.terms.every = 0x11
+        details.terms.grace = 0x22
+        details.terms.maxDuration = 0x33
+        details.reason = "r"
+        details.output = "o"
+        return details
     }
 }

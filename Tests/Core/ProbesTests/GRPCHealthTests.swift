@@ -52,10 +52,10 @@ struct `The reason of a failure` {
         let reason = FailureReason(text, of: try NodeIdentity(group: name, name: name))
         #expect(reason.text.utf8.count <= FailureReason.maxBytes && !reason.text.contains("\n"))
         let frame = reason.frame
-        #expect(frame.withUnsafeBytes { FailureReason(decoding: $0) } == reason)
+        #expect(frame.withUnsafeBytes { SideFrame(decoding: $0).flatMap(FailureReason.init) } == reason)
         #expect(throws: MalformedHeartbeat.unknownFlags) { try frame.withUnsafeBytes { try HeartbeatFrame.decode($0) } }
         for length in 0..<frame.count {
-            #expect(frame[..<length].withUnsafeBytes { FailureReason(decoding: $0) } == nil)
+            #expect(frame[..<length].withUnsafeBytes { SideFrame(decoding: $0).flatMap(FailureReason.init) } == nil)
         }
     }
 }

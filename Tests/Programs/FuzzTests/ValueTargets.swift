@@ -77,13 +77,14 @@ extension FuzzTarget {
     /// Its clocks change every hundred days.
     static let changingZone = CivilZone(name: "Changing") { ($0 / 8_640_000).isMultiple(of: 2) ? 3600 : 7200 }
 
-    private static let berlin = TimeZone(identifier: "Europe/Berlin")
-    private static let cron = FuzzTarget("cron", maxSize: 100, texts: ["30 2 * * 0", "*/15 1-5,22 1,29 2-11/3 1-5"]) {
+    private static let berlin = try? CivilZone(named: "Europe/Berlin")
+    private static let cron = FuzzTarget("cron", maxSize: 100, texts: ["30 2 * * 0", "*/15 1-5,22 1,29 feb-nov/3 mon-5"]) {
         text in
-        let (schedule, now) = (try CronSchedule(parsing: text), 1_774_746_000)
+        let (schedule, now) = (try CronSchedule(parsing: text), 1_774_746_000 as Int64)
         let zone = try accepted(berlin)
         try require(schedule.nextStart(after: now, in: zone) ?? .max > now, "the next start is to come")
         try require(schedule.lastStart(until: now, notBefore: now - 86_400, in: zone) ?? now <= now, "the last is past")
+        try require(schedule.longestGap >= 60, "starts are minutes apart")
     }
 
     private static let size = FuzzTarget("byte-count", maxSize: 64, texts: ["512MiB", "1GB"]) { text in

@@ -53,7 +53,7 @@ extension FuzzTarget {
     private static let failureReason = FuzzTarget("failure-reason", maxSize: 1100) {
         [FailureReason("status 503: \"wärm\"", of: try sampleAnnouncement().identity).frame]
     } parse: { bytes in
-        let reason = try accepted(bytes.withUnsafeBytes { FailureReason(decoding: $0) })
+        let reason = try accepted(bytes.withUnsafeBytes { SideFrame(decoding: $0).flatMap(FailureReason.init) })
         try require(reason.text.utf8.count <= FailureReason.maxBytes, "a reason is short")
         try require(!reason.text.utf8.contains { $0 < 0x20 }, "a reason has no control characters")
     }
@@ -138,7 +138,7 @@ extension FuzzTarget {
                 .ping
         else { return }
         let shared = SharedPing.pings(in: try WireJSON.encode([SharedPing(ping)]))
-        try require(shared.map(\.heartbeat) == [ping.heartbeat], "a ping passes through etcd")
+        try require(shared.map(\.heartbeat) == [ping.heartbeat] && shared[0].options == ping.options, "a ping passes through etcd")
     }
 
     private static let event = FuzzTarget("event") {

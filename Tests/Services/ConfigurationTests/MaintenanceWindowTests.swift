@@ -66,7 +66,7 @@ import Testing
     @Test(arguments: [
         ("0 3 * *", "it has 4 fields"), ("60 3 * * *", #""60" allows no number from 0 to 59"#),
         ("0 5-3 * * *", #""5-3" allows no number from 0 to 23"#),
-        ("0 3 * * mon", #""mon" allows no number from 0 to 7"#),
+        ("0 3 * * monday", #""monday" allows no number from 0 to 7"#),
         ("0 3 30 2 *", "no year has this day"), ("*/0 3 * * *", #""*/0" allows no number"#),
         ("1, 3 * * *", "allows no"),
         ("5/2 3 * * *", "allows no"), ("0 -3 * * *", "allows no"),

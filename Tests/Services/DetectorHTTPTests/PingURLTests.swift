@@ -14,7 +14,9 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         else { return "ignored" }
         let labels = ping.node.labels.map { "\($0)=\($1)" }.sorted()
         let details = [ping.interval > 0 ? Duration.nanoseconds(ping.interval).notation : nil, ping.reason?.text]
-        return (["\(ping.node.identity) \(ping.report)"] + details.compactMap(\.self) + labels).joined(separator: "|")
+        let options = ping.options.texts.map { "\($0): \($1)" }.sorted()
+        let parts = ["\(ping.node.identity) \(ping.report)"] + details.compactMap(\.self) + labels + options
+        return parts.joined(separator: "|")
     } catch { return Failure(error).error.message }
 }
 
@@ -24,10 +26,18 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/beat/a/b/0?", "a/b alive"),
         ("/beat/a/fail", "a/fail alive"), ("/beat/a%20b/c+%C3%BC", "a b/c+ü alive"), ("/beat/a/b/leave", "a/b leaving"),
         ("/beat/a/b/fail", "a/b failed|no reason given"), ("/beat/a/b/255", "a/b failed|exit status 255"),
-        ("/beat/a/b/start", "ignored"), ("/beat/a/b/log?create=1", "ignored"),
+        ("/beat/a/b/start", "a/b started"), ("/beat/a/b/log?create=1", "ignored"),
         ("/beat/a/b/3?every=1d&label=team=storage&label=x=%2Flog", "a/b failed|1d|exit status 3|team=storage|x=/log"),
-        ("/beat/a/b?every=1h30m/start", "ignored"), ("/beat/a/b?every=5+min?create=1", "a/b alive|5m"),
+        ("/beat/a/b?every=1h30m/start", "a/b started|90m"), ("/beat/a/b?every=5+min?create=1", "a/b alive|5m"),
         ("/beat/a/b?label=t=u&every=1d/fail?create=1", "a/b failed|1d|no reason given|t=u"),
+        ("/beat/a/b?schedule=*/5+*+*+*+*&tz=Europe/Berlin", "a/b alive|schedule: */5 * * * *|tz: Europe/Berlin"),
+        ("/beat/a/b?schedule=@daily&tz=Europe/Berlin/fail", "a/b failed|no reason given|schedule: @daily|tz: Europe/Berlin"),
+        ("/beat/a/b?schedule=@daily&tz=+01:00/0", "a/b alive|schedule: @daily|tz: +01:00"),
+        ("/beat/a/b?schedule=*/5+*+*+*+*/start?create=1", "a/b started|schedule: */5 * * * *"),
+        ("/beat/a/b?schedule=0+6+*+*+*/2", "a/b failed|exit status 2|schedule: 0 6 * * *"),
+        ("/beat/a/b?schedule=0+6+*+*+*%2F2", "a/b alive|schedule: 0 6 * * */2"),
+        ("/beat/a/b?schedule=0+6+*+*+*/2&grace=1h", "a/b alive|grace: 1h|schedule: 0 6 * * */2"),
+        ("/beat/a/b?grace=5m&max_duration=2h/7", "a/b failed|exit status 7|grace: 5m|max_duration: 2h"),
     ])
     func `is read`(path: String, meaning: String) { #expect(read(path) == meaning) }
 
@@ -38,14 +48,15 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/beat/a/b/fail/1", "invalid suffix"), ("/beat/a/b?every=60", "with its unit"), ("/beat/a/b?every=0s", "1ms"),
         ("/beat/a/b?every=2y", "366d"), ("/beat/a/b?evry=1d", "every"), ("/beat/a/b?label=x", "no value"),
         ("/beat/a/b?every=1d&label=a=b/fail", "ends like a suffix"), ("/beat/a/b?label=a=b/3", "ends like a suffix"),
-        ("/beat/a//1", "empty"),
+        ("/beat/a//1", "empty"), ("/beat/a/b?schedule=0+3", "2 fields"), ("/beat/a/b?tz=UTC", "needs a schedule"),
+        ("/beat/a/b?schedule=@daily&tz=Europe/Berln", "unknown time zone"), ("/beat/a/b?grace=5", "invalid grace"),
         ("/beat/a/b?label=a=" + String(repeating: "x", count: 1000), "too long"),
     ])
     func `is refused with its cause`(path: String, cause: String) { #expect(read(path).contains(cause)) }
 
     @Test(arguments: [
-        ("/ping/S/backup?create=1&x&y=%ff", "g", "g/backup alive"), ("/ping/S/start/start", "g", "ignored"),
-        ("/ping/S/Backup", "g", "invalid url format"), ("/ping/S/start", "g/n", "ignored"),
+        ("/ping/S/backup?create=1&x&y=%ff", "g", "g/backup alive"), ("/ping/S/start/start", "g", "g/start started"),
+        ("/ping/S/Backup", "g", "invalid url format"), ("/ping/S/start", "g/n", "g/n started"),
         ("/ping/S/", "g/n", "g/n alive"),
         ("/ping/S/other", "g/n", "invalid url format"), ("/ping/S/256", "g/n", "invalid url format"),
         ("/ping/S?rid=1", "g/n", "invalid uuid format"),
@@ -57,7 +68,7 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/api/push/S?status=down&msg=gr%FCn+%+1&msg=%C3%BC", "g/n", "g/n failed|grün % 1 ü"),
         ("/api/push/S?msg=42%&msg", "g/n", "g/n alive"),
         ("/api/push/S?status=up&status=%", "g/n", "g/n failed|no reason given"),
-        ("/ping/S?msg=100%&label=nightly", "g/n", "g/n alive"), ("/ping/S/backup?create=1/start", "g", "ignored"),
+        ("/ping/S?msg=100%&label=nightly", "g/n", "g/n alive"), ("/ping/S/backup?create=1/start", "g", "g/backup started"),
         ("/ping/S/backup?create=1/fail", "g", "g/backup failed|no reason given"),
         ("/ping/S?rid=728b3763-ea80-4113-9fc0-f49b3adf226a/7?create=1", "g/n", "g/n failed|exit status 7"),
         ("/api/push/S?ping=-1", "g/n", "invalid ping: expected 0 to 100000000000 ms"),

@@ -86,9 +86,9 @@ import ZeroMQ
         try #require(try repeatedly { try socket.receiveMultipart() != nil })
         let jobs = try (1...20).map { try NodeIdentity(group: "jobs", name: "job-\($0)") }
         for job in jobs {
-            for (report, labels) in [(Heartbeat.Report.alive, ["team": "storage"]), (.failed, [:])] {
+            for (report, labels) in [(Ping.Report.alive, ["team": "storage"]), (.failed, [:])] {
                 let ping = Ping(report, of: try NodeAnnouncement(identity: job, labels: labels))
-                try socket.send(HeartbeatFrame.encode(ping.heartbeat, announcing: ping.node))
+                for frame in ping.frames { try socket.send(frame) }
             }
         }
         for job in jobs {

@@ -45,6 +45,7 @@ class NodeStatus(TypedDict, total=False):
     lost: int
     discarded: int
     pause: Pause
+    job: str
     levels: dict[str, NodeAtLevel]
 
 
@@ -94,6 +95,7 @@ class Explanation(TypedDict, total=False):
     verdicts: list[dict[str, Any]]
     disconnected_seconds: float
     failure: str
+    job: dict[str, Any]
     held_seconds: float
     pause: Pause
     discarded: dict[str, Any]
@@ -116,6 +118,8 @@ class Policies(TypedDict, total=False):
     origin: str
     allows: dict[str, float]
     warning: str
+    job: str
+    jobs: Any
 
 
 class Change(TypedDict, total=False):

@@ -2,12 +2,12 @@
 import logging
 import math
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 import zmq
 
 from . import _liveness
-from ._connection import Connection, Options, wait_in_program
+from ._connection import Connection, Options, Socket, wait_in_program
 from ._core.frames import Announcement
 from ._endpoints import Endpoint
 
@@ -83,8 +83,14 @@ class Detector:
             self._warning_due = min(self._warning_due, now + _WARNING_DELAY)
 
 
-def deliver(frames: Sequence[bytes], announcement: Announcement, endpoints: Sequence[Endpoint], log: Log, *, patience: float = 0) -> None:
-    """Sends the frames once to each detector, on the caller's thread. A detector that is away is tried again for `patience` seconds."""
+def deliver(
+    frames: Iterable[bytes], announcement: Announcement, endpoints: Sequence[Endpoint], log: Log, *, patience: float = 0,
+    wait: Callable[[Sequence[Socket], float], object] = wait_in_program,
+) -> None:
+    """Sends the frames once to each detector, on the caller's thread. A detector that is away is tried again for `patience` seconds.
+
+    The frames are read anew for each detector, just before they are sent.
+    """
     start = time.monotonic()
     end = start + max(STARTING_TIME, patience)
     detectors = [Detector(endpoint, announcement, 1, log, start) for endpoint in endpoints]
@@ -103,7 +109,7 @@ def deliver(frames: Sequence[bytes], announcement: Announcement, endpoints: Sequ
                     waiting.remove(detector)
             if waiting:
                 sources = [source for detector in waiting for source in detector.connection.sources]
-                wait_in_program(sources, min(end, *(detector.wake_up for detector in waiting)) - now)
+                wait(sources, min(end, *(detector.wake_up for detector in waiting)) - now)
     finally:
         for detector in detectors:
             detector.connection.close(LINGER)

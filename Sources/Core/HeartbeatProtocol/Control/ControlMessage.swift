@@ -209,6 +209,8 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
         public var levels: [String: AtLevel]
         /// The node's planned absence, while it lasts.
         public var pause: Pause?
+        /// The rule of a job in words, as in `JobAnswer`; nil for other nodes.
+        public var job: String?
 
         package init(
             group: String?, node: String?, key: String, state: String?, late: Bool?, incarnation: UInt32, life: UInt32?,
@@ -228,7 +230,7 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
         static let fields = CodingKeys.allCases.map(\.rawValue)
         private enum CodingKeys: String, CodingKey, CaseIterable {
             case group, node, key, state, since, cause, late, incarnation, life, restarts, sequence, phi, missing, lost
-            case discarded, samples, labels, levels, pause
+            case discarded, samples, labels, levels, pause, job
             case silenceIsMinimum = "silence_is_minimum"
             case silenceSeconds = "silence_seconds"
             case expectedSeconds = "expected_seconds"

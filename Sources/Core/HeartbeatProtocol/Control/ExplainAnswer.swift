@@ -67,6 +67,8 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var discarded: TransitionMessage.Discarded?
     /// Why the last probe failed, such as `status 503`; nil if none did since the last heartbeat.
     public var failure: String?
+    /// Nil unless the node is a job.
+    public var job: JobAnswer?
 
     package static let verdictLimit = 10
 
@@ -82,7 +84,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
         (self.disconnectedSeconds, self.pause, self.heldSeconds) = (disconnectedSeconds, pause, heldSeconds)
     }
     private enum CodingKeys: String, CodingKey {
-        case at, node, levels, verdicts, pause, discarded, failure
+        case at, node, levels, verdicts, pause, discarded, failure, job
         case disconnectedSeconds = "disconnected_seconds"
         case heldSeconds = "held_seconds"
     }
@@ -99,6 +101,7 @@ extension ExplainAnswer {
     private var presence: [String] {
         let unnamed = "The node with key \(node.key), whose name is not known yet,"
         let subject = node.node.map { "\(node.group ?? "-")/\($0)" } ?? unnamed
+        if let job, let at { return job.sentences(about: subject, at: at) }
         guard let silence = node.silenceSeconds?.formattedDuration else {
             let isReported = node.cause == Evidence.Cause.failureReported.rawValue
             return ["\(subject) \(isReported ? "was reported as failed" : "is expected"); no heartbeat received yet."]
@@ -145,15 +148,16 @@ extension ExplainAnswer {
             return "Level \(name): \(state). The node is expected, and is suspected in "
                 + "\(max(0, left).formattedDuration) unless a heartbeat arrives."
         }
+        if origin == Origin.Source.job.rawValue {
+            guard let left = level.secondsLeft else { return "Level \(name): \(state)." }
+            return "Level \(name): \(state). By the job's own rule, it is suspected in "
+                + "\(max(0, left).formattedDuration) unless a run succeeds."
+        }
         guard let timeout = level.thresholdSeconds?.formattedDuration else {
             // No timeout applies after a goodbye.
             if level.state == NodeStatus.State.suspected.rawValue, node.silenceSeconds != nil, let reason = node.reason
             {
                 return "Level \(name): \(state): \(reason)."
-            }
-            if origin == Origin.Source.job.rawValue {
-                return
-                    "Level \(name): \(state). The job has no timeout yet. Until its interval is known, \(policy) applies."
             }
             return "Level \(name): \(state). Policy \(policy) (\(origin)) has no timeout for the node yet."
         }

@@ -23,6 +23,7 @@ extension NodesAnswer.Node {
         add("expected_seconds", ifPresent: expectedSeconds)
         add("group", ifPresent: group)
         add("incarnation", ifPresent: incarnation)
+        add("job", ifPresent: job)
         add("key", ifPresent: key)
         if isWanted("labels") {
             line.begin("labels")

@@ -161,10 +161,13 @@ extension NodesAnswer.Node {
         switch (state.flatMap(NodeStatus.State.init), cause.flatMap(Evidence.Cause.init)) {
         case (.suspected, .connectionClosed): return "its connection closed without a goodbye"
         case (.suspected, .failureReported): return "reported as failed"
+        case (.suspected, .runTimeout): return "a run began, and has not ended"
+        case (.suspected, _) where job != nil && cause != Evidence.Cause.notBack.rawValue: return "a run is missing"
         case (.suspected, .notBack): return "expected, and not back after its goodbye"
         case (.suspected, .joinTimeout): return "expected, and not heard in time"
         case (.suspected, _): return ["timeout exceeded", absence].compactMap(\.self).joined(separator: ", ")
         case (.held, _): return "fell silent together with many others"
+        case (.new, _) where job != nil: return "waiting for its first run"
         case (.new, _): return "expected, and not heard yet"
         case (.left, _): return isAwaited ? "said goodbye, and is expected back" : nil
         case (.paused, _):

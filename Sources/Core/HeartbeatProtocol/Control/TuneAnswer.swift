@@ -119,6 +119,10 @@ package struct PoliciesAnswer: Codable, Hashable, Sendable {
     package var overrides: [Override]
     /// As `group/name`, if a node was requested.
     package var node: String?
+    /// The rule of that node in words, if it is a job.
+    package var job: String?
+    /// The timeouts of the jobs that follow their own rule at the first level; nil if there are none, or a node was requested.
+    package var jobs: TimeoutRange?
 
     package init(levels: [LevelPolicyStatus], overrides: [Override], node: NodeIdentity? = nil) {
         (self.levels, self.overrides, self.node) = (levels, overrides, node?.description)
@@ -137,6 +141,8 @@ public struct TuneAnswer: Codable, Hashable, Sendable {
     public var allows: TimeoutRange
     /// Why the policy is valid, but hardly useful; nil if it is not, and for a default.
     public var warning: String?
+    /// Number of jobs that keep their own rule in spite of a policy for all nodes; nil if there are none.
+    public var jobs: Int?
 
     /// - Parameter timeouts: Those of the nodes in the scope of the request.
     package init(level: String, effectivePolicy: PolicyTable.EffectivePolicy, timeouts: TimeoutSummary) {
@@ -201,6 +207,10 @@ package struct WhatIfAnswer: Codable, Hashable, Sendable {
     /// Length of the replayed time span.
     package var seconds: Double
     package var nodes: Int
+    /// Number of selected jobs that follow their own rule at present; nil if there are none.
+    package var jobs: Int?
+    /// The rule of the job in words, if one job was asked about.
+    package var job: String?
 
     package init(
         level: String, before: Outcome, after: Outcome, closingMistakes: Int? = nil, seconds: Double, nodes: Int
@@ -209,7 +219,7 @@ package struct WhatIfAnswer: Codable, Hashable, Sendable {
         (self.closingMistakes, self.seconds, self.nodes) = (closingMistakes, seconds, nodes)
     }
     private enum CodingKeys: String, CodingKey {
-        case level, before, after, seconds, nodes
+        case level, before, after, seconds, nodes, jobs, job
         case closingMistakes = "closing_mistakes"
     }
 }
@@ -235,6 +245,7 @@ extension TuneAnswer {
     /// The policy, the timeouts, and the warning in one sentence each, for people.
     public var sentence: String {
         "Level \(level): the effective policy is now \(policy) (\(origin)). Timeout: \(allows)."
+            + (jobs.map { " " + Explanation.ownRule(ofJobs: $0) } ?? "")
             + (warning.map { " Warning: \($0)." } ?? "")
     }
 }
@@ -265,6 +276,11 @@ extension WhatIfAnswer {
             guard let most = outcome.mostMistakes, !most.isEmpty else { continue }
             let list = most.map { "\($0.node.escapingControls) (\($0.mistakes))" }.joined(separator: ", ")
             lines.append("Most false suspicions under the \(name) policy: \(list).")
+        }
+        if let job {
+            lines.append("The node is a job, and follows its own rule at present: \(job).")
+        } else if let jobs {
+            lines.append(Explanation.ownRule(ofJobs: jobs))
         }
         if before.heartbeats < nodes * Self.minHeartbeatsPerNode {
             lines.append(

@@ -341,7 +341,7 @@ public struct NoticeMessage: Hashable, Sendable {
     public var by: String?
     /// Of `incident-opened`, `incident-changed`, and `incident-closed`: the incident.
     public var incident: Incident?
-    /// Of `paused`: why the node is paused, and by whom. Nil if no reason was given.
+    /// Of `paused`: why the node is paused, and by whom. Of `run-failed`: why the run failed. Nil if no reason was given.
     public var reason: String?
     /// Further figures by name, such as `silence_seconds`.
     public var numbers: [String: Double] = [:]
@@ -383,6 +383,10 @@ extension NoticeMessage {
         if let shared = notice.sharedName {
             numbers["senders"] = Double(shared.senders)
             numbers["discarded_share"] = shared.discardedShare
+        }
+        if case .intervalChanged(let former, let interval) = notice.finding {
+            numbers["old_interval_seconds"] = former.seconds
+            numbers["new_interval_seconds"] = interval.seconds
         }
         if let silence = notice.silence { numbers["silence_seconds"] = silence.seconds }
         if let pause = notice.pause { numbers["seconds"] = max(0, (pause.until - notice.at).nanoseconds.seconds) }

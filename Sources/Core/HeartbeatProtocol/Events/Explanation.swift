@@ -3,6 +3,7 @@ import PhiAccrual
 /// Sentences that explain events to people.
 enum Explanation {
     static func of(_ transition: Transition) -> String {
+        if let sentences = ofJob(transition) { return sentences }
         let evidence = transition.evidence
         let silence = formatted(evidence.silence)
         switch transition.to {
@@ -15,11 +16,7 @@ enum Explanation {
             return "The node sends heartbeats again after its goodbye."
         case .learning where transition.from == .suspected:
             return "Heartbeat received after \(silence) of silence; too few heartbeats so far for a verdict."
-        case .learning where transition.effectivePolicy.origin.source == .job:
-            return "First heartbeat received. The job has no timeout until its interval is announced or learned."
         case .learning: return "First heartbeat received."
-        case .trusted where transition.from == .new && transition.effectivePolicy.origin.source == .job:
-            return "First heartbeat received."
         case .trusted where transition.from == .suspected:
             return joined(recovery(evidence, silence), missing(evidence))
         case .trusted: return "Heartbeats arrive in order."
@@ -148,9 +145,6 @@ enum Explanation {
             return
                 "Not heard by its first deadline, which applies until policy \(policy) (\(origin)) has a timeout for it."
         }
-        if origin.source == .job {
-            return "Timeout \(timeout) exceeded: the job's interval, and a margin for its lateness (\(policy))."
-        }
         if case .timeout = policy.rule { return "Timeout \(timeout) exceeded: \(policy) (\(origin))." }
         let samples = transition.evidence.samples
         let basis = samples > 0 ? counted(samples, "gap") : "the announced interval"
@@ -226,6 +220,7 @@ enum Explanation {
             let duration = formatted(max(0, (pause.until - notice.at).nanoseconds))
             return joined("Planned absence: \(node) is not suspected for \(duration).", reason(notice))
         case .resumed: return joined("The planned absence of \(node) ended.", presence(notice), reason(notice))
+        case .intervalChanged, .scheduleAdvised: return notice.finding.map { of($0, about: node) } ?? ""
         }
     }
 

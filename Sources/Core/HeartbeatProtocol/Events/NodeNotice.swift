@@ -10,9 +10,15 @@ package struct NodeNotice: Hashable, Sendable {
         /// An operator has paused a `DroppedNode` for this time.
         case paused(Duration, reason: String)
         case resumed
+        /// A run has failed while its job was suspected or paused, so no transition has the reason.
+        case runFailed(reason: String)
+        /// A ping had options that the detector cannot use. The text says why.
+        case invalidJobOptions(String)
     }
     package static let relabelledCode = "relabelled"
     package static let forgottenCode = "forgotten"
+    package static let runFailedCode = "run-failed"
+    package static let invalidJobOptionsCode = "invalid-job-options"
 
     package let change: Change
     package let node: NodeIdentity
@@ -45,6 +51,13 @@ extension NoticeMessage {
         case .resumed:
             code = Notice.Code.resumed.rawValue
             explanation = "The pause has ended. The node is still down, and no longer watched."
+        case .runFailed(let reason):
+            code = NodeNotice.runFailedCode
+            self.reason = reason
+            explanation = "A run has failed. " + Explanation.of(failure: reason)
+        case .invalidJobOptions(let problem):
+            code = NodeNotice.invalidJobOptionsCode
+            explanation = "A ping of the job counts without its options: \(problem)."
         }
     }
 }
@@ -58,9 +71,17 @@ extension EventMessage {
         }
     }
 
-    /// Whether it is a notice that a subscriber needs beside the last verdicts: of other labels, or of a forgotten node.
-    package var amendsVerdicts: Bool {
-        guard case .notice(let notice) = self else { return false }
-        return notice.code == NodeNotice.relabelledCode || notice.code == NodeNotice.forgottenCode
+    /// Whether it is a notice that a subscriber needs beside the last verdicts.
+    package var amendsVerdicts: Bool { amendment != nil }
+
+    /// What such a notice says: that a node has other labels, was forgotten, or has failed for a new reason.
+    package var amendment: NodeNotice.Change? {
+        guard case .notice(let notice) = self else { return nil }
+        switch notice.code {
+        case NodeNotice.relabelledCode: return .relabelled
+        case NodeNotice.forgottenCode: return .forgotten
+        case NodeNotice.runFailedCode: return notice.reason.map { .runFailed(reason: $0) }
+        default: return nil
+        }
     }
 }

@@ -65,6 +65,7 @@ struct OutageReport {
         switch cause {
         case .connectionClosed: "its connection closed"
         case .failureReported: "its failure was reported"
+        case .runTimeout: "a run began, and has not ended"
         case .joinTimeout: "it was not heard in time"
         case .notBack: "it said goodbye, and did not come back"
         default: "its heartbeats stopped"

@@ -56,7 +56,8 @@ struct Outages: Sendable {
 
     /// - Parameter minDelay: The least time before the node needs an outage, if that is more than `incidents.after`.
     mutating func suspect(_ slot: Slot, _ verdict: NodeVerdict, minDelay: Duration, at now: Instant) {
-        let isSilence = verdict.cause != Evidence.Cause.failureReported.rawValue
+        let cause = verdict.cause.flatMap(Evidence.Cause.init)
+        let isSilence = cause != .failureReported && cause != .runTimeout
         let together = min(max(verdict.silence, IncidentTiming.together.lowerBound), IncidentTiming.together.upperBound)
         let due = now + max(after, minDelay)
         recent[slot] = Recent(

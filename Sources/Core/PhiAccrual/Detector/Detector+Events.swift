@@ -3,13 +3,15 @@
 extension Detector {
     func evidence(_ slot: Int, silence: Int64, ownLate: Int64) -> Evidence {
         let node = nodes[slot]
-        return Evidence(
+        var evidence = Evidence(
             phi: nodes.models[slot].phi(after: silence), silence: silence, expected: nodes.models[slot].expectedGap,
             timeout: nil, missing: node.missing, senderLate: node.senderLate, ownLate: ownLate,
             samples: nodes.models[slot].samples,
             disconnected: disconnectedAt(slot).map {
                 max(0, node.lastArrival.addingSaturated(silence).subtractingSaturated($0))
             }, discarded: nodes.coldStates[slot].others.discarded)
+        if node.isJob { addEvidenceOfJob(to: &evidence, slot, at: node.lastArrival.addingSaturated(silence)) }
+        return evidence
     }
 
     /// When the connection closed; nil if a heartbeat arrived since, because another connection may have replaced it.
@@ -42,7 +44,7 @@ extension Detector {
         }
         var evidence = evidence
         evidence.timeout = timeout(slot, level)
-        if to == .suspected, evidence.cause == nil { evidence.cause = causeOfSuspicion(slot, level, at: now) }
+        if to == .suspected, evidence.cause == nil { evidence.cause = causeOfSuspicion(slot, level, evidence, at: now) }
         if to == .suspected, let held = nodes.coldStates[slot].heldSilence,
             held.silentSince.nanoseconds == nodes[slot].lastArrival, held.delays(level: level)
         {
@@ -60,12 +62,13 @@ extension Detector {
                     from: from, to: to, at: now, evidence: evidence, isJob: nodes[slot].isJob)))
     }
 
-    private func causeOfSuspicion(_ slot: Int, _ level: Int, at now: Instant) -> Evidence.Cause {
+    private func causeOfSuspicion(_ slot: Int, _ level: Int, _ evidence: Evidence, at now: Instant) -> Evidence.Cause {
         if hasFailedJob(slot), level == 0 { return .failureReported }
         if nodes[slot].state.phase == .left { return .notBack }
+        if evidence.job?.running != nil { return .runTimeout }
         if level == 0, isClosingDecisive(slot, at: now.nanoseconds) { return .connectionClosed }
         // A restored node without learned state must be heard first.
-        let isAwaited = nodes[slot].flags.contains(.exempt) && !nodes[slot].isJob && timeout(slot, level) == nil
+        let isAwaited = nodes[slot].flags.contains(.exempt) && evidence.job == nil && timeout(slot, level) == nil
         return nodes[slot].state.phase == .new || isAwaited ? .joinTimeout : .timeout
     }
 

@@ -33,6 +33,9 @@ extension Detector {
         case .peerAnswer(let answer, let now): apply(answer, at: now)
         case .refusal(let heartbeats, let key, _): refuse(heartbeats, of: key)
         case .commonCause(let keys, _): noteCommonCause(of: keys)
+        case .pingDetails(let details, let key, _): nextPing = (key, details)
+        case .runStart(let details, let key, let now): applyStart(details, of: key, at: now, into: &events)
+        case .wallOffset(let offset, let now): setWallOffset(offset, at: now)
         }
     }
 

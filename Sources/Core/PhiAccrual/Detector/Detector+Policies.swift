@@ -109,7 +109,8 @@ extension Detector {
             schedule.set(
                 slot, change.level, to: max(due, now.nanoseconds, nodes.coldStates[slot].spared.countsFrom ?? .min))
             let isByClosing = change.level == 0 && isClosingDecisive(slot, at: now.nanoseconds)
-            if due > now.nanoseconds, !isByClosing { nodes[slot].state.clearSuspicion(atLevel: change.level) }
+            let isByReport = change.level == 0 && hasFailedJob(slot)
+            if due > now.nanoseconds, !isByClosing, !isByReport { nodes[slot].state.clearSuspicion(atLevel: change.level) }
         }
         if before.isSuspectedAnywhere, !nodes[slot].state.isSuspectedAnywhere {
             nodes.coldStates[slot].delayed = nil

@@ -19,6 +19,8 @@ package struct Detector<Model: ArrivalModel>: Sendable {
         /// Seeds the hash of node keys and the sampling of nodes for mass silence. A service passes a random seed: a
         /// sender that chooses keys and knows the seed could make every look-up slow.
         package var seed: UInt64
+        /// What turns an instant into Unix nanoseconds. Only jobs need it.
+        package var wallOffset: Int64 = 0
         package init(
             levels: [Level], model: Model.Parameters, retention: Int64? = nil, capacity: Int = 1_000_000,
             seed: UInt64 = 0
@@ -69,6 +71,8 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     /// The highest life of a node that was forgotten. New nodes begin above it, so that the life of a name never decreases.
     var highestFormerLife: UInt32 = 0
     var random: SplitMix64
+    /// What the next input, a ping, says beyond its heartbeat.
+    var nextPing: (key: NodeKey, details: PingDetails)?
     // The latest period in which the caller received nothing.
     var suspendedSince: Int64 = .min  // ns
     var suspendedUntil: Int64 = .min  // ns

@@ -76,6 +76,8 @@ package struct Evidence: Hashable, Sendable {
     package var discarded: DiscardedHeartbeats?
     /// What other observers said of the silence; nil if none was asked.
     package var peers: PeerEvidence?
+    /// Nil unless the node is a job.
+    package var job: JobEvidence?
 
     package enum Cause: String, Hashable, Sendable {
         /// The node was silent for longer than its timeout.
@@ -84,6 +86,8 @@ package struct Evidence: Hashable, Sendable {
         case connectionClosed = "connection-closed"
         /// A prober, or the node itself, reported that the node failed.
         case failureReported = "failure-reported"
+        /// A run of the job began, and did not end in time.
+        case runTimeout = "run-timeout"
         /// The node was expected, or restored without what was learned of it, and was not heard in time.
         case joinTimeout = "join-timeout"
         /// The node is expected, said goodbye, and was not heard again in time.
@@ -124,6 +128,10 @@ package struct Notice: Hashable, Sendable {
         case paused
         /// A planned absence ends.
         case resumed
+        /// The learned interval of a job has changed.
+        case intervalChanged = "interval-changed"
+        /// A job misses its runs at the same time of every day or week.
+        case scheduleAdvised = "schedule-advised"
 
         /// Whether the notice concerns the whole group of its node.
         package var concernsGroup: Bool { self == .budgetInfeasible || self == .budgetFeasible }
@@ -144,6 +152,7 @@ package struct Notice: Hashable, Sendable {
     package var silence: Int64?
     package var restart: Restart?
     package var sharedName: SharedName?
+    package var finding: JobFinding?
 
     /// An accepted restart of a node.
     package struct Restart: Hashable, Sendable {

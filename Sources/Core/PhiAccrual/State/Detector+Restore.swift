@@ -121,17 +121,38 @@ extension Detector {
         if let stored, let countdown = stored.countdown {
             nodes.coldStates[slot].disprovedHold = countdown.disprovedHold?.shifted(by: now.nanoseconds)
             nodes.coldStates[slot].wasAwayInPause = countdown.wasAwayInPause
+            let stopped = min(persistedArrival?.nanoseconds.addingSaturated(countdown.silence) ?? .max, now.nanoseconds)
+            if nodes[slot].isJob { resumeJob(countdown, of: stored.node, slot, stopped: stopped, soonest: soonest) }
             // After a kill, the events may show that the persisted silence has ended.
-            if isSameLife, nodes[slot].state.continues(stored.node.state) {
-                let stopped = persistedArrival?.nanoseconds.addingSaturated(countdown.silence) ?? .max
+            if !hasDeadlinesOfJob(slot), isSameLife, nodes[slot].state.continues(stored.node.state) {
                 nodes.coldStates[slot].spared.wasRenewed = stored.wasRenewed
-                resume(countdown, slot, stopped: min(stopped, now.nanoseconds), soonest: soonest.nanoseconds)
+                resume(countdown, slot, stopped: stopped, soonest: soonest.nanoseconds)
             }
         }
+        configureJob(slot, notBefore: soonest.nanoseconds)
         rearm(slot)
         emitMissingVerdicts(slot, emitted: verdicts, at: now, into: &events)
         if !isExpected, nodes[slot].flags.contains(.kept) { expectNoLonger(key, at: now, into: &events) }
         return bytes == nil || stored != nil
+    }
+
+    /// The runs of a job keep to the wall clock, so the downtime counts unless it may hide one.
+    /// - Parameter stopped: When the node was persisted, as far as its last arrival shows that.
+    private mutating func resumeJob(
+        _ countdown: Countdown, of stored: WatchedNode, _ slot: Int, stopped: Int64, soonest: Instant
+    ) {
+        let wallTime = countdown.wallTime ?? stopped.addingSaturated(wallOffset)
+        let lastRun = wallTime.subtractingSaturated(countdown.silence)
+        if countdown.wallTime == nil {
+            // Version 0.3.0 stored how much of its timeout the job had used. In a pause, that clock stood still.
+            let used = stored.flags.contains(.paused) ? nil : countdown.used.first
+            let postponement = max(0, countdown.silence.subtractingSaturated(used ?? .max))
+            nodes.coldStates[slot].job?.place(
+                since: lastRun, hasSucceeded: stored.state.phase != .new, postponement: postponement)
+        }
+        guard hasDeadlinesOfJob(slot) else { return }
+        nodes.coldStates[slot].silentSince = startOfSilence(lastRun.subtractingSaturated(wallOffset), slot)
+        endDowntimeOfJob(slot, from: wallTime, to: soonest.nanoseconds)
     }
 
     /// A restored node whose retention time is over is forgotten now, and not in the past.

@@ -15,6 +15,7 @@ extension Detector {
         writer.write(configuration.rules)
         writer.write(Int64(configuration.capacity))
         writer.write(configuration.seed)
+        writer.write(configuration.wallOffset)
         for number in [timestampUncertainty, suspendedSince, suspendedUntil] { writer.write(number) }
         writer.write(hasBacklog)
         writer.write(random.state)
@@ -73,6 +74,7 @@ extension Detector {
         var configuration = Configuration(
             levels: policies.levels, model: model, capacity: capacity, seed: try reader.integer())
         configuration.policies = policies
+        if layout > StateLayout.jobs { configuration.wallOffset = try reader.integer() }
         if !isRecent {
             rules.all.recovery = try reader.state()
             rules.all.hold = try reader.optional { reader throws(CorruptData) in try reader.state() }
@@ -125,12 +127,16 @@ extension Detector {
             return
         }
         var node: WatchedNode = try reader.state()
-        let coldState: NodeColdState = try reader.state()
+        var coldState: NodeColdState = try reader.state()
         guard nodes.canRestore(node),
             coldState.recoveries.isEmpty || coldState.recoveries.count == levelCount,
             node.flags.contains(.paused) == (coldState.pause != nil)
         else { throw CorruptData("the data of a node contradict each other, or the node occurs twice") }
         node.isJob = coldState.job != nil
+        if node.isJob, reader.layout == StateLayout.jobs {
+            let lastRun = min(node.lastArrival, coldState.silentSince ?? .max)
+            coldState.job?.place(since: lastRun, hasSucceeded: node.state.phase != .new, postponement: 0)
+        }
         node.plan = plan(for: coldState.identity)
         plans.add(1, to: node.plan)
         let model = try Model(configuration.model, from: &reader)

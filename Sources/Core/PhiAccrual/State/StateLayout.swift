@@ -17,9 +17,9 @@ package enum StateLayout {
     /// batches of any spacing, prices with a budget of young nodes, and plain timeouts.
     static let countdowns: UInt32 = 5
     /// Version 6, of program version 0.3.0: jobs.
-    static let jobs: UInt32 = 6
-    /// Version 7: exceptional silences and their causes, heartbeats that have waited, evidence of batches, and what single nodes
-    /// have contributed to their group.
+    package static let jobs: UInt32 = 6
+    /// Version 7: exceptional silences and their causes, heartbeats that have waited, evidence of batches, what single nodes
+    /// have contributed to their group, and the schedules and runs of jobs.
     static let outages: UInt32 = 7
     package static let current = outages
 

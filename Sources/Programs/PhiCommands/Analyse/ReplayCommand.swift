@@ -26,6 +26,7 @@ struct ReplayCommand: ParsableCommand {
             phi replay day.csv.gz --policy mistakes=1/10000hb --deadlines deadlines.csv
             phi replay recordings --policy mistakes=1/1h,within=4s
             phi replay recordings --detector akka
+            phi replay backups.txt --job --schedule '0 3 * * 1-5' --timezone Europe/Berlin
             """)
     /// The trace formats, for the help of all commands that read traces.
     static let formats = """
@@ -81,6 +82,8 @@ struct ReplayCommand: ParsableCommand {
     var json = false
     @Flag(help: "Also report how long the replay took.")
     var timing = false
+    @OptionGroup(title: "Jobs")
+    var jobs: ReplayedJobOptions
     @OptionGroup(title: "Reading traces")
     var reading: TraceArguments
 
@@ -93,7 +96,7 @@ struct ReplayCommand: ParsableCommand {
 
     func run() throws {
         let input = try reading.files([trace])[0]
-        if input.isRecording, detector == nil, profile == nil, interval == nil {
+        if input.isRecording, detector == nil, profile == nil, interval == nil, !jobs.isJob {
             try runRecording()
         } else {
             try runArrivals(input)
@@ -157,7 +160,8 @@ struct ReplayCommand: ParsableCommand {
             _: Model.Type, _ parameters: Model.Parameters, presumingOrder: Bool
         ) throws {
             var replay = TraceReplay<Model>(
-                levels: levels, model: parameters, interval: command.interval, warmUp: command.warmUp,
+                levels: levels, model: parameters, interval: command.interval,
+                job: command.jobs.replayed(in: command.reading.timezone), warmUp: command.warmUp,
                 needsSteps: command.deadlines != nil || command.report != nil)
             let source = try input.open(presumingOrder: presumingOrder)
             let notes = ReadingNotes()
@@ -174,6 +178,9 @@ struct ReplayCommand: ParsableCommand {
             for hole in replay.holes {
                 output.note("no arrivals from any node for \(hole.nanoseconds.seconds.formattedDuration): left out")
             }
+            let nodes = replay.statuses(limit: 1000)
+            for note in command.jobs.notes(about: nodes) { output.note(note) }
+            output.jobs = nodes.filter { $0.levels[0].effectivePolicy.origin.source == .job }.compactMap(\.job)
             try output.finish(
                 detector: detector, policy: levels[0].policy, profile: profile, quality: replay.report(),
                 inputs: notes.summaries,
@@ -237,6 +244,8 @@ private struct ReplayOutput: ~Copyable {
     private var heartbeats = 0
     private var progress = ProgressLine(after: .seconds(1))
     private let start = ContinuousClock().now
+    /// The jobs that follow their own rule at the end.
+    var jobs: [JobStatus] = []
 
     init(_ command: ReplayCommand, apartFrom sources: [String]) throws {
         self.command = command
@@ -280,11 +289,12 @@ private struct ReplayOutput: ~Copyable {
         progress.clear()
         try deadlines?.finish()
         try events?.finish()
-        let run = ReplayReport(
+        var run = ReplayReport(
             trace: command.trace, inputs: inputs, detector: detector.description,
             policy: detector.usesPolicy ? policy.description : nil, profile: profile, quality: quality,
             withoutConnections: withoutConnections,
             timing: command.timing ? .init(seconds: Double(time.nanoseconds) / 1e9, heartbeats: heartbeats) : nil)
+        if !jobs.isEmpty { run.jobRule = jobs.count == 1 ? jobs[0].rule : "each has a due time and a margin of its own" }
         if report != nil {
             let page = ReplayPage(facts: run.rows, quality, digest)
             try report?.write(page.html)

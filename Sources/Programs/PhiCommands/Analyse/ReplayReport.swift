@@ -22,9 +22,12 @@ struct ReplayReport: Encodable {
     /// Why closed connections had no effect; nil if they were replayed.
     var withoutConnections: String?
     var timing: Timing?
+    /// The rule of the jobs at the end of the trace, in words; nil if the policy decides.
+    var jobRule: String?
 
     private enum Keys: String, CodingKey {
         case trace, inputs, detector, policy, profile, samples, nodes, losses, mistakes, outages, calibration
+        case jobRule = "job_rule"
         case closingMistakes = "closing_mistakes"
         case interval = "interval_seconds"
         case observed = "observed_seconds"
@@ -65,6 +68,7 @@ struct ReplayReport: Encodable {
         try object.encode(inputs, forKey: .inputs)
         try object.encode(detector, forKey: .detector)
         try object.encode(policy, forKey: .policy)
+        try object.encodeIfPresent(jobRule, forKey: .jobRule)
         try object.encode(profile, forKey: .profile)
         try object.encode(quality.samples, forKey: .samples)
         try object.encode(quality.nodes, forKey: .nodes)
@@ -97,11 +101,9 @@ struct ReplayReport: Encodable {
 
     var rows: [(name: String, value: String)] {
         var rows = [("trace", trace)] + inputs.flatMap(\.facts)
+        let settings = [detector, profile.map { "profile \($0)" }, policy].compactMap { $0 }.joined(separator: "; ")
         rows += [
-            (
-                "detector",
-                [detector, profile.map { "profile \($0)" }, policy].compactMap { $0 }.joined(separator: "; ")
-            ),
+            jobRule.map { ("job", $0) } ?? ("detector", settings),
             ("heartbeats", "\(quality.samples) from \(counted(quality.nodes, "node")), \(quality.losses) lost"),
             ("interval", seconds(quality.interval)),
             ("mistakes", mistakes),

@@ -98,7 +98,12 @@ struct TuneCommand: ParsableCommand {
         }
         let head = row("LEVEL", "FOR", "POLICY", "SET BY", "TIMEOUT")
         // For a single node, the level rows already show its effective policies. Other overrides do not apply to it.
-        return [head] + levels + (answer.node == nil ? overrides : [])
+        var lines = [head] + levels + (answer.node == nil ? overrides : [])
+        if let jobs = answer.jobs, let first = answer.levels.first {
+            lines.append(row(first.name, "jobs", "a due time and a margin", "job", jobs.description))
+        }
+        if let rule = answer.job { lines.append("The node is a job, and follows its own rule: \(rule).".escapingControls) }
+        return lines
     }
 
     private static func meaning(_ level: LevelPolicyStatus) -> String {

@@ -22,6 +22,7 @@ struct StatusTable {
             lines.append("\("NODE".padded(to: 24)) \(columns) φ      SILENT     INTERVAL   MISSING")
             lines += shown.map(row)
         }
+        lines += shown.compactMap { node in node.job.map { "\(node.title) is a job: \($0.escapingControls)" } }
         if shown.count < listed.count { lines.append("… and \(counted(listed.count - shown.count, "more node"))") }
         return lines + totals(nodes)
     }
@@ -78,6 +79,7 @@ extension NodesAnswer.Node {
         static func < (a: Urgency, b: Urgency) -> Bool { a.rawValue < b.rawValue }
     }
     fileprivate var isLate: Bool { late == true && (state == "trusted" || state == "learning") }
+    private var isJobWithoutTimeout: Bool { job != nil && levels.values.allSatisfy { $0.thresholdSeconds == nil } }
     fileprivate var urgency: Urgency {
         switch state.flatMap(NodeStatus.State.init) {
         case .suspected: .suspected
@@ -85,6 +87,7 @@ extension NodesAnswer.Node {
         case .paused: .paused
         case .new: .new
         case .left: isAwaited ? .new : .none
+        case .trusted where isJobWithoutTimeout, .learning where isJobWithoutTimeout: .new
         case .trusted, .learning, nil: isLate ? .late : .none
         }
     }

@@ -77,10 +77,9 @@ struct ClusterMember: Sendable {
 
     private mutating func receive(_ event: EventMessage, at now: Instant?) {
         guard let node = event.node else { return }
-        if case .notice(let notice) = event, event.amendsVerdicts {
-            let isRelabelled = notice.code == NodeNotice.relabelledCode
-            if isRelabelled { locals[node]?.labels = notice.labels }
-            return notices.append(NodeNotice(isRelabelled ? .relabelled : .forgotten, node, labels: notice.labels))
+        if let change = event.amendment {
+            if change == .relabelled { locals[node]?.labels = event.labels }
+            return notices.append(NodeNotice(change, node, labels: event.labels))
         }
         guard isWatched(node) else { return }
         switch event {

@@ -43,7 +43,7 @@ struct LocalNode: Sendable {
         if level == 0, let now {
             switch (transition.to, transition.cause.flatMap(Evidence.Cause.init)) {
             case (_, .restored): break
-            case (.left, _), (.forgotten, _), (.suspected, .failureReported): newsAt = now
+            case (.left, _), (.forgotten, _), (.suspected, .failureReported), (.suspected, .runTimeout): newsAt = now
             // The end of a split closes connections, too.
             case (.suspected, .connectionClosed): newsAt = now - SelfObservation.reconnectionTime
             // A detector that was in the cluster from shortly before the run was due has missed no ping.
@@ -54,8 +54,9 @@ struct LocalNode: Sendable {
             }
         }
         if level == 0, transition.from == .new { isHeard = false }
-        // Three heartbeats have two gaps. A job reports its failure only once.
-        let isReported = isJob && transition.cause == Evidence.Cause.failureReported.rawValue
+        // Three heartbeats have two gaps. A job reports its failure, or its start, only once.
+        let cause = transition.cause.flatMap(Evidence.Cause.init)
+        let isReported = isJob && (cause == .failureReported || cause == .runTimeout)
         if transition.to == .trusted || transition.from == .trusted || transition.samples >= 2 || isReported {
             isHeard = true
         }

@@ -7,27 +7,34 @@ struct SharedPing: Codable, Hashable, Sendable {
     private var labels: [String: String]
     private var nanoseconds: Int64
     private var reason: String?
+    /// Nil if there are none, as before version 0.4. So is `output`.
+    private var options: [String: String]?
+    private var output: String?
 
     private enum CodingKeys: String, CodingKey {
-        case group, node, report, labels, reason
+        case group, node, report, labels, reason, options, output
         case nanoseconds = "interval_nanoseconds"
     }
-    private static let reports: [String: Heartbeat.Report] = ["alive": .alive, "leaving": .leaving, "failed": .failed]
 
     init(_ ping: Ping) {
         (group, node, labels) = (ping.node.identity.group, ping.node.identity.name, ping.node.labels)
-        report = Self.reports.first { $0.value == ping.report }?.key ?? ""
+        report = ping.report.rawValue
         (nanoseconds, reason) = (ping.interval, ping.reason?.text)
+        options = ping.options == JobOptions() ? nil : ping.options.texts
+        output = ping.output.isEmpty ? nil : ping.output
     }
 
     /// The valid ones in the value of a key.
     static func pings(in value: [UInt8]) -> [Ping] {
         ((try? WireJSON.decode([SharedPing].self, from: value)) ?? []).compactMap { shared in
-            guard let report = reports[shared.report],
+            guard let report = Ping.Report(rawValue: shared.report),
                 let identity = try? NodeIdentity(group: shared.group, name: shared.node),
                 let node = try? NodeAnnouncement(identity: identity, labels: shared.labels)
             else { return nil }
-            return Ping(report, of: node, interval: shared.nanoseconds, reason: shared.reason)
+            var ping = Ping(
+                report, of: node, interval: shared.nanoseconds, reason: shared.reason, output: shared.output ?? "")
+            ping.options = (try? JobOptions(texts: shared.options ?? [:])) ?? JobOptions()
+            return ping
         }
     }
 }

@@ -4,6 +4,7 @@ import { post } from './api.js';
 import { duration, now, time } from './clock.js';
 import { $, badge, counted, element, marked, nodeName, onSubmit, paragraph, update, updateList, withQuery } from './dom.js';
 import { changeID, eventRow, fold, literally } from './events.js';
+import * as job from './job.js';
 
 // The stops of the slider, by the kind of the present policy.
 const STOPS = {
@@ -29,7 +30,8 @@ export function open(wanted) {
 
 function levelRow(level) {
   const facts = { origin: level.origin, budget: level.budget_in_force ?? 'none', timeout: duration(level.threshold_seconds) };
-  return element('tr', {}, element('th', { scope: 'row' }, marked(level.name)), element('td', {}, badge(level.state)), element('td', {}, marked(level.policy)),
+  return element('tr', {}, element('th', { scope: 'row' }, marked(level.name)), element('td', {}, badge(level.state)),
+    element('td', {}, marked(level.origin === 'job' ? 'its due time and margin' : level.policy)),
     ...Object.entries(facts).map(([label, text]) => element('td', { 'data-label': label }, marked(text))));
 }
 
@@ -40,15 +42,18 @@ function condition({ node, levels: all, down = false }) {
 }
 
 /** The state without statistics. */
-function facts({ node, levels: [first] }) {
-  return [
+function facts({ node, levels: [first], job: runs }) {
+  const state = [
     node.state === 'suspected' && node.since && `Suspected for ${duration(Math.max(1, Math.round((now() - Date.parse(node.since)) / 1000)))}, since ${time(node.since)}.`,
     node.pause && `Paused for another ${duration(node.pause.seconds_left)}${node.pause.reason && `: ${node.pause.reason}`}.`,
+  ];
+  const heartbeats = [
     node.silence_seconds == null ? 'It was never heard.' : `Last heard ${node.silence_seconds < 1 ? 'less than a second' : duration(node.silence_seconds)} ago.`,
     node.expected_seconds != null && `A heartbeat is expected every ${duration(node.expected_seconds)}.`,
     first.threshold_seconds != null && `Its timeout is ${duration(first.threshold_seconds)}.`,
     condition({ node, levels: [first] }) === 'no-timeout' && 'It has no timeout yet: Phi needs more heartbeats, or an announced interval, to tell when it is late.',
-  ].filter(Boolean).join(' ');
+  ];
+  return [...state, ...(runs ? [] : heartbeats)].filter(Boolean).join(' ');
 }
 
 export function show(answer) {
@@ -60,7 +65,10 @@ export function show(answer) {
   }
   $('node-body').hidden = false;
   update($('node-title'), nodeName(name), ' ', badge(condition(answer)));
-  update($('node-facts'), marked(facts(answer)), answer.failure ? element('q', {}, marked(answer.failure)) : '');
+  const failure = answer.failure && !answer.job ? [element('q', {}, marked(answer.failure))] : [];
+  update($('node-facts'), ...[facts(answer)].filter(Boolean).map(marked), ...failure);
+  job.show(name, answer.job);
+  $('statistics').hidden = answer.levels[0].origin === 'job';
   update($('node-note'), ...Object.entries(answer.node.labels).flatMap(([key, value]) => [element('span', { class: 'label' }, marked(`${key}=${value}`)), ' ']));
   const notes = !answer.has_earlier_arrivals ? ['The fleet is too large to keep all arrivals. The charts begin when this page was opened.']
     : answer.charts ? [] : ['No two heartbeats arrived in the last minutes, so there are no charts.'];
@@ -104,7 +112,8 @@ function tryPolicy() {
   const number = ++lastTrial;
   trials = trials.then(() => number === lastTrial && report('outcome', 'what-if', { ...scope(), policy: fields.policy.value }, (answer) => [
     `${answer.after.policy}: ${outcome(answer.after)} on your last ${duration(answer.seconds)} (${counted(answer.nodes, 'node')}).${worst(answer.after, answer.nodes)}`,
-    `At present, with ${answer.before.policy}: ${outcome(answer.before)}.${worst(answer.before, answer.nodes)}`,
+    answer.job && `The node is a job, and follows its own rule at present: ${answer.job}.`,
+    `At present, with ${answer.job ? 'that rule' : answer.before.policy}: ${outcome(answer.before)}.${worst(answer.before, answer.nodes)}`,
     answer.before.heartbeats < 100 * answer.nodes && 'These are too few heartbeats to decide. Try again later.',
   ]));
 }

@@ -295,6 +295,8 @@ paths:
                   before: {$ref: "#/components/schemas/Outcome"}
                   after: {$ref: "#/components/schemas/Outcome"}
                   closing_mistakes: {type: integer}
+                  jobs: {type: integer, description: Number of selected jobs that follow their own rule}
+                  job: {type: string, description: "That rule in words, if one job was selected"}
                   seconds: {type: number}
                   nodes: {type: integer}
         default: {$ref: "#/components/responses/Error"}
@@ -366,6 +368,10 @@ paths:
       - {name: group, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: jobs}
       - {name: node, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: backup}
       - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/schedule"}
+      - {$ref: "#/components/parameters/tz"}
+      - {$ref: "#/components/parameters/grace"}
+      - {$ref: "#/components/parameters/maxDuration"}
       - {$ref: "#/components/parameters/newLabel"}
     get:
       operationId: getBeat
@@ -383,14 +389,18 @@ paths:
       - {name: node, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}, example: backup}
       - {$ref: "#/components/parameters/suffix"}
       - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/schedule"}
+      - {$ref: "#/components/parameters/tz"}
+      - {$ref: "#/components/parameters/grace"}
+      - {$ref: "#/components/parameters/maxDuration"}
       - {$ref: "#/components/parameters/newLabel"}
     get:
       operationId: getBeatWithSuffix
-      summary: A heartbeat, a failure, or a goodbye
+      summary: The start, success, or failure of a run, or a goodbye
       responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/Error"}}
     post:
       operationId: postBeatWithSuffix
-      summary: A heartbeat, a failure, or a goodbye
+      summary: The start, success, or failure of a run, or a goodbye
       requestBody: {$ref: "#/components/requestBodies/Output"}
       responses: {2XX: {$ref: "#/components/responses/Pinged"}, default: {$ref: "#/components/responses/Error"}}
   /ping/{secret}:
@@ -398,6 +408,10 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/secret"}
       - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/schedule"}
+      - {$ref: "#/components/parameters/tz"}
+      - {$ref: "#/components/parameters/grace"}
+      - {$ref: "#/components/parameters/maxDuration"}
       - {$ref: "#/components/parameters/newLabel"}
     get:
       operationId: getPing
@@ -417,6 +431,10 @@ paths:
       - {name: slug, in: path, required: true, description: "The node, if the secret stands for a group; otherwise a suffix", schema: {type: string, pattern: "^[a-z0-9_-]+$"}}
       - {$ref: "#/components/parameters/create"}
       - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/schedule"}
+      - {$ref: "#/components/parameters/tz"}
+      - {$ref: "#/components/parameters/grace"}
+      - {$ref: "#/components/parameters/maxDuration"}
       - {$ref: "#/components/parameters/newLabel"}
     get:
       operationId: getPingWithSlug
@@ -437,6 +455,10 @@ paths:
       - {$ref: "#/components/parameters/suffix"}
       - {$ref: "#/components/parameters/create"}
       - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/schedule"}
+      - {$ref: "#/components/parameters/tz"}
+      - {$ref: "#/components/parameters/grace"}
+      - {$ref: "#/components/parameters/maxDuration"}
       - {$ref: "#/components/parameters/newLabel"}
     get:
       operationId: getPingWithSlugAndSuffix
@@ -456,6 +478,10 @@ paths:
       - {name: status, in: query, description: Any other value than `up` is a failure, schema: {type: string, default: up}}
       - {name: msg, in: query, description: The reason of a failure, schema: {type: string}}
       - {$ref: "#/components/parameters/every"}
+      - {$ref: "#/components/parameters/schedule"}
+      - {$ref: "#/components/parameters/tz"}
+      - {$ref: "#/components/parameters/grace"}
+      - {$ref: "#/components/parameters/maxDuration"}
       - {$ref: "#/components/parameters/newLabel"}
     get:
       operationId: getPush
@@ -479,10 +505,14 @@ components:
     secret: {name: secret, in: path, required: true, description: From `phi keygen --ping`, schema: {type: string}, example: 728b3763-ea80-4113-9fc0-f49b3adf226a}
     suffix: {name: suffix, in: path, required: true, schema: {type: string, pattern: "^(start|log|fail|leave|[0-9]{1,3})$"}, example: fail}
     every: {name: every, in: query, description: The job's interval, schema: {type: string}, example: 1d}
+    schedule: {name: schedule, in: query, description: The job's cron expression, schema: {type: string}, example: "0 3 * * *"}
+    tz: {name: tz, in: query, description: The time zone of the schedule, schema: {type: string}, example: Europe/Berlin}
+    grace: {name: grace, in: query, description: How long after its due time a run may end, schema: {type: string}, example: 1h}
+    maxDuration: {name: max_duration, in: query, description: How long a run may take after its start, schema: {type: string}, example: 2h}
     newLabel: {name: label, in: query, description: "`team=storage`", schema: {$ref: "#/components/schemas/Texts"}}
     create: {name: create, in: query, description: "With 1, a new node gets status 201", schema: {type: string}}
   requestBodies:
-    Output: {description: Any text. A failure quotes its beginning, content: {text/plain: {schema: {type: string}}}}
+    Output: {description: Any text. Its end is kept with the run, and a failure quotes it, content: {text/plain: {schema: {type: string}}}}
   responses:
     Pinged: {description: The detector has the ping, content: {text/plain: {schema: {type: string}}}}
     PingRefused: {description: "400: invalid. 404: unknown secret. 421: another shard. 429, 503: try again", content: {text/plain: {schema: {type: string}}}}
@@ -677,6 +707,7 @@ components:
         discarded: {type: integer}
         samples: {type: integer}
         labels: {$ref: "#/components/schemas/Labels"}
+        job: {type: string, description: The rule of a job in words}
         pause: {type: object, properties: {reason: {type: string}, seconds_left: {type: number}}}
         levels: {type: object, additionalProperties: {$ref: "#/components/schemas/Level"}}
     Level:
@@ -704,6 +735,7 @@ components:
         group: {type: string}
         node: {$ref: "#/components/schemas/NodeName"}
         warning: {type: string}
+        jobs: {type: integer, description: Number of jobs that keep their own rule}
         allows: {$ref: "#/components/schemas/Timeouts"}
     Timeouts:
       type: object
@@ -720,6 +752,7 @@ components:
         sentences: {$ref: "#/components/schemas/Texts"}
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
         failure: {type: string, description: Why the last probe or run failed}
+        job: {$ref: "#/components/schemas/Job"}
         down: {type: boolean, description: Whether an incident says that the node is down}
         has_earlier_arrivals:
           type: boolean
@@ -748,6 +781,34 @@ components:
           type: array
           description: Numbers of those gaps that ended above a φ
           items: {type: object, properties: {phi: {type: number}, expected: {type: number}, observed: {type: number}}}
+    Job:
+      type: object
+      description: docs/reference/protocol.md describes the fields
+      required: [rule, parameters, runs]
+      properties:
+        rule: {type: string}
+        schedule: {type: string}
+        timezone: {type: string}
+        interval_seconds: {type: number}
+        due: {$ref: "#/components/schemas/Time"}
+        margin_seconds: {type: number}
+        started: {$ref: "#/components/schemas/Time"}
+        max_duration_seconds: {type: number}
+        parameters: {$ref: "#/components/schemas/Labels"}
+        advice: {type: string}
+        runs:
+          type: array
+          maxItems: 20
+          items:
+            type: object
+            required: [at, status, pings]
+            properties:
+              at: {$ref: "#/components/schemas/Time"}
+              status: {enum: [succeeded, failed, unfinished]}
+              duration_seconds: {type: number}
+              reason: {type: string}
+              output: {type: string}
+              pings: {type: integer}
     Outcome:
       type: object
       required: [policy, mistakes, heartbeats]

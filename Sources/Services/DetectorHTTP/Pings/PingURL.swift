@@ -1,5 +1,6 @@
 import HeartbeatProtocol
 import PhiAccrual
+import PhiConfiguration
 import Roles
 
 /// A URL that takes pings, in Phi's own form or in that of another service. `docs/reference/pings.md` describes them.
@@ -23,8 +24,21 @@ struct PingURL: Sendable {
         var asksToCreate = false
     }
     private enum Suffix: Equatable {
-        case success, leave, ignored
+        case success, start, leave, ignored
         case failure(status: UInt8?)
+
+        init?(_ text: some StringProtocol) {
+            switch text {
+            case "": self = .success
+            case "fail": self = .failure(status: nil)
+            case "start": self = .start
+            case "log": self = .ignored
+            case "leave": self = .leave
+            default:
+                guard text.allSatisfy(\.isNumber), let status = UInt8(text) else { return nil }
+                self = status == 0 ? .success : .failure(status: status)
+            }
+        }
     }
 
     let dialect: Dialect
@@ -36,19 +50,28 @@ struct PingURL: Sendable {
     /// end has the error of a failed run.
     static let keptBytes = 1024
 
+    private static let optionNames = JobOptions.Key.allCases.map(\.rawValue)
+
     /// Nil for all other paths.
     init?(_ target: String?) {
         guard let target, let dialect = Dialect(of: target) else { return nil }
         var path = Substring(target.utf8.dropFirst(dialect.rawValue.utf8.count).prefix { $0 != UInt8(ascii: "?") })
         var query = String(target[path.endIndex...])
         // Clients append their suffix, and perhaps another query, to a whole URL: `?every=1d/fail?create=1`.
-        for name in dialect == .kuma ? ["every"] : ["every", "create", "rid"] {
+        for name in ["every"] + Self.optionNames + (dialect == .kuma ? [] : ["create", "rid"]) {
             guard let start = query.firstRange(of: "?\(name)=") ?? query.firstRange(of: "&\(name)=") else { continue }
             let value = query[start.upperBound...].prefix { $0 != "&" }
-            let suffix = value.prefix { $0 != "?" }.drop { $0 != "/" }
+            let own = value.prefix { $0 != "?" }
+            var suffix = own.drop { $0 != "/" }
+            if name == JobOptions.Key.schedule.rawValue || name == JobOptions.Key.zone.rawValue {
+                // These have slashes of their own. At the end of the URL, `*/3` is an exit status: a failure must not pass for a step.
+                suffix = own[(own.lastIndex(of: "/") ?? own.endIndex)...]
+                let endsURL = own.endIndex == query.endIndex || own != value
+                if !endsURL || Suffix(suffix.dropFirst()) == nil { suffix = "" }
+            }
             path += suffix
-            query.replaceSubrange(
-                value.startIndex..<value.endIndex, with: value.replacing("?", with: "&").replacing(suffix, with: ""))
+            let further = value[own.endIndex...].replacing("?", with: "&")
+            query.replaceSubrange(value.startIndex..<value.endIndex, with: String(own.dropLast(suffix.count) + further))
         }
         (self.dialect, segments, self.query) = (
             dialect, path.split(separator: "/", omittingEmptySubsequences: false).dropLast(path.hasSuffix("/") ? 1 : 0),
@@ -66,33 +89,35 @@ struct PingURL: Sendable {
         var rest = segments.dropFirst(secret == nil ? 0 : 1)
         let node = try node(in: &rest, for: target)
         // The other services ignore what they do not know.
-        let known: Set<Substring> =
-            dialect == .kuma ? ["every", "label", "ping"] : ["every", "label", "rid", "create"]
+        let known = ["every", "label"] + Self.optionNames + (dialect == .kuma ? ["ping"] : ["rid", "create"])
         var parameters = try Parameters(of: query) {
-            dialect == .native || known.contains($0) && query.contains($0 + "=")
+            dialect == .native || known.contains(String($0)) && query.contains($0 + "=")
         }
-        let interval = try Self.interval(parameters.text("every"))
+        let interval = try parameters.text("every").map { try JobOptions.time($0, "every").nanoseconds } ?? 0
+        let options = try Self.options(in: &parameters)
         let labels = try labels(parameters.all("label").filter { dialect == .native || $0.contains("=") })
-        var (suffix, text) = (try suffix(rest), String(decoding: body, as: UTF8.self))
+        var (suffix, text) = (try suffix(rest), String(String(decoding: body, as: UTF8.self).trimmingPrefix("\u{FEFF}")))
         if dialect == .kuma {
             (suffix, text) = try push(&parameters)
         } else if let run = try parameters.text("rid"), run.wholeMatch(of: Self.uuid) == nil {
             throw ControlError(.malformed, "invalid uuid format")
         }
-        if suffix == .success, agent?.hasPrefix("Alertmanager/") == true, Self.isResolved(text) {
-            (suffix, text) = (.failure(status: nil), "the alert has ended in Alertmanager")
+        if suffix == .success, agent?.hasPrefix("Alertmanager/") == true {
+            (suffix, text) = Self.isResolved(text) ? (.failure(status: nil), "the alert has ended in Alertmanager") : (.success, "")
         }
         var request = Request(asksToCreate: try parameters.text("create") == "1")
         if dialect == .native { try parameters.finish() }
         let announcement = try NodeAnnouncement(identity: node, labels: labels)
         switch suffix {
         case .ignored: break
-        case .success, .leave:
-            request.ping = Ping(suffix == .leave ? .leaving : .alive, of: announcement, interval: interval)
+        case .success: request.ping = Ping(.alive, of: announcement, interval: interval, output: text)
+        case .start: request.ping = Ping(.started, of: announcement, interval: interval)
+        case .leave: request.ping = Ping(.leaving, of: announcement, interval: interval)
         case .failure(let status):
             let reason = FailureReason.summary(status.map { "exit status \($0)" }, output: text) ?? "no reason given"
-            request.ping = Ping(.failed, of: announcement, interval: interval, reason: reason)
+            request.ping = Ping(.failed, of: announcement, interval: interval, reason: reason, output: text)
         }
+        request.ping?.options = options
         return request
     }
 
@@ -121,36 +146,28 @@ struct PingURL: Sendable {
 
     private func suffix(_ rest: ArraySlice<Substring>) throws(ControlError) -> Suffix {
         let text = rest.joined(separator: "/")
-        switch text {
-        case "": return .success
-        case _ where dialect == .kuma: throw ControlError(.unknownNode, "the path has more than a token")
-        case "fail": return .failure(status: nil)
-        case "start", "log": return .ignored
-        case "leave": return .leave
-        default:
-            if text.allSatisfy(\.isNumber), let status = UInt8(text) {
-                return status == 0 ? .success : .failure(status: status)
-            }
-            throw ControlError(
-                .malformed,
-                dialect == .healthchecks
-                    ? "invalid url format"
-                    : "invalid suffix \"/\(text.escapingControls)\": after /beat/GROUP/NODE, write nothing, /0 to /255, /fail, /start, /log, or /leave"
-            )
-        }
+        guard dialect != .kuma || text.isEmpty else { throw ControlError(.unknownNode, "the path has more than a token") }
+        if let suffix = Suffix(text) { return suffix }
+        throw ControlError(
+            .malformed,
+            dialect == .healthchecks
+                ? "invalid url format"
+                : "invalid suffix \"/\(text.escapingControls)\": after /beat/GROUP/NODE, write nothing, /0 to /255, /fail, /start, /log, or /leave"
+        )
     }
 
-    private static func interval(_ text: String?) throws(ControlError) -> Int64 {
-        guard let text else { return 0 }
-        guard let time = try? Duration(parsing: text), time >= .milliseconds(1),
-            Float(time.nanoseconds.seconds) <= HeartbeatFrame.longestInterval
-        else {
-            throw ControlError(
-                .malformed,
-                "invalid every \"\(text.escapingControls)\": write a duration with its unit, from 1ms to 366d, such as 5m or 1d"
-            )
+    private static func options(in parameters: inout Parameters) throws -> JobOptions {
+        var options = JobOptions()
+        for key in JobOptions.Key.allCases {
+            guard let text = try parameters.text(key.rawValue) else { continue }
+            // The plus of an offset that is not escaped arrives as a space.
+            try options.set(key, to: key == .zone ? text.replacing(" ", with: "+") : text)
         }
-        return time.nanoseconds
+        guard options.zone == nil || options.schedule != nil else {
+            throw ControlError(.malformed, "tz needs a schedule: add one, such as schedule=0+3+*+*+*")
+        }
+        _ = try JobTerms(options, at: 0)  // refuses a zone that is unknown here
+        return options
     }
 
     private func labels(_ texts: [String]) throws(ControlError) -> [String: String] {

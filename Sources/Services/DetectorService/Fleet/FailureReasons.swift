@@ -23,6 +23,9 @@ struct FailureReasons: Sendable {
         reasons[node].flatMap { $0.arrival >= lastArrival ?? $0.arrival ? $0.text : nil }
     }
 
+    /// The reason that a sender has sent just before its report.
+    func text(beforeReportOf node: NodeIdentity, at now: Instant) -> String? { text(of: node, after: now - Self.lead) }
+
     /// Those of the suspicions among these events.
     func texts(for events: [Event]) -> [NodeIdentity: String] {
         var texts: [NodeIdentity: String] = [:]

@@ -73,11 +73,6 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         return kept
     }
 
-    /// Whether a ping brings a name or labels to `announce`. One without labels keeps those of its node.
-    func isNews(inPing node: NodeAnnouncement) -> Bool {
-        !detector.hasName(node.key) || !node.labels.isEmpty && node.labels != labels[node.identity]
-    }
-
     mutating func note(_ reason: FailureReason, at now: Instant) {
         failures.note(reason, at: now, nodeCount: recorded.detector.nodeCount) {
             recorded.detector.knows(NodeKey(of: $0))
@@ -93,8 +88,12 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     /// Events with the labels of their nodes. Forgotten nodes then lose their labels.
     mutating func labelled(_ events: [Event], at now: Instant) -> DetectorEvents {
+        var texts = failures.texts(for: events)
+        for case .transition(let change) in events where change.isJob && change.to == .suspected {
+            texts[change.node] = detector.job(of: NodeKey(of: change.node), at: now)?.failure ?? texts[change.node]
+        }
         let batch = DetectorEvents(
-            events: events, labels: labels.of(events), failures: failures.texts(for: events), wallOffset: wallOffset,
+            events: events, labels: labels.of(events), failures: texts, wallOffset: wallOffset,
             decided: now)
         for case .transition(let transition) in events where transition.to == .forgotten {
             if !detector.hasName(NodeKey(of: transition.node)) { labels.forget(transition.node) }
@@ -102,10 +101,11 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         return batch
     }
 
-    mutating func followCivilTime(offset: Int64) {
+    mutating func followCivilTime(offset: Int64, at now: Instant) {
         guard abs(offset.subtractingSaturated(wallOffset)) > Self.clockTolerance else { return }
         wallOffset = offset
         recorded.setWallOffset(offset)
+        apply(.wallOffset(offset, at: now))
     }
 
     // MARK: Expectations

@@ -24,7 +24,10 @@ struct HeartbeatIntake: ~Copyable {
     private var refused = RefusedHeartbeats()
     private var heartbeats: [Heartbeat] = []
     /// Announcements in the present batch.
-    private var announced: [(node: NodeAnnouncement, isPing: Bool)] = []
+    private var announced: [NodeAnnouncement] = []
+    /// The reasons in the present batch that follow a heartbeat of their node.
+    private var reasons: [FailureReason] = []
+    private var pings = ReceivedPings()
     private var announcements = NodeAnnouncements()
     private(set) var malformed = RateLimitedLog<MalformedHeartbeat>()
     private var connections = Connections()
@@ -102,20 +105,28 @@ struct HeartbeatIntake: ~Copyable {
         return false
     }
 
-    var hasBatch: Bool { !heartbeats.isEmpty }
+    var hasBatch: Bool { !heartbeats.isEmpty || !pings.isEmpty }
 
     /// Gives the batch to the detector.
     mutating func applyBatch<Model>(to fleet: inout WatchedFleet<Model>, at now: Instant) {
         if newNodes.isChecking { refuseNewNodes(of: &fleet, at: now) }
         let nodesBefore = fleet.detector.nodeCount
-        for (node, isPing) in announced where !isPing || fleet.isNews(inPing: node) {
+        for node in announced {
             if fleet.announce(node, at: now) { announcements.keep(node) }
         }
-        fleet.receive(heartbeats.span, at: now)
+        for reason in reasons { fleet.note(reason, at: now) }
+        reasons.removeAll()
+        if !heartbeats.isEmpty { fleet.receive(heartbeats.span, at: now) }
         heartbeatsOfTurn += heartbeats.count
         heartbeats.removeAll(keepingCapacity: true)
         announced.removeAll(keepingCapacity: true)
         newNodes.began(newNodes.isChecking ? 0 : fleet.detector.nodeCount - nodesBefore, at: now)
+        for entry in pings.dequeue() {
+            heartbeatsOfTurn += 1
+            _ = admit(entry.ping, from: entry.source, to: &fleet, at: now)
+            guard let problem = entry.problem, fleet.detector.knows(entry.ping.node.key) else { continue }
+            fleet.report(invalidOptions: problem, of: entry.ping.node.identity)
+        }
     }
 
     /// After the last batch of the turn that began at `start`. Returns the number of its heartbeats.
@@ -132,16 +143,14 @@ struct HeartbeatIntake: ~Copyable {
             let (heartbeat, announces) = try message.withUnsafeBytes {
                 (bytes) throws(MalformedHeartbeat) in try HeartbeatFrame.decode(bytes)
             }
+            if heartbeat.isPing, announces { return try readPing(heartbeat, from: index, hasKeys: hasKeys, for: &fleet) }
             let announcement = announces ? try announcement(of: heartbeat.key) : nil
             if hasKeys, !isAuthorized(for: heartbeat.key, announced: announcement?.identity, in: &fleet) { return }
             heartbeats.append(heartbeat)
-            if newNodes.isChecking {
-                sources.append(message.sourceFileDescriptor.map { .init(socket: index, descriptor: $0) })
-            }
+            if newNodes.isChecking { sources.append(source(at: index)) }
             if heartbeat.isPing { pinged.append(heartbeat.key) }
             guard announces else { return }
-            // A job closes its connection after each ping.
-            if !heartbeat.isPing, let descriptor = message.sourceFileDescriptor {
+            if let descriptor = message.sourceFileDescriptor {
                 let id = Connections.ConnectionID(socket: index, descriptor: descriptor)
                 if !connections.isKnown(heartbeat.key, at: id) {
                     connections.note(heartbeat.key, at: id, address: message.property("Peer-Address"))
@@ -149,18 +158,50 @@ struct HeartbeatIntake: ~Copyable {
             }
             // A goodbye from an unknown node needs no slot.
             guard let announcement, !heartbeat.isLeaving || fleet.detector.knows(heartbeat.key) else { return }
-            announced.append((announcement, heartbeat.isPing))
+            announced.append(announcement)
         } catch {
-            if error == .unknownFlags, readReason(hasKeys: hasKeys, for: &fleet) { return }
+            if error == .unknownFlags, readSideFrame(from: index, hasKeys: hasKeys, for: &fleet) { return }
             malformed.dropped(for: error, at: MonotonicClock.now, logger: links.logger)
         }
     }
 
-    /// - Returns: Whether the present message says why a probe failed.
-    private mutating func readReason<Model>(hasKeys: Bool, for fleet: inout WatchedFleet<Model>) -> Bool {
-        guard let reason = message.withUnsafeBytes({ FailureReason(decoding: $0) }) else { return false }
-        if !hasKeys || isAuthorized(for: NodeKey(of: reason.node), announced: reason.node, in: &fleet) {
-            fleet.note(reason, at: MonotonicClock.now)
+    /// The connection of the present message.
+    private func source(at index: Int) -> Connections.ConnectionID? {
+        message.sourceFileDescriptor.map { .init(socket: index, descriptor: $0) }
+    }
+
+    /// A job closes its connection after each ping, so that connection is not followed.
+    @inline(never) private mutating func readPing<Model>(
+        _ heartbeat: Heartbeat, from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet<Model>
+    ) throws(MalformedHeartbeat) {
+        let node = try message.withUnsafeBytes { (frame) throws(MalformedHeartbeat) in
+            let tail = UnsafeRawBufferPointer(rebasing: frame[HeartbeatFrame.compactSize...])
+            return try NodeAnnouncement(decoding: tail, key: heartbeat.key)
+        }
+        if hasKeys, !isAuthorized(for: node.key, announced: node.identity, in: &fleet) { return }
+        let reason =
+            reasons.last { $0.node == node.identity }?.text
+            ?? fleet.failures.text(beforeReportOf: node.identity, at: MonotonicClock.now)
+        pings.append(Ping(heartbeat, of: node, reason: reason), from: source(at: index))
+    }
+
+    /// - Returns: Whether the present message is a `SideFrame`.
+    private mutating func readSideFrame<Model>(from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet<Model>)
+        -> Bool
+    {
+        guard let frame = message.withUnsafeBytes({ SideFrame(decoding: $0) }) else { return false }
+        if hasKeys, !isAuthorized(for: frame.node.key, announced: frame.node.identity, in: &fleet) { return true }
+        switch frame.kind {
+        case .jobOptions: pings.note(optionsIn: frame)
+        case .start: pings.append(Ping(.started, of: frame.node, interval: frame.interval), from: source(at: index))
+        case .reason:
+            guard let reason = FailureReason(frame) else { break }
+            // The batch gets a later time, and a reason counts only if it is no older than its node's last heartbeat.
+            if heartbeats.contains(where: { $0.key == frame.node.key }) {
+                reasons.append(reason)
+            } else {
+                fleet.note(reason, at: MonotonicClock.now)
+            }
         }
         return true
     }
@@ -175,20 +216,26 @@ struct HeartbeatIntake: ~Copyable {
 
     /// Gives the detector a ping that came by HTTP. For the limit on new nodes, all of these are one connection.
     mutating func apply<Model>(_ ping: Ping, to fleet: inout WatchedFleet<Model>, at now: Instant) -> PingOutcome {
+        fleet.watches(ping.node.key) ? admit(ping, from: nil, to: &fleet, at: now) : .otherShard
+    }
+
+    private mutating func admit<Model>(
+        _ ping: Ping, from source: Connections.ConnectionID?, to fleet: inout WatchedFleet<Model>, at now: Instant
+    ) -> PingOutcome {
         let key = ping.node.key
-        guard fleet.watches(key) else { return .otherShard }
         let isNew = !fleet.detector.knows(key)
         if isNew, ping.report == .leaving { return .accepted }
-        if isNew, newNodes.isChecking, !newNodes.admits(from: nil, at: now, isRelay: { false }) {
-            return refuse(by: .newNodes, at: now)
+        if isNew, newNodes.isChecking {
+            let isFromRelay = isRelay(source, in: &fleet)
+            guard newNodes.admits(from: source, at: now, isRelay: { isFromRelay }) else {
+                return refuse(by: .newNodes, at: now)
+            }
         }
         if fleet.isNews(inPing: ping.node) {
             guard fleet.announce(ping.node, at: now) else { return refuse(by: .nodes, at: now) }
             announcements.forget(key)
         }
-        if let reason = ping.reason { fleet.note(reason, at: now) }
-        let batch: InlineArray<1, Heartbeat> = [ping.heartbeat]
-        fleet.receive(batch.span, at: now)
+        fleet.receive(ping, at: now)
         newNodes.began(isNew && !newNodes.isChecking ? 1 : 0, at: now)
         pinged.append(key)
         return isNew ? .registered : .accepted
@@ -224,7 +271,7 @@ struct HeartbeatIntake: ~Copyable {
         guard let peer = Peer(of: message) else { return true }  // the prober or the agent of this process
         if name == nil, publishers?.hasAdmitted(peer, for: node) == true { return true }
         let (known, address) = (fleet.detector.identity(of: node), message.property("Peer-Address"))
-        let name = name ?? known ?? announced.last { $0.node.key == node }?.node.identity
+        let name = name ?? known ?? announced.last { $0.key == node }?.identity
         if publishers?.admits(peer, for: node, known: known, announced: name, address: address) == true { return true }
         if known != nil { refused.add(node, publishers?.hasLapsed(peer) == true ? .keyNotValid : .keyNotAllowed) }
         return false
@@ -248,7 +295,7 @@ struct HeartbeatIntake: ~Copyable {
         swap(&gate, &newNodes)
         links.limits.refused(heartbeats.count - kept.count, by: .newNodes, at: now)
         heartbeats = kept
-        announced.removeAll { !admitted.contains($0.node.key) && !fleet.detector.knows($0.node.key) }
+        announced.removeAll { !admitted.contains($0.key) && !fleet.detector.knows($0.key) }
         sources.removeAll(keepingCapacity: true)
     }
 

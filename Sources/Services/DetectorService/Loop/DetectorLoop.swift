@@ -158,7 +158,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             switch effect {
             case .apply(let input): fleet.apply(input)
             case .report(let finding, let now):
-                fleet.followCivilTime(offset: links.clocks.civilOffset)  // the finding may be that it jumped
+                fleet.followCivilTime(offset: links.clocks.civilOffset, at: now)  // the finding may be that it jumped
                 log.log(finding, at: now)
                 links.publisher.put(.notice(.observed(finding), at: now))
             case .warnOfUnreadHeartbeats(let now): log.warnOfUnreadHeartbeats(at: now)
@@ -237,7 +237,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
 
     private mutating func flushRecording(at now: Instant) {
         lastFlush = now
-        fleet.followCivilTime(offset: links.clocks.civilOffset)
+        fleet.followCivilTime(offset: links.clocks.civilOffset, at: now)
         recording.flush(&fleet, links, at: now)
     }
 

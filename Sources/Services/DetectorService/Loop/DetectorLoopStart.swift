@@ -27,6 +27,7 @@ struct DetectorLoopStart: ModelVisitor {
             seed: UInt64.random(in: .min ... .max))
         detectorConfiguration.policies = recovered.policies(over: configuration.policies, for: model, logger: logger)
         detectorConfiguration.rules = configuration.rules
+        detectorConfiguration.wallOffset = clocks.civilOffset
         if let refusal = detectorConfiguration.refusal { throw refusal }
         let shard = configuration.cluster.name == nil ? configuration.shard : nil
         let sockets = try HeartbeatSockets(
@@ -45,7 +46,7 @@ struct DetectorLoopStart: ModelVisitor {
         }
         let pauses = SelectionPauses(
             recovered.selectionPauses(civilOffset: clocks.civilOffset), windows: configuration.maintenance)
-        var fleet = WatchedFleet(detector, labels: labels, pauses: pauses, wallOffset: clocks.civilOffset, at: now)
+        var fleet = WatchedFleet(detector, labels: labels, pauses: pauses, wallOffset: detectorConfiguration.wallOffset, at: now)
         if !events.isEmpty { links.publisher.put(.events(fleet.labelled(events, at: now))) }
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
         let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)

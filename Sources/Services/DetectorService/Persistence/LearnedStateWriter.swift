@@ -6,25 +6,28 @@ import StateStore
 struct LearnedStateWriter {
     private var schedule: LearnedStateSchedule
     private let links: ServiceLinks
-    /// The jobs that were persisted since an instant of the last second, and whose verdicts have not changed since.
-    private var persistedJobs: (keys: Set<NodeKey>, since: Instant) = ([], MonotonicClock.now)
+    /// How often each job was persisted since an instant of the last second, or since its verdict has changed.
+    private var persistedJobs: (counts: [NodeKey: Int], since: Instant) = ([:], MonotonicClock.now)
+    /// Enough for the start and the end of a short run, and a retry.
+    private static let maxWritesOfJobPerSecond = 4
 
     init(_ schedule: LearnedStateSchedule, _ links: ServiceLinks) { (self.schedule, self.links) = (schedule, links) }
 
     mutating func note(_ transition: Transition) {
         schedule.note(transition)
-        if !persistedJobs.keys.isEmpty { persistedJobs.keys.remove(NodeKey(of: transition.node)) }
+        if !persistedJobs.counts.isEmpty { persistedJobs.counts[NodeKey(of: transition.node)] = nil }
     }
 
-    /// Persists jobs at once, each at most once a second: the next ping may be a month away.
+    /// Persists jobs at once, each a few times a second at most: the next ping may be a month away.
     /// - Parameter receipts: They are held until that is done, and until the events so far are persisted.
     mutating func persist<Model>(
         pinged: [NodeKey], of fleet: inout WatchedFleet<Model>, holding receipts: [PingReceipt]
     ) {
         let now = MonotonicClock.now
-        if now - persistedJobs.since >= .seconds(1) { persistedJobs = ([], now) }
-        let keys = pinged.filter { persistedJobs.keys.insert($0).inserted }
+        if now - persistedJobs.since >= .seconds(1) { persistedJobs = ([:], now) }
+        let keys = Set(pinged).filter { persistedJobs.counts[$0, default: 0] < Self.maxWritesOfJobPerSecond }
         guard !keys.isEmpty else { return }
+        for key in keys { persistedJobs.counts[key, default: 0] += 1 }
         persist(keys.compactMap { fleet.detector.persistedNode(of: $0, at: now) }, of: Model.self)
         guard !receipts.isEmpty else { return }
         links.publisher.put(.learned(.holding(receipts)))

@@ -110,7 +110,7 @@ struct OverviewSurvey: FleetSurvey {
                     (
                         glance, fleet.describe(status, at: now), glance.condition(downNodes: downNodes),
                         glance.state == .suspected
-                            ? fleet.failures.text(of: glance.identity, after: status.lastArrival) : nil
+                            ? fleet.failure(of: status) : nil
                     )
                 }
             }

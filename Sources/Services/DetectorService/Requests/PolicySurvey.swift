@@ -69,13 +69,19 @@ struct PolicySurvey: Sendable {
         get throws {
             switch subject {
             case .policies: try WireJSON.encode(policiesAnswer)
-            case .tuned(let effectivePolicy, let level):
-                try WireJSON.encode(
-                    TuneAnswer(
-                        level: policies.levels[level].name, effectivePolicy: effectivePolicy,
-                        timeouts: timeouts[Place(level: level, origin: effectivePolicy.origin)] ?? TimeoutSummary()))
+            case .tuned(let effectivePolicy, let level): try WireJSON.encode(tuneAnswer(effectivePolicy, level))
             }
         }
+    }
+
+    /// The timeouts of the jobs that follow their own rule; nil if none does.
+    private func jobs(at level: Int) -> TimeoutRange? { timeouts[Place(level: level, origin: Origin(.job))]?.range }
+
+    private func tuneAnswer(_ policy: PolicyTable.EffectivePolicy, _ level: Int) -> TuneAnswer {
+        let summary = timeouts[Place(level: level, origin: policy.origin)] ?? TimeoutSummary()
+        var answer = TuneAnswer(level: policies.levels[level].name, effectivePolicy: policy, timeouts: summary)
+        if policy.origin.scope == .everyone { answer.jobs = jobs(at: level)?.nodes }
+        return answer
     }
 
     private var policiesAnswer: PoliciesAnswer {
@@ -94,6 +100,8 @@ struct PolicySurvey: Sendable {
                 level: policies.levels[entry.level].name, policy: entry.policy, origin: entry.origin,
                 allows: allowed(at: entry.level, by: entry.origin))
         }
-        return PoliciesAnswer(levels: levels, overrides: overrides)
+        var answer = PoliciesAnswer(levels: levels, overrides: overrides)
+        answer.jobs = jobs(at: 0)
+        return answer
     }
 }

@@ -18,7 +18,8 @@ extension WatchedFleet {
             at: civilTime(of: now), disconnectedSeconds: status.disconnectedAt.map { (now - $0).nanoseconds.seconds },
             pause: node.pause, heldSeconds: status.heldSince.map { (now - $0).nanoseconds.seconds },
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
-        answer.failure = status.identity.flatMap { failures.text(of: $0, after: status.lastArrival) }
+        answer.failure = failure(of: status)
+        answer.job = status.job.map(JobAnswer.init)
         if let long = detector.longTimeout(of: status.key) {
             let silence = status.lastArrival.map { (now - $0).nanoseconds } ?? 0
             answer.levels[0].timeoutReason = long.explanation(afterSilence: silence)
@@ -65,6 +66,7 @@ extension WatchedFleet {
                             thresholdSeconds: state.timeout?.seconds)
                     )
                 }))
+        node.job = status.job?.rule
         node.pause = status.pause.map {
             NodesAnswer.Pause(secondsLeft: ($0.until - now).nanoseconds.seconds, reason: $0.reason)
         }
@@ -77,8 +79,10 @@ extension WatchedFleet {
             PoliciesAnswer.Override(
                 level: policies.levels[entry.level].name, policy: entry.policy, origin: entry.origin)
         }
-        return PoliciesAnswer(
-            levels: levelStatuses(try status(of: identity, at: now), at: now), overrides: overrides, node: identity)
+        let status = try status(of: identity, at: now)
+        var answer = PoliciesAnswer(levels: levelStatuses(status, at: now), overrides: overrides, node: identity)
+        if status.levels[0].effectivePolicy.origin.source == .job { answer.job = status.job?.rule }
+        return answer
     }
 }
 

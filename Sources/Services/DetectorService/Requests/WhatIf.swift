@@ -20,10 +20,16 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
         let nodes = selection
         let before = evaluate(nodes, under: policies)
         let after = evaluate(nodes, under: proposed, longSilences: before.longSilences)
-        return WhatIfAnswer(
+        var answer = WhatIfAnswer(
             level: policies.levels[level].name, before: before.outcome(of: effectivePolicy.policy),
             after: after.outcome(of: request.policy), closingMistakes: before.quality.closingMistakes,
             seconds: (now - recent.beginning.at).nanoseconds.seconds, nodes: before.quality.nodes)
+        if !before.jobs.isEmpty { answer.jobs = before.jobs.count }
+        if case .node = request.scope, let job = before.jobs.first {
+            answer.job = job.job?.rule
+            answer.before.policy = job.levels[level].effectivePolicy.policy.description
+        }
+        return answer
     }
 
     /// The nodes whose policy would change: a node with its own policy keeps it, and so does one whose group has one.
@@ -66,7 +72,10 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
                 suspected?.insert(Silence(of: change))
             }
         }
-        return WhatIfResult(quality: accumulator.report(), tally: accumulator.tally, longSilences: suspected)
+        let jobs = judged.detector.statuses(from: 0, limit: .max, at: now).page.filter {
+            nodes.contains($0.key) && $0.levels[level].effectivePolicy.origin.source == .job
+        }
+        return WhatIfResult(quality: accumulator.report(), tally: accumulator.tally, longSilences: suspected, jobs: jobs)
     }
 }
 
@@ -83,6 +92,8 @@ private struct WhatIfResult {
     var tally: MistakeTally
     /// The silences that the judged level suspected, if it is the last one.
     var longSilences: Set<Silence>?
+    /// The selected jobs that follow their own rule.
+    var jobs: [NodeStatus]
 
     private static let namedNodes = 5
 

@@ -7,8 +7,9 @@ extension ConfigurationKey {
         "groups",
         ValueCodec(
             parse: { builder, value, _ in builder.parseGroups(value) }, print: { text, _ in text.addGroups() },
-            isEqual: { $0.policies == $1.policies && $0.expected == $1.expected && $0.groups == $1.groups }
+            isEqual: { $0.policies == $1.policies && $0.expected == $1.expected && $0.groups == $1.groups && $0.jobs == $1.jobs }
         ).checking { builder, _, _ in
+            builder.finishJobs()
             builder.finishExpected()
             builder.finishGroups()
         },
@@ -25,10 +26,12 @@ extension ConfigurationKey {
         reload: .all(
             .applied(\.expected) { new, old in
                 "expect now lists \(counted(new.count, "node")) (before: \(old.count))"
-            }, .applied(\.groups) { _, _ in "settings of groups changed" }),
+            }, .applied(\.groups) { _, _ in "settings of groups changed" },
+            .applied(\.jobs) { _, _ in "schedules or limits of jobs changed" }),
         meaning: """
             Settings by group: `levels`, policies for the group's nodes; `expect`, names of nodes that must send \
-            heartbeats; `min_trusted`, the number of trusted or learning nodes below which an incident opens; and, instead of the \
+            heartbeats; `min_trusted`, the number of trusted or learning nodes below which an incident opens; `schedule`, `timezone`, \
+            `grace`, and `max_duration` for its [jobs](pings.md#when-a-run-is-due); and, instead of the \
             global values, `retention`, `join_within`, `interval`, `hold`, `on_close`, and \
             `trust_again_after`.
             """, default: "none")
@@ -39,5 +42,8 @@ extension ConfigurationKey {
             parse: { builder, value, _ in builder.parseNodes(value) }, print: { text, _ in text.addNodes() },
             isEqual: { $0.policies == $1.policies }),
         reload: .appliedWithAnotherKey,
-        meaning: "Settings of single nodes, by `group/name`: `levels`, the policies for the node.", default: "none")
+        meaning: """
+            Settings of single nodes, by `group/name`: `levels`, the policies for the node; and for a job, `schedule`, `timezone`, \
+            `every`, `grace`, and `max_duration`. A job that is listed with a schedule or an interval is expected.
+            """, default: "none")
 }

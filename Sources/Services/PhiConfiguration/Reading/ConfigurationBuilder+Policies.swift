@@ -26,13 +26,15 @@ extension ConfigurationBuilder {
             let path = "groups.\(name)"
             entries(
                 of: entry.value, path, expected: "a mapping with keys such as levels and expect",
-                keys: ["levels", "expect", "min_trusted"] + ConfigurationKey.ofGroups.map(\.name)
+                keys: ["levels", "expect", "min_trusted"] + ConfigurationKey.ofGroups.map(\.name) + Self.jobKeysOfGroups
             ) {
                 builder, key, value in
                 switch key {
                 case "levels": builder.parseOverrides(value, "\(path).levels", for: .group(name))
                 case "expect": builder.parseExpected(value, "\(path).expect", group: name)
                 case "min_trusted": builder.parseMinTrusted(value, "\(path).min_trusted", group: name)
+                case _ where Self.jobKeysOfGroups.contains(key):
+                    builder.parseJobSetting(key, value, "\(path).\(key)", for: .group(name))
                 default:
                     guard let key = ConfigurationKey.ofGroups.first(where: { $0.name == key }) else { return }
                     builder.groupSettings[name, default: []].append(GroupSetting(key: key, value: value))
@@ -56,9 +58,15 @@ extension ConfigurationBuilder {
                 report(entry.location, "\(error)")
                 continue
             }
-            entries(of: entry.value, "nodes.\(name)", expected: "a mapping with the key levels", keys: ["levels"]) {
-                builder, _, value in
-                builder.parseOverrides(value, "nodes.\(name).levels", for: .node(node))
+            entries(
+                of: entry.value, "nodes.\(name)", expected: "a mapping with keys such as levels and schedule",
+                keys: ["levels"] + Self.jobKeysOfNodes
+            ) { builder, key, value in
+                if key == "levels" {
+                    builder.parseOverrides(value, "nodes.\(name).levels", for: .node(node))
+                } else {
+                    builder.parseJobSetting(key, value, "nodes.\(name).\(key)", for: .node(node))
+                }
             }
         }
     }

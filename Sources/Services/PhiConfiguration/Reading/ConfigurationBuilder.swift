@@ -32,6 +32,7 @@ struct ConfigurationBuilder {
     var expected: [(node: NodeIdentity, location: SourceLocation)] = []
     /// By the name of the group.
     var groupSettings: [String: [GroupSetting]] = [:]
+    var jobSettings: [PolicyScope: JobSettings] = [:]
     /// Where each group's `min_trusted` was set.
     var minTrusted: [String: SourceLocation] = [:]
     /// Endpoints by key. Their key's check runs after all sources are parsed.

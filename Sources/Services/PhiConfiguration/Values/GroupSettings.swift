@@ -37,7 +37,7 @@ extension ServiceConfiguration {
         (all.confirmations, all.joinWithin) = (suspicion.confirmations, joinWithin.nanoseconds)
         (all.stretchesRetention, all.stretchesJoinWithin) = (stated.retention == nil, stated.joinWithin == nil)
         let standard = ServiceConfiguration()
-        return RuleTable(
+        var table = RuleTable(
             all,
             groups: groups.mapValues { group in
                 var own = all
@@ -57,6 +57,8 @@ extension ServiceConfiguration {
                 if let onClose = group.onClose { own.onClose = onClose }
                 return own
             })
+        table.jobs = jobs
+        return table
     }
 }
 

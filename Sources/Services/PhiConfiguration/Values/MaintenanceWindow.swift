@@ -1,3 +1,4 @@
+import CivilTime
 import Foundation
 import HeartbeatProtocol
 
@@ -13,19 +14,24 @@ package struct MaintenanceWindow: Hashable, Sendable {
         (self.nodes, self.schedule, self.duration, self.timeZone) = (nodes, schedule, duration, timeZone)
     }
 
-    private var zone: TimeZone { timeZone ?? .current }
+    private var zone: CivilZone {
+        guard let timeZone else { return .local }
+        return CivilZone(name: timeZone.identifier) {
+            Int64(timeZone.secondsFromGMT(for: Date(timeIntervalSince1970: Double($0))))
+        }
+    }
 
     /// The end of the window that contains an instant; nil if none does. Both are in Unix nanoseconds.
     package func end(at now: Int64) -> Int64? {
         let earliest = now.subtractingSaturated(duration.nanoseconds)
         let start = schedule.lastStart(
-            until: Int(now / 1_000_000_000), notBefore: Int(earliest / 1_000_000_000), in: zone)
-        let end = start.map { (Int64($0) * 1_000_000_000).addingSaturated(duration.nanoseconds) }
+            until: now / 1_000_000_000, notBefore: earliest / 1_000_000_000, in: zone)
+        let end = start.map { ($0 * 1_000_000_000).addingSaturated(duration.nanoseconds) }
         return end.flatMap { $0 > now ? $0 : nil }
     }
 
     /// When the next window begins, in Unix nanoseconds.
     package func nextStart(after now: Int64) -> Int64? {
-        schedule.nextStart(after: Int(now / 1_000_000_000), in: zone).map { Int64($0) * 1_000_000_000 }
+        schedule.nextStart(after: now / 1_000_000_000, in: zone).map { $0 * 1_000_000_000 }
     }
 }

@@ -14,7 +14,7 @@ import Testing
     private var types: [(name: String, type: any BinaryCodable.Type)] {
         [
             ("watched node", WatchedNode.self), ("cold state", NodeColdState.self), ("policy table", PolicyTable.self),
-            ("job", Job.self), ("policy", Policy.self), ("origin", Origin.self), ("recovery rule", RecoveryRule.self),
+            ("policy", Policy.self), ("origin", Origin.self), ("recovery rule", RecoveryRule.self),
             ("hold rule", HoldRule.self), ("holds", ActiveHolds.self), ("no holds", ActiveHolds.self),
             ("closed connections", RecentClosings.self), ("no closed connections", RecentClosings.self),
         ]
@@ -26,7 +26,8 @@ import Testing
         let entries = try GoldenEntry.all(in: file, of: release)
         let present = try presentEntries(of: file, layout: layout)
         try #require(!entries.isEmpty)
-        for entry in entries {
+        // A job has become another value, which the next test reads.
+        for entry in entries where entry.name != "job" {
             let expected = try #require(present[entry.name], "\(entry.name)")
             guard let type = types.first(where: { entry.name.hasPrefix($0.name) })?.type else {
                 #expect(entry.bytes == expected, "\(entry.name) is a raw value, which is the same in every layout")
@@ -38,6 +39,14 @@ import Testing
             #expect(reader.isAtEnd, "\(entry.name)")
             #expect(written { value.write(to: &$0) } == expected, "\(entry.name)")
         }
+    }
+
+    @Test func `give a job its interval, its timeout, and its failure`() throws {
+        var reader = BinaryReader(try #require(GoldenEntry.all(in: "node.txt", of: "0.3.0").first { $0.name == "job" }).bytes)
+        reader.layout = StateLayout.jobs
+        var job: Job = try reader.state()
+        job.place(since: 0x10000, hasSucceeded: true, postponement: 0)
+        #expect(reader.isAtEnd && job.hasFailed && job.terms.every == 0x1000 && job.deadline == 0x11800)
     }
 
     @Test(arguments: ["0.2.0", "0.3.0"])

@@ -57,15 +57,21 @@ import Testing
         cold.spared.missedEarlier = 0x55
         golden.add("cold state after an outage", bytes(cold))
         golden.add("exceptional silence", bytes(ExceptionalSilence(length: 3e10, buckets: [40, 120, 200])))
-        var job = Job()
-        job.announce(0x1000, configured: 0x2000)
-        for gap in [0x1100, 0x1000, 0x1200, 0x1100] as [Int64] { _ = job.observe(gap) }
-        job.hasFailed = true
-        golden.add("job", bytes(job))
+        var job = Job(at: 0x100)
+        var details = PingDetails()
+        details.terms.every = 0x1000
+        job.configure(details.terms, at: 0x100)
+        details.terms.grace = 0x200
+        details.output = "o"
+        for time in [0x1100, 0x2200, 0x3200, 0x4400] as [Int64] { _ = job.succeed(details, at: time, isDisturbed: false) }
+        details.reason = "r"
+        job.fail(details, at: 0x5400)
+        job.start(details, at: 0x5500)
+        golden.add("job with runs", bytes(job))
         let codes: [Notice.Code] = [
             .unnamed, .restarted, .duplicateNode, .nameCollision, .budgetInfeasible, .budgetFeasible, .flapping,
             .paused,
-            .resumed,
+            .resumed, .intervalChanged, .scheduleAdvised,
         ]
         for code in codes { golden.add("notice \(code)", code.rawValue) }
         try golden.check()

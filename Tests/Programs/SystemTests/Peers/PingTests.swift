@@ -11,6 +11,10 @@ extension SystemTests {
             try await TestBed.run("web/pings", parts: ["rights", "bodies", "kill", "once", "niceness"])
         }
 
+        @Test func `have schedules and runs`() async throws {
+            try await TestBed.run("web/pings", parts: ["runs", "schedules", "configured"])
+        }
+
         @Test(
             .enabled(
                 if: has("/usr/bin/curl", "/usr/bin/wget", "/usr/bin/prometheus-alertmanager")

@@ -12,11 +12,13 @@ MAX_SIZE = 1024  # bytes of a frame
 MAX_INTERVAL = 366 * 86_400  # s; a detector treats a longer one as unknown
 MIN_INTERVAL = 0.001  # s; the resolution of the sender's timer
 MAX_REASON = 200  # bytes
+MAX_SCHEDULE = 256  # bytes
 
 _HEAD = struct.Struct("<2s8sBBfIIq")
 _LONG_FORM = 2
 _REASON = 8
 _PING = 16
+_START = 32
 _CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 
 
@@ -75,7 +77,7 @@ class Announcement:
         self.key = hashlib.sha256(b"/".join(names)).digest()[:8]
         self._names = b"".join(bytes([len(name)]) + name for name in names)
         self._tail = self._with_labels(labels)
-        self._has_labels = bool(labels)
+        self._tail_of_job = self._tail if labels else self._names + bytes(2)
 
     def frame(self, beat: Heartbeat, *, is_long: bool = True) -> bytes:
         if is_long:
@@ -84,7 +86,15 @@ class Announcement:
 
     def ping_frame(self, beat: Heartbeat) -> bytes:
         """The end of a job's run. Without labels, the job keeps those that it has."""
-        return self._head(beat, beat.report | _LONG_FORM | _PING) + (self._tail if self._has_labels else self._names + bytes(2))
+        return self._head(beat, beat.report | _LONG_FORM | _PING) + self._tail_of_job
+
+    def start_frame(self, interval: float) -> bytes:
+        """The beginning of a job's run."""
+        return self._head(Heartbeat(interval, 0, 0, 0), _LONG_FORM | _PING | _START) + self._tail_of_job
+
+    def options_frame(self, options: Mapping[str, str]) -> bytes:
+        """The schedule and the limits of a job, for the ping or start that follows."""
+        return self._head(Heartbeat(0, 0, 0, 0), _LONG_FORM | _REASON | _PING) + self._with_labels(options)
 
     def reason_frame(self, reason: str) -> bytes:
         """Says why the node failed. Any text is accepted, since the caller is already handling an error."""

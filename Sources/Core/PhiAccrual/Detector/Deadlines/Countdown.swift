@@ -32,6 +32,8 @@ struct Countdown: Hashable, Sendable {
     var wasAwayInPause = false
     /// Its `until` counts from the instant at which the node was persisted.
     var disprovedHold: DisprovedHold?
+    /// When the node was persisted, in Unix nanoseconds. Only a job has it, whose times are those of the wall clock.
+    var wallTime: Int64?
 }
 
 extension Detector {
@@ -59,7 +61,7 @@ extension Detector {
             let deadline = max(schedule[slot, level], isHeld ? holds.heldUntil(node) : .min)
             countdown.used.append(allowance.subtractingSaturated(deadline.subtractingSaturated(start)))
         }
-        if node.state.isWatched, let interval = nodes.coldStates[slot].job?.interval ?? nodes.models[slot].expectedGap {
+        if node.state.isWatched, let interval = nodes.models[slot].expectedGap {
             let due = nodes.coldStates[slot].spared.heartbeatDue ?? node.lastArrival.addingSaturated(interval)
             countdown.untilDue = due.subtractingSaturated(now)
         }
@@ -68,6 +70,7 @@ extension Detector {
         countdown.wasAwayInPause =
             node.flags.contains(.paused) && (nodes.coldStates[slot].wasAwayInPause || isAway(slot, at: now))
         countdown.disprovedHold = nodes.coldStates[slot].disprovedHold?.shifted(by: Int64(0).subtractingSaturated(now))
+        if node.isJob { countdown.wallTime = now.addingSaturated(wallOffset) }
         return countdown
     }
 
@@ -80,16 +83,7 @@ extension Detector {
         // As in `NodeStatus.missing`, a heartbeat is missing when it is half an interval late.
         let interval = nodes.models[slot].expectedGap ?? 0
         let silentSince = startOfSilence(stopped.subtractingSaturated(countdown.silence), slot)
-        if let job = nodes.coldStates[slot].job {
-            // Its runs keep to the clock, so downtime counts unless it may hide one. Each of its pings was persisted.
-            if let instant = due, instant > .min / 2 {
-                let isExcused = job.mayHaveRun(from: stopped, to: soonest, due: instant)
-                let downtime = soonest.subtractingSaturated(stopped)
-                used = used.map { isExcused ? min($0, 0) : $0.addingSaturated(downtime) }
-                if isExcused { due = .min }
-            }
-            nodes.coldStates[slot].silentSince = silentSince
-        } else if let instant = due, instant.addingSaturated(interval / 2) > stopped {
+        if let instant = due, instant.addingSaturated(interval / 2) > stopped {
             // A living node may have sent it while no detector listened, and sends the next one an interval later.
             if instant.subtractingSaturated(interval / 10) < soonest { (used, due) = (used.map { min($0, 0) }, .min) }
         } else if nodes.coldStates[slot].silentSince == nodes[slot].lastArrival {
@@ -133,6 +127,7 @@ extension Countdown: BinaryCodable {
         writer.write(wasAwayInPause)
         writer.write(disprovedHold) { $0.write($1) }
         writer.write(missing)
+        writer.write(wallTime)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) { used.append(try reader.integer()) }
@@ -140,6 +135,8 @@ extension Countdown: BinaryCodable {
         untilDue = try reader.optional { reader throws(CorruptData) in try reader.integer() }
         (wasHeld, wasAwayInPause) = (try reader.bool(), try reader.bool())
         disprovedHold = try reader.optional { reader throws(CorruptData) in try reader.state() }
-        if reader.layout >= StateLayout.outages { missing = try reader.integer(in: 0...(.max)) }
+        guard reader.layout >= StateLayout.outages else { return }
+        missing = try reader.integer(in: 0...(.max))
+        wallTime = try reader.optional { reader throws(CorruptData) in try reader.integer() }
     }
 }

@@ -60,32 +60,36 @@ extension Detector {
         rearm(slot)
     }
 
-    /// A level whose deadline has passed gets its full allowance, as after a heartbeat. After further pauses in the same silence it
-    /// gets only the time that it had left: a window in every night must not hide a node whose timeout is a day.
     mutating func end(_ pause: Pause, _ slot: Int, at now: Instant, into events: inout [Event]) {
         let silence = max(0, now.nanoseconds.subtractingSaturated(lastHeard(slot)))
         let stopped = startOfRemainingTime(slot, at: now.nanoseconds)
-        let wasRenewed = nodes.coldStates[slot].spared.wasRenewed
         nodes.coldStates[slot].pause = nil
         nodes.coldStates[slot].wasAwayInPause = false
         nodes[slot].flags.remove(.paused)
         nodes[slot].flags.insert(.exempt)
         nodes.coldStates[slot].silentSince = now.nanoseconds
-        for level in 0..<levelCount {
-            if !wasRenewed { restoreDeadlineOfJob(slot, level, silence: silence, at: now.nanoseconds) }
-            let deadline = schedule[slot, level]
-            guard deadline != DeadlineSchedule.none, deadline <= now.nanoseconds else { continue }
-            var full = allowance(slot, level) ?? deadline.subtractingSaturated(nodes[slot].lastArrival)
-            if nodes[slot].state.isWatched {
-                full = nodes.coldStates[slot].job?.time(of: full, afterPauseIn: silence) ?? full
-            }
-            let time = wasRenewed ? min(full, deadline.subtractingSaturated(stopped)) : full
-            schedule.set(slot, level, max(0, time), after: now.nanoseconds)
-            nodes.coldStates[slot].spared.wasRenewed = true
+        if hasDeadlinesOfJob(slot) {
+            endPauseOfJob(pause, slot, at: now.nanoseconds)
+        } else {
+            renewDeadlines(slot, stoppedAt: stopped, at: now.nanoseconds)
         }
         if hasFailedJob(slot), !nodes[slot].state.isSuspected(atLevel: 0) { schedule.set(slot, 0, to: now.nanoseconds) }
         var notice = notice(.resumed, slot, at: now)
         (notice.pause, notice.silence) = (pause, nodes[slot].state.phase != .new ? silence : nil)
         events.append(.notice(notice))
+    }
+
+    /// A level whose deadline has passed gets its full allowance, as after a heartbeat. After further pauses in the same silence it
+    /// gets only the time that it had left: a window in every night must not hide a node whose timeout is a day.
+    private mutating func renewDeadlines(_ slot: Int, stoppedAt stopped: Int64, at now: Int64) {
+        let wasRenewed = nodes.coldStates[slot].spared.wasRenewed
+        for level in 0..<levelCount {
+            let deadline = schedule[slot, level]
+            guard deadline != DeadlineSchedule.none, deadline <= now else { continue }
+            let full = allowance(slot, level) ?? deadline.subtractingSaturated(nodes[slot].lastArrival)
+            let time = wasRenewed ? min(full, deadline.subtractingSaturated(stopped)) : full
+            schedule.set(slot, level, max(0, time), after: now)
+            nodes.coldStates[slot].spared.wasRenewed = true
+        }
     }
 }

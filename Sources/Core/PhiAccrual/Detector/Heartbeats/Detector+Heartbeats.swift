@@ -154,7 +154,7 @@ extension Detector {
         }
         if heartbeat.isPing {
             if isFirst { nodes.coldStates[slot].beginLife(above: highestFormerLife) }
-            learn(ping: heartbeat, slot, at: now.nanoseconds)
+            learn(ping: heartbeat, slot, at: now, into: &events)
             node = nodes[slot]
             emitBudgetChanges(slot, &node, at: now, into: &events)
         } else if isFirst || isTakeover || endsJob || heartbeat.incarnation != node.incarnation || before.phase == .left
@@ -312,7 +312,7 @@ extension Detector {
     }
 
     mutating func updateLevels(_ slot: Int, after arrival: Arrival?) {
-        if arrival == nil, nodes[slot].isJob, nodes.coldStates[slot].job?.interval == nil {
+        if arrival == nil, nodes[slot].isJob, nodes.coldStates[slot].job?.period == nil {
             return nodes.updateLevelsAlone(slot, under: &thresholds)
         }
         nodes.updateLevels(
@@ -321,13 +321,8 @@ extension Detector {
     }
 
     @inline(__always) func timeout(_ slot: Int, _ level: Int) -> Int64? {
-        let stated = timeoutOfPolicy(slot, level)
-        guard nodes[slot].isJob, nodes[slot].state.phase != .new else { return stated }
-        return switch jobTimeout(slot, level) {
-        case .ofPolicy: stated
-        case .unknown: nil
-        case .own(_, let time): time
-        }
+        guard nodes[slot].isJob, nodes[slot].state.phase != .new else { return timeoutOfPolicy(slot, level) }
+        return timeoutOfJob(slot, level)
     }
     @inline(__always) func timeoutOfPolicy(_ slot: Int, _ level: Int) -> Int64? {
         nodes.models[slot].timeout(until: threshold(slot, level), in: nodes[slot, level])

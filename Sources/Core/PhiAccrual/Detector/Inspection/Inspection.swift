@@ -76,6 +76,8 @@ package struct NodeStatus: Hashable, Sendable {
     package var heldSince: Instant?
     /// In the order of the detector's levels.
     package var levels: [AtLevel]
+    /// Nil unless the node is a job.
+    package var job: JobStatus?
 }
 
 /// The timeout that a policy gives one node.
@@ -105,7 +107,7 @@ extension NodeStatus {
 
     /// Whether the node is silent for longer than two intervals and than half of its timeout, without being suspected.
     package func isLate(at now: Instant) -> Bool {
-        guard let lastArrival, let expected, let first = levels.first, let timeout = first.timeout,
+        guard let lastArrival, let expected, job == nil, let first = levels.first, let timeout = first.timeout,
             first.state == .trusted || first.state == .learning
         else { return false }
         let silence = (now - lastArrival).nanoseconds
@@ -225,8 +227,9 @@ extension Detector {
             return delayed.lastCounted
         }
         let arrival = nodes[slot].lastArrival
-        return nodes[slot].flags.contains(.exempt)
-            ? min(arrival, nodes.coldStates[slot].silentSince ?? arrival) : arrival
+        guard nodes[slot].flags.contains(.exempt) else { return arrival }
+        let lastRun = nodes[slot].state.isWatched ? nodes.coldStates[slot].job?.since : nil
+        return min(arrival, lastRun?.subtractingSaturated(wallOffset) ?? nodes.coldStates[slot].silentSince ?? arrival)
     }
 
     private func phi(ofSlot slot: Int, at now: Instant) -> Double? {
@@ -246,6 +249,8 @@ extension Detector {
         let (node, model) = (nodes[slot], nodes.models[slot])
         let isHeard = node.state.phase != .new
         let isWatched = node.state.isWatched
+        let job = jobStatus(slot, at: now)
+        let hasPhi = isWatched && (job == nil || decisivePolicy(slot, 0).origin.source != .job)
         return NodeStatus(
             key: NodeKey(rawValue: node.key), identity: nodes.coldStates[slot].identity, incarnation: node.incarnation,
             life: nodes.coldStates[slot].life, restarts: nodes.coldStates[slot].restarts,
@@ -253,13 +258,13 @@ extension Detector {
             lastArrival: isHeard ? Instant(nanoseconds: lastHeard(slot)) : nil,
             isSilenceMinimum: isHeard && node.flags.contains(.exempt)
                 && nodes.coldStates[slot].silentSince == node.lastArrival,
-            phi: isWatched ? phi(ofSlot: slot, at: now) : nil, expected: model.expectedGap,
+            phi: hasPhi ? phi(ofSlot: slot, at: now) : nil, expected: model.expectedGap,
             missing: isWatched ? missing(slot, at: now) : 0, lost: node.missing,
             discarded: nodes.coldStates[slot].discarded,
             discardedSinceArrival: nodes.coldStates[slot].others.discarded, samples: model.samples,
             pause: nodes.coldStates[slot].pause,
             disconnectedAt: disconnectedAt(slot).map(Instant.init(nanoseconds:)), heldSince: heldSince(slot),
-            levels: (0..<levelCount).map { status(ofSlot: slot, level: $0, at: now) })
+            levels: (0..<levelCount).map { status(ofSlot: slot, level: $0, at: now) }, job: job)
     }
 
     private func status(ofSlot slot: Int, level: Int, at now: Instant) -> NodeStatus.AtLevel {
@@ -271,7 +276,7 @@ extension Detector {
         return NodeStatus.AtLevel(
             state: state, since: state == .paused ? pause?.began : state == .held ? heldSince : nil, verdict: verdict,
             effectivePolicy: decisivePolicy(slot, level),
-            deadline: node.state.phase == .new ? nil : deadline(ofSlot: slot, level: level), timeout: timeout,
+            deadline: node.state.phase == .new && !hasDeadlinesOfJob(slot) ? nil : deadline(ofSlot: slot, level: level), timeout: timeout,
             provisionalBudget: isWatched ? provisionalBudget(slot, level) : nil)
     }
 
@@ -289,6 +294,8 @@ extension Detector {
     }
 
     func missing(_ slot: Int, at now: Instant) -> Int64 {
+        // A job that is within its margin misses nothing, however long it rests.
+        if nodes[slot].isJob, !nodes[slot].state.isSuspectedAnywhere { return 0 }
         guard let interval = nodes.models[slot].expectedGap, interval > 0 else { return 0 }
         let spared = nodes[slot].flags.contains(.exempt) ? nodes.coldStates[slot].spared : SparedSilence()
         let start = max(nodes[slot].lastArrival, spared.countsFrom ?? .min)

@@ -1,150 +1,386 @@
 import BinaryCoding
 
-/// The rhythm of a node that sends pings: how often it runs, and how punctual it is.
+/// A node that sends a ping for each run: when its next run is due, and by when that run must have ended.
 ///
-/// A job is no lossy link. It repeats a ping that does not get through, so a silence of two intervals is a missed run, and no timeout
-/// should wait for the run after it. A year of daily runs is also too little for the histograms of a model.
+/// A job is no lossy link. It repeats a ping that does not get through, and its runs keep to the wall clock. So all of its times are
+/// Unix nanoseconds, which mean the same after a pause or a restart of the detector. It has one deadline:
+///
+/// - Between runs, that is the due time plus a margin. The due time comes from a schedule, else from a stated interval, else from
+///   the learned one. The margin is the stated grace, or is learned from how late the runs end.
+/// - After a start, it is that start plus the time that a run may take, which is also stated or learned.
+///
+/// Only a successful run moves the due time. Beyond that, one pause and one downtime of the detector may each excuse a run.
 package struct Job: Hashable, Sendable {
-    /// In nanoseconds; nil while none is stated or learned.
-    var interval: Int64? { announced ?? configured ?? learned }
+    /// A run that has begun, and not ended.
+    struct OpenRun: Hashable, Sendable {
+        /// Further starts do not move the deadline, or a job that crashes and starts again would never be found.
+        var firstStart: Int64
+        var lastStart: Int64
+        var deadline: Int64
+    }
+    private enum Excuse: UInt8 {
+        case pause = 1
+        case downtime = 2
+    }
 
-    /// Whether its last ping reported a failure.
-    var hasFailed = false
+    /// When its last successful run ended, or else when it became known.
+    private(set) var since: Int64
+    /// Nil while no schedule or interval is known.
+    private(set) var due: Int64?
+    private(set) var margin: Int64 = 0
+    private(set) var openRun: OpenRun?
+    /// Whether a run has failed since the last successful one.
+    private(set) var hasFailed = false
+    private(set) var hasSucceeded = false
+    /// By how much excuses have moved the due time since then.
+    private(set) var postponement: Int64 = 0
+    private var usedExcuses: UInt8 = 0
+    /// The interval, or the longest gap of the schedule, at which `lateness` was learned.
+    private(set) var period: Int64?
 
-    private var announced, configured, learned: Int64?  // ns
-    /// Pings in a row without an announcement.
-    private var unannounced: UInt8 = 0
-    /// The last gaps between pings, the oldest first, in nanoseconds.
-    private var gaps: [Int64] = []
-    /// Number of gaps that were about one interval long.
-    private var runs: UInt16 = 0
-    /// The most by which such a gap exceeded the interval, in intervals. It fades with each run.
-    private var peak = 0.0
+    private var announced = AnnouncedTerms()
+    private var configured = JobTerms()
+    private var rhythm = Rhythm()
+    private(set) var lateness = RecentDelays()
+    private(set) var durations = RecentDelays()
+    private(set) var rests = RegularRests()
+    private(set) var log = RunLog()
 
-    private static let maxGaps = 16
-    /// So many gaps give an interval whatever they are like. An announcement lasts for as many pings.
-    private static let enoughGaps = 8
-    /// A shorter gap, in intervals, lies within one run: between its start and its end, or before a retry.
-    private static let withinRun = 0.25
-    /// The longest margin of a stated interval, in intervals. A gap beyond it is a missed run.
-    private static let maxMargin = 0.5
-    /// The same of a learned interval, which may be too short. The timeout still ends before the next run but one.
-    private static let maxLearnedMargin = 0.75
-    /// About as long as curl's five retries take.
-    private static let retryTime: Int64 = 120_000_000_000  // ns
     /// Stands in for an unknown interval where nothing may last for ever. A monthly job runs again before it has passed.
-    static let longestInterval: Int64 = 32 * 86_400_000_000_000  // ns
+    static let longestInterval: Int64 = 32 * day
+    private static let day: Int64 = 86_400_000_000_000
+    private static let minute: Int64 = 60_000_000_000
 
-    /// Whether a job ran too late to count as late. Times are nanoseconds.
-    package static func isMissedRun(_ gap: Int64, interval: Int64) -> Bool {
-        Double(gap) > (1 + maxMargin) * Double(interval)
+    init(at now: Int64) { since = now }
+
+    var terms: JobTerms { announced.terms.overriding(configured) }
+
+    var dueTimes: DueTimes? {
+        let terms = terms
+        if let schedule = terms.schedule { return .schedule(schedule, terms.zone?.zone ?? .utc) }
+        return (terms.every ?? rhythm.interval).map(DueTimes.interval)
     }
 
-    // MARK: Learning
+    /// Nil while neither a due time is known nor a run is open.
+    var deadline: Int64? { openRun?.deadline ?? due?.addingSaturated(margin) }
 
-    /// One ping by hand, without the usual announcement, must not leave a job without a timeout.
-    /// - Parameters:
-    ///   - interval: What a ping announces, in nanoseconds; 0 if nothing.
-    ///   - configured: The interval of its group, in nanoseconds.
-    mutating func announce(_ interval: Int64, configured: Int64?) {
-        unannounced = interval > 0 ? 0 : min(unannounced + 1, UInt8(Self.enoughGaps))
-        if interval > 0 {
-            announced = interval
-        } else if unannounced == Self.enoughGaps, learned != nil {
-            announced = nil
+    /// Whether a run that ends now is too late to be the one that is due.
+    func hasMissedRun(at now: Int64) -> Bool {
+        guard let due, let dueTimes else { return false }
+        guard case .interval(let interval) = dueTimes else {
+            return now >= dueTimes.earliestEnd(ofRunDueAt: dueTimes.following(due))
         }
-        self.configured = configured
+        return now.subtractingSaturated(due) > interval / 2
     }
 
-    /// Learns the time between two pings, in nanoseconds.
-    /// - Returns: Whether it is about one interval long: neither within a run, nor across a missed one.
-    mutating func observe(_ gap: Int64) -> Bool {
-        defer { learnInterval(from: gap) }
-        guard let interval, Double(gap) >= Self.withinRun * Double(interval), !Self.isMissedRun(gap, interval: interval)
-        else { return false }
-        runs = runs == .max ? .max : runs + 1
-        peak = max(0.99 * peak, Double(gap) / Double(interval) - 1)
-        return true
+    // MARK: Terms
+
+    mutating func configure(_ terms: JobTerms, at now: Int64) {
+        guard terms != configured else { return }
+        changeTerms(at: now) { $0.configured = terms }
+    }
+
+    private mutating func announce(_ terms: JobTerms, at now: Int64) {
+        changeTerms(at: now) { $0.announced.announce(terms) }
+    }
+
+    /// A new schedule applies from now on. A new interval counts from the last successful run.
+    private mutating func changeTerms(at now: Int64, _ change: (inout Job) -> Void) {
+        let before = terms
+        change(&self)
+        let after = terms
+        guard after != before else { return }
+        let isRescheduled = after.schedule != before.schedule || after.zone?.name != before.zone?.name
+        if isRescheduled {
+            beginLearning(at: currentPeriod)
+        } else if after.schedule == nil {
+            followInterval()
+        }
+        if isRescheduled || after.schedule == nil && after.every != before.every {
+            due = dueTimes?.following(after.schedule == nil ? since.addingSaturated(postponement) : now)
+        }
+        updateDeadlines()
+    }
+
+    private var currentPeriod: Int64? {
+        if let schedule = terms.schedule { return schedule.longestGap * 1_000_000_000 }
+        return terms.every ?? rhythm.interval
     }
 
     /// How punctual the job is at another interval remains to be seen.
-    mutating func forgetRuns() { runs = 0 }
-
-    /// The interval is among the longest gaps, because short ones may lie within runs. It is not the longest, which may be an outage.
-    private mutating func learnInterval(from gap: Int64) {
-        // People try a URL by hand before the first real run.
-        let wereTrials =
-            learned != nil && gaps.count < Self.maxGaps && gap / 10 > gaps.reduce(0) { $0.addingSaturated($1) }
-        if wereTrials {
-            (gaps, learned) = ([gap], gap)
-            return
-        }
-        if gaps.count == Self.maxGaps { gaps.removeFirst() }
-        gaps.append(max(1, gap))
-        var (first, second, third) = (Int64(0), Int64(0), Int64(0))
-        for gap in gaps {
-            (first, second, third) = (max(first, gap), max(second, min(first, gap)), max(third, min(second, gap)))
-        }
-        if gaps.count >= Self.enoughGaps {
-            learned = gaps.count == Self.maxGaps ? third : second
-        } else if second >= first / 5 * 4, second > Self.retryTime || gaps.count >= 4 {
-            learned = second
-        }
+    private mutating func followInterval() {
+        let interval = currentPeriod
+        if let interval, let period, (0.8...1.25).contains(Double(interval) / Double(period)) { return }
+        beginLearning(at: interval)
     }
 
-    // MARK: Timeouts
-
-    /// The timeout in intervals, in whole hundredths; nil while there is no interval.
-    var timeout: Double? {
-        guard let interval else { return nil }
-        // A twentieth covers the hour by which a daily job moves with daylight saving time.
-        let least = max(0.05, min(Self.withinRun, Double(Self.retryTime) / Double(interval)), 1e9 / Double(interval))
-        let margin = max(min(least, Self.maxMargin), likelyMargin)
-        let isStated = announced != nil || configured != nil
-        return (100 + 100 * min(margin, isStated ? Self.maxMargin : Self.maxLearnedMargin)).rounded(.up) / 100
+    private mutating func beginLearning(at period: Int64?) {
+        self.period = period
+        lateness = RecentDelays()
+        rests = RegularRests()
     }
 
-    /// In intervals: three times the worst lateness so far, and more while few runs show it.
-    private var likelyMargin: Double { max(3 * peak, Self.maxMargin * 8 / (8 + Double(runs))) }
-
-    /// What is left of a timeout after a pause: the time until the next run, and the margin. Times are nanoseconds.
-    func time(of timeout: Int64, afterPauseIn silence: Int64) -> Int64 {
-        guard let interval, timeout > interval else { return timeout }
-        return timeout - silence % interval
+    private mutating func updateDeadlines() {
+        if let due, let dueTimes {
+            let learned = lateness.limit(guess: dueTimes.firstMargin(after: due), minSlack: dueTimes.minSlack(after: due))
+            margin = terms.grace ?? min(learned, dueTimes.maxMargin(after: due))
+        }
+        updateDeadlineOfRun()
     }
 
-    /// Whether a run may well have fallen into a time in which no detector listened. Times are nanoseconds.
-    func mayHaveRun(from start: Int64, to end: Int64, due: Int64) -> Bool {
-        guard let interval, end.subtractingSaturated(start) < interval else { return true }
+    private mutating func updateDeadlineOfRun() {
+        guard let start = openRun?.firstStart else { return }
+        var deadline = start.addingSaturated(maxDuration)
+        // A grace is a promise of time after the due time, which an early start does not shorten.
+        if terms.maxDuration == nil, let grace = terms.grace, let due, start >= dueTimes?.earliestEnd(ofRunDueAt: due) ?? due {
+            deadline = max(deadline, due.addingSaturated(grace))
+        }
+        openRun?.deadline = deadline
+    }
+
+    /// How long a run may take.
+    var maxDuration: Int64 {
+        if let stated = terms.maxDuration { return stated }
+        let gap = nextGap ?? Self.day
+        let minSlack = DueTimes.interval(gap).minSlack(after: 0)
+        // As in Healthchecks, a grace also limits a run. But a job that is known to take longer is not blamed for each run.
+        guard let grace = terms.grace else { return durations.limit(guess: min(gap, Self.day), minSlack: minSlack) }
+        return durations.usual?.upperBound ?? 0 <= grace ? grace : durations.limit(guess: grace, minSlack: minSlack)
+    }
+
+    // MARK: Runs
+
+    mutating func start(_ details: PingDetails, at now: Int64) {
+        announce(details.terms, at: now)
+        if let open = openRun, now.subtractingSaturated(open.lastStart) > burstGap / 10 {
+            log.append(JobRun(time: open.lastStart, status: .unfinished))
+        }
+        openRun = OpenRun(firstStart: openRun?.firstStart ?? now, lastStart: now, deadline: now)
+        updateDeadlineOfRun()
+    }
+
+    /// The due time stays, so that later levels escalate if the job goes on failing.
+    mutating func fail(_ details: PingDetails, at now: Int64) {
+        let duration = endOpenRun(at: now)
+        announce(details.terms, at: now)
+        log.append(JobRun(time: now, duration: duration, status: .failed, reason: details.reason, output: details.output))
+        hasFailed = true
+    }
+
+    /// - Parameter isDisturbed: Whether the job is paused, or had said goodbye. The run then says nothing about its habits.
+    mutating func succeed(_ details: PingDetails, at now: Int64, isDisturbed: Bool) -> JobFinding? {
+        let duration = endOpenRun(at: now)
+        let gap = max(0, now.subtractingSaturated(since))
+        if duration == nil, gap <= burstGap, log.runs.last?.status == .succeeded {
+            log.extendLast(to: now, output: details.output)
+        } else {
+            log.append(JobRun(time: now, duration: duration, status: .succeeded, output: details.output))
+        }
+        if let duration, !isDisturbed { durations.append(duration) }
+        let isTypical = !isDisturbed && !hasFailed && usedExcuses == 0
+        let finding = isTypical ? learn(fromRunAt: now, gap: gap) : nil
+        if log.runs.last?.pings == 1 {
+            let hasOtherTiming = configured.hasTiming || rhythm.interval != nil
+            changeTerms(at: now) { job in
+                job.announced.countRun(hasOtherTiming: hasOtherTiming)
+                job.announced.announce(details.terms)
+            }
+        } else {
+            announce(details.terms, at: now)
+        }
+        hasFailed = false
+        hasSucceeded = true
+        beginSilence(at: now)
+        return finding
+    }
+
+    /// Pings that follow each other within this time are one run.
+    private var burstGap: Int64 { min(15 * Self.minute, (nextGap ?? 0) / 4) }
+    /// The time between the run that is due and the one after it.
+    private var nextGap: Int64? { due.flatMap { dueTimes?.gap(after: $0) } }
+
+    /// - Returns: How long the run took; nil if none was open.
+    private mutating func endOpenRun(at now: Int64) -> Int64? {
+        defer { openRun = nil }
+        return openRun.map { max(0, now.subtractingSaturated($0.lastStart)) }
+    }
+
+    private mutating func learn(fromRunAt now: Int64, gap: Int64) -> JobFinding? {
+        let hasSchedule = terms.schedule != nil
+        guard hasSucceeded || hasSchedule else { return nil }
+        var finding: JobFinding?
+        if let due, let dueTimes {
+            let late = now.subtractingSaturated(due)
+            if late >= dueTimes.maxMargin(after: due) || hasSchedule && hasMissedRun(at: now) {
+                // A job that has only become slower has no usual run between its long gaps.
+                if case .interval(let interval) = dueTimes, wasLastRunOnTime {
+                    finding = rests.noteRest(endingAt: now, interval: interval).map(JobFinding.restsRegularly)
+                }
+            } else if now >= dueTimes.earliestEnd(ofRunDueAt: due) {
+                lateness.append(late)
+            }
+        }
+        guard hasSucceeded else { return nil }
+        let before = period
+        let wasSettled = lateness.count >= Rhythm.gapsOfSlowdown
+        let isReplaced = rhythm.observe(gap)
+        guard !terms.hasTiming else { return finding }
+        followInterval()
+        guard let before, let period, period != before, isReplaced || wasSettled else { return finding }
+        return .intervalChanged(from: before, to: period)
+    }
+
+    /// Whether the run before the one that was just logged came after a usual gap.
+    private var wasLastRunOnTime: Bool {
+        guard let period, let earlier = log.runs.dropLast(2).last else { return false }
+        return Double(since.subtractingSaturated(earlier.time)) <= Rhythm.usualGaps.upperBound * Double(period)
+    }
+
+    private mutating func beginSilence(at now: Int64) {
+        since = now
+        postponement = 0
+        usedExcuses = 0
+        due = dueTimes?.due(afterRunAt: now)
+        updateDeadlines()
+    }
+
+    // MARK: Times in which no run counts
+
+    /// A pause excuses the runs that would have ended in it, once in a silence. Otherwise the job gets the time that it had left when
+    /// the pause began: a window in every night must not hide a job that has stopped.
+    /// - Parameter timeout: That of the first level.
+    mutating func endPause(from start: Int64, to end: Int64, timeout: Int64) {
+        let isOverdue = since.addingSaturated(timeout) <= end
+        let coversRun = usualEnd.map { start <= $0.lowerBound && $0.lowerBound <= end } ?? false
+        let beganInTime = start <= usualEnd?.upperBound ?? .max
+        if coversRun || isOverdue && beganInTime, use(.pause) { return excuseRuns(until: end) }
+        if isOverdue { postpone(by: max(0, end.subtractingSaturated(max(start, since)))) }
+    }
+
+    /// A downtime of the detector excuses a run whose ping it has probably lost, once in a silence.
+    mutating func endDowntime(from start: Int64, to end: Int64) {
+        if mayHaveEnded(from: start, to: end), use(.downtime) { excuseRuns(until: end) }
+    }
+
+    /// If the wall clock was set back before the last run, the job would otherwise have no deadline until it is there again.
+    mutating func followClockSetBack(to now: Int64) {
+        if now < since { beginSilence(at: now) }
+        guard let run = openRun, now < run.firstStart else { return }
+        openRun = OpenRun(firstStart: now, lastStart: now, deadline: now)
+        updateDeadlineOfRun()
+    }
+
+    private mutating func use(_ excuse: Excuse) -> Bool {
+        defer { usedExcuses |= excuse.rawValue }
+        return usedExcuses & excuse.rawValue == 0
+    }
+
+    private mutating func excuseRuns(until end: Int64) {
+        openRun = nil
+        guard let former = due, let dueTimes else { return postpone(by: max(0, end.subtractingSaturated(since))) }
+        // The excused run may have been due just after the end, and early.
+        let isEarly = former > end && dueTimes.earliestEnd(ofRunDueAt: former) <= end
+        let next = isEarly ? dueTimes.following(former) : dueTimes.firstDue(after: end, from: former)
+        postponement = postponement.addingSaturated(next.subtractingSaturated(former))
+        due = next
+        updateDeadlines()
+    }
+
+    private mutating func postpone(by time: Int64) {
+        postponement = postponement.addingSaturated(time)
+        margin = margin.addingSaturated(time)
+        if let deadline = openRun?.deadline { openRun?.deadline = deadline.addingSaturated(time) }
+    }
+
+    /// When the awaited ping is most likely, and until when it would be no surprise; nil if that is unknown.
+    private var usualEnd: ClosedRange<Int64>? {
+        guard let start = openRun?.lastStart ?? due, let deadline else { return nil }
+        let usual = (openRun == nil ? lateness : durations).usual
+        let median = start.addingSaturated(usual?.lowerBound ?? 0)
+        // While little is known, the margin says more than the few delays do.
+        let share = start.addingSaturated(deadline.subtractingSaturated(start) / 3)
+        return median...max(median, share, start.addingSaturated(usual?.upperBound ?? 0))
+    }
+
+    private func mayHaveEnded(from start: Int64, to end: Int64) -> Bool {
+        guard let usual = usualEnd else { return true }
         // Many jobs are punctual to the second, and so are restarts by cron.
-        let near = min(interval / 10, Self.retryTime / 2)
-        if start < due.addingSaturated(near), end > due.subtractingSaturated(near) { return true }
+        let near = min((nextGap ?? .max) / 10, Self.minute)
+        let median = usual.lowerBound
+        if start < median.addingSaturated(near), end > median.subtractingSaturated(near) { return true }
         // Otherwise, a restart of seconds in a window of hours must not excuse a run that is missed that day.
-        let spread = Int64(saturating: likelyMargin / 3 * Double(interval))
-        let (earliest, latest) = (due.subtractingSaturated(spread), due.addingSaturated(spread))
-        return min(end, latest).subtractingSaturated(max(start, earliest)) > spread / 50
+        let spread = usual.upperBound.subtractingSaturated(median)
+        let overlap = min(end, usual.upperBound).subtractingSaturated(max(start, median.subtractingSaturated(spread)))
+        return overlap > spread / 50
     }
 }
 
+// MARK: Stored bytes
+
 extension Job: BinaryCodable {
     package func write(to writer: inout BinaryWriter) {
-        for time in [announced, configured, learned] { writer.write(time) }
-        writer.write(unannounced)
-        writer.write(UInt8(gaps.count))
-        for gap in gaps { writer.write(gap) }
-        writer.write(runs)
-        writer.write(peak)
+        for time in [since, margin, postponement] { writer.write(time) }
+        writer.write(due)
+        writer.write(period)
+        writer.write(openRun) { writer, run in
+            for time in [run.firstStart, run.lastStart, run.deadline] { writer.write(time) }
+        }
         writer.write(hasFailed)
+        writer.write(hasSucceeded)
+        writer.write(usedExcuses)
+        writer.write(announced)
+        writer.write(configured)
+        writer.write(rhythm)
+        writer.write(lateness)
+        writer.write(durations)
+        writer.write(rests)
+        writer.write(log)
     }
+
     package init(from reader: inout BinaryReader) throws(CorruptData) {
-        func time(_ reader: inout BinaryReader) throws(CorruptData) -> Int64 { try reader.integer(in: 1...Int64.max) }
-        (announced, configured, learned) = (
-            try reader.optional(time), try reader.optional(time), try reader.optional(time)
-        )
-        unannounced = try reader.integer(in: 0...UInt8(Self.enoughGaps))
-        for _ in 0..<(try reader.integer(UInt8.self, in: 0...UInt8(Self.maxGaps))) { gaps.append(try time(&reader)) }
-        runs = try reader.integer()
-        peak = try reader.double(in: 0...1)
+        guard reader.layout > StateLayout.jobs else {
+            self.init(try FormerJob(from: &reader))
+            return
+        }
+        self.init(at: try reader.integer())
+        margin = try reader.integer(in: 0...(.max))
+        postponement = try reader.integer()
+        due = try reader.optional { reader throws(CorruptData) in try reader.integer() }
+        period = try reader.optionalTime()
+        openRun = try reader.optional { reader throws(CorruptData) in
+            OpenRun(firstStart: try reader.integer(), lastStart: try reader.integer(), deadline: try reader.integer())
+        }
         hasFailed = try reader.bool()
+        hasSucceeded = try reader.bool()
+        usedExcuses = try reader.integer()
+        announced = try reader.state()
+        configured = try reader.state()
+        rhythm = try reader.state()
+        lateness = try reader.state()
+        durations = try reader.state()
+        rests = try reader.state()
+        log = try reader.state()
+    }
+
+    /// A job of version 0.3.0 keeps its timeout until its next run. It had no times of its own, so they count from zero until `place`.
+    private init(_ former: FormerJob) {
+        since = 0
+        announced = AnnouncedTerms(every: former.announced, runsWithout: former.unannounced)
+        configured.every = former.configured
+        rhythm = Rhythm(interval: former.learned, gaps: former.gaps)
+        period = former.interval
+        due = former.interval
+        margin = former.margin
+        hasFailed = former.hasFailed
+        for delay in former.delays { lateness.append(delay) }
+    }
+
+    /// Gives a job of version 0.3.0 its times.
+    /// - Parameter postponement: By how much a pause or a downtime had moved its deadline.
+    mutating func place(since: Int64, hasSucceeded: Bool, postponement: Int64) {
+        self.since = since
+        self.hasSucceeded = hasSucceeded
+        self.postponement = postponement
+        due = due?.addingSaturated(since).addingSaturated(postponement)
     }
 }

@@ -34,6 +34,10 @@ extension Detector {
         }
         nodes[slot].flags.insert(.kept)
         let state = nodes[slot].state
+        if state == NodeState(), !nodes[slot].isJob, schedule[slot, 0] == DeadlineSchedule.none {
+            nodes[slot].lastArrival = now.nanoseconds
+        }
+        configureJob(slot, notBefore: now.nanoseconds)
         let isMissed = state.phase == .new || state.phase == .left && allowance(slot, 0) != nil
         if isMissed, !state.isSuspectedAnywhere, schedule[slot, 0] == DeadlineSchedule.none {
             if state.phase == .new { nodes[slot].lastArrival = now.nanoseconds }

@@ -51,17 +51,14 @@ extension NodeRules: BinaryCodable {
         for flag in [stretchesRetention, stretchesJoinWithin] { writer.write(flag) }
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
-        func time(_ reader: inout BinaryReader) throws(CorruptData) -> Int64? {
-            try reader.optional { reader throws(CorruptData) in try reader.integer(in: 1...Int64.max) }
-        }
-        retention = try time(&reader)
+        retention = try reader.optionalTime()
         recovery = try reader.state()
         hold = try reader.optional { reader throws(CorruptData) in try reader.state() }
         onClose = try reader.state()
-        interval = try time(&reader)
+        interval = try reader.optionalTime()
         confirmations = Int(try reader.integer(in: 0...UInt8(PeerEvidence.maxPeers)))
         guard reader.layout >= StateLayout.countdowns else { return }
-        joinWithin = try time(&reader)
+        joinWithin = try reader.optionalTime()
         (stretchesRetention, stretchesJoinWithin) = (try reader.bool(), try reader.bool())
     }
 }
@@ -71,6 +68,7 @@ package struct RuleTable: Hashable, Sendable {
     package var all: NodeRules
     /// By the name of the group.
     package var groups: [String: NodeRules]
+    package var jobs = JobTable()
 
     package init(_ all: NodeRules = NodeRules(), groups: [String: NodeRules] = [:]) {
         (self.all, self.groups) = (all, groups)
@@ -92,6 +90,7 @@ extension RuleTable: BinaryCodable {
             writer.write(name)
             writer.write(rules)
         }
+        writer.write(jobs)
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         self.init(try reader.state())
@@ -99,6 +98,7 @@ extension RuleTable: BinaryCodable {
             let name = try reader.text()
             groups[name] = try reader.state()
         }
+        if reader.layout > StateLayout.jobs { jobs = try reader.state() }
     }
 }
 
@@ -110,7 +110,7 @@ extension Detector {
     }
     /// In nanoseconds; nil keeps the node for ever.
     @inline(__always) func retention(_ slot: Int) -> Int64? {
-        let ofJob = nodes[slot].isJob ? nodes.coldStates[slot].job?.interval ?? Job.longestInterval / 3 : nil
+        let ofJob = nodes[slot].isJob ? nodes.coldStates[slot].job?.period ?? Job.longestInterval / 3 : nil
         return rules(slot).retention(forInterval: ofJob ?? nodes.models[slot].expectedGap)
     }
     /// In nanoseconds; nil if the node may stay away for ever.
@@ -121,12 +121,17 @@ extension Detector {
 
     /// Replaces the rules. What was decided under the old ones stays.
     ///
-    /// - Complexity: Linear in the number of nodes if a retention changes.
+    /// - Complexity: Linear in the number of nodes if a retention, an interval, or the terms of jobs change.
     mutating func apply(_ rules: RuleTable, at now: Instant) {
         let before = configuration.rules
         configuration.rules = rules
         updateRulesOfGroups()
         let groups = Set(before.groups.keys).union(rules.groups.keys)
+        if before.jobs != rules.jobs || before.all.interval != rules.all.interval
+            || groups.contains(where: { before[$0].interval != rules[$0].interval })
+        {
+            for slot in nodes.slots where nodes.isInUse(slot) { configureJob(slot, notBefore: now.nanoseconds) }
+        }
         func differ(_ old: NodeRules, _ new: NodeRules) -> Bool {
             (old.retention, old.stretchesRetention) != (new.retention, new.stretchesRetention)
         }

@@ -20,7 +20,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
                 == "timeout=1.5x (job)")
     }
 
-    @Test func `gets a shorter margin as it proves punctual, and a longer one after a late run`() throws {
+    @Test func `gets a shorter margin as it proves punctual, and a longer one after a second late run`() throws {
         var job = try RunningJob(every: day)
         let timeouts = try (0..<100).map { run in
             job.ping(at: Double(run) * day)
@@ -29,7 +29,9 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         #expect(timeouts == timeouts.sorted(by: >) && timeouts[14] < 1.2 * day)
         #expect(timeouts[99] > day + hour && timeouts[99] < 1.07 * day)
         job.ping(at: 100 * day + 2 * hour)
-        #expect(try #require(job.timeouts[0]) >= day + 6 * hour)
+        #expect(job.timeouts[0] == timeouts[99])
+        job.ping(at: 101 * day + 4 * hour)
+        #expect(try #require(job.timeouts[0]) >= day + 3 * hour)
     }
 
     @Test(arguments: [0, day], [[0, 1, 3, 7], [0, 11, 23], [0, 2], [0, 1200], [0, 1, 3 * hour]])
@@ -39,6 +41,46 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         #expect(job.suspicions.isEmpty)
         job.advance(to: 31 * day)
         #expect(job.suspicions.count == 1)
+    }
+
+    @Test(arguments: [(8, 120.0), (50, 10), (30, 240)])
+    func `with a burst of pings in each run is suspected at most once`(pings: Int, gap: Double) throws {
+        var job = try RunningJob()
+        for run in 0..<40 { for ping in 0..<pings { job.ping(at: Double(run) * day + Double(ping) * gap) } }
+        #expect(job.suspicions.count <= 1 && job.status?.job?.runs.last?.pings == UInt32(pings))
+        #expect(try #require(job.timeouts[0]) < 1.1 * day)
+    }
+
+    @Test(arguments: 0..<40 as Range<UInt64>) func `that gets worse does not silence its alarm`(seed: UInt64) throws {
+        var random = SplitMix64(seed: seed)
+        var job = try RunningJob()
+        let runs = (0..<400).filter { $0 < 30 || Int.random(in: 0..<3, using: &random) > 0 }
+        for run in runs { job.ping(at: Double(run) * hour + .random(in: 0..<120, using: &random)) }
+        let gaps = zip(runs.dropFirst(), runs).count { $0 - $1 > 1 }
+        #expect((gaps - 3...gaps).contains(job.suspicions.count))
+    }
+
+    @Test(arguments: [2, 7, 1 / 24, 0.5]) func `that changes its interval is followed, with a notice`(days: Double) throws {
+        var job = try RunningJob()
+        for run in 0..<30 { job.ping(at: Double(run) * day) }
+        for run in 1...80 { job.ping(at: (29 + Double(run) * days) * day) }
+        #expect(job.suspicions.count == (days > 1 ? Rhythm.gapsOfSlowdown : 0))
+        #expect(job.findings.count == 1 && abs(try #require(job.status?.job?.interval).seconds - days * day) < 1)
+    }
+
+    @Test(arguments: [
+        ("0 6 * * 1-5", RegularRests.Recurrence.weekly), ("0 9-17 * * *", .daily), ("0 9-17 * * 1-5", .daily),
+        ("0 6 * * 1-6", .weekly), ("0 6 * * *", nil),
+    ])
+    func `that rests regularly is advised a schedule once`(cron: String, recurrence: RegularRests.Recurrence?) throws {
+        let schedule = try CronSchedule(parsing: cron)
+        var job = try RunningJob()
+        var time = Int64(4 * day)
+        while time < Int64(60 * day) {
+            time = try #require(schedule.nextStart(after: time, in: .utc))
+            job.ping(at: Double(time))
+        }
+        #expect(job.findings == (recurrence.map { [.restsRegularly($0)] } ?? []))
     }
 
     @Test(arguments: [0.2, 60, 7 * day, 30 * day])

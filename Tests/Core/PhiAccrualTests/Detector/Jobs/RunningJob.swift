@@ -11,6 +11,8 @@ struct RunningJob {
     private let identity: NodeIdentity
     private(set) var lastPing = 0.0
     var every: Double
+    /// What its pings say besides.
+    var details = PingDetails()
 
     init(
         every: Double = 0, levels: [Level] = Level.standard,
@@ -37,8 +39,25 @@ struct RunningJob {
     mutating func ping(_ report: Heartbeat.Report = .alive, at time: Double) {
         var ping = Heartbeat(key: Self.key, sequence: 0, announcedInterval: Int64(every * 1e9))
         (ping.report, ping.isPing) = (report, true)
-        send(ping, at: time)
+        advance(to: time)
+        detector.announce(identity, key: Self.key, at: Self.instant(time), into: &events)
+        detector.apply(.pingDetails(details, of: Self.key, at: Self.instant(time)), into: &events)
+        detector.receive(ping, at: Self.instant(time), into: &events)
         lastPing = time
+    }
+
+    mutating func start(at time: Double) {
+        advance(to: time)
+        var details = details
+        if every > 0 { details.terms.every = Int64(every * 1e9) }
+        detector.announce(identity, key: Self.key, at: Self.instant(time), into: &events)
+        detector.apply(.runStart(details, of: Self.key, at: Self.instant(time)), into: &events)
+    }
+
+    mutating func apply(_ input: DetectorInput) { detector.apply(input, into: &events) }
+
+    mutating func expect(at time: Double) {
+        detector.expect(identity, key: Self.key, until: Self.instant(time + 60), at: Self.instant(time), into: &events)
     }
 
     mutating func send(_ heartbeat: Heartbeat, at time: Double) {
@@ -61,7 +80,7 @@ struct RunningJob {
         detector.restore(
             identity, key: Self.key, bytes: node.bytes,
             verdicts: before.status(of: Self.key, at: now)?.levels.map(\.verdict) ?? [],
-            incarnation: 0, persistedArrival: node.lastArrival, soonest: now + .seconds(5), latest: now + .seconds(60),
+            incarnation: 0, persistedArrival: node.lastArrival, isExpected: before.glances(from: 0, limit: 1, at: now).page[0].isExpected, soonest: now + .seconds(5), latest: now + .seconds(60),
             at: now,
             into: &events)
         if let pause = before.status(of: Self.key, at: now)?.pause { detector.restore(pause, of: Self.key) }
@@ -69,6 +88,9 @@ struct RunningJob {
 
     var status: NodeStatus? { detector.status(of: Self.key, at: Self.instant(0)) }
     var timeouts: [Double?] { status?.levels.map { $0.timeout?.seconds } ?? [] }
+    var findings: [JobFinding] {
+        events.compactMap { if case .notice(let notice) = $0 { notice.finding } else { nil } }
+    }
     /// Those of the first level.
     var transitions: [Transition] {
         events.compactMap { if case .transition(let change) = $0, change.level == 0 { change } else { nil } }

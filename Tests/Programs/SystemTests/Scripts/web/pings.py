@@ -64,7 +64,8 @@ def shell(run):
     call("curl", "-fsS", "--data-raw", "disk full", f"{site.url}/beat/jobs/paged/3")
     until("an incident with the reason", lambda: "jobs/paged is down: exit status 3: disk full" in str(site.get("incidents")["open"]))
     call("curl", "-fsSI", f"{site.url}/beat/jobs/new")
-    assert "no timeout" in run.output("explain", "jobs/new", "--control", site.at["control"], "--timeout=60s")
+    for command in ["explain", "jobs/new"], ["status", "--node=jobs/new"]:
+        assert "its interval is not known yet" in run.output(*command, "--control", site.at["control"], "--timeout=60s")
 
 
 def borgmatic(run):
@@ -216,6 +217,63 @@ def once(run):
     site.wait("a", failure="stopped before its end")
 
 
+def runs(run):
+    """a run that hangs is found, its late reason reaches the incident, and both survive SIGKILL"""
+    (run.folder / "phi.yaml").write_text("incidents: {after: 0s}")
+    site = Site(run, "--config=phi.yaml", "--state=state")
+    site.send("/beat/jobs/a/start?max_duration=200ms")
+    site.wait("a", cause="run-timeout")
+    until("an incident", lambda: "has not ended" in str(site.get("incidents")["open"]))
+    site.send("/beat/jobs/a/3", "POST", "copying\nno space left")
+    until("the reason", lambda: "exit status 3: copying no space left" in str(site.get("incidents")["open"]))
+    site.send("/beat/jobs/b/start?every=1d")
+    site.send("/beat/jobs/b")
+    site.kill()
+    site.start()
+    answer = site.get("node", node="jobs/a")
+    [failed] = answer["job"]["runs"]
+    assert failed["status"] == "failed" and failed["output"] == "copying\nno space left" and failed["duration_seconds"] >= 0.2, answer
+    assert answer["failure"] == failed["reason"] and "phi" not in answer["node"], answer
+    assert "started" not in site.get("node", node="jobs/b")["job"]
+    assert "no space left" in str(site.get("incidents")["open"])
+
+
+def schedules(run):
+    """a URL, phi beat --once, and Python state the same schedule, also through a relay"""
+    site = Site(run)
+    relay = f"ipc://{run.folder}/relay"
+    run.start(run.phi, "relay", "--from", relay, "--to", site.at["heartbeats"])
+    site.send("/beat/jobs/url?schedule=0+3+1+jan+*&tz=Asia/Tokyo&grace=1h")
+    beat = [run.phi, "beat", "--once", "--group=jobs", "--node=beat", "--to", relay, "--schedule=0 3 1 jan *", "--grace=1h", "--", "sleep", "1"]
+    until("the relay", lambda: subprocess.run(beat, env=os.environ | {"TZ": "Asia/Tokyo"}, check=False).returncode == 0)
+    for name, schedule in ("python", "0 3 1 jan *"), ("wrong", "0 33 * * *"):
+        code = f"import time, phi_detector as phi\nwith phi.job('jobs', {name!r}, schedule={schedule!r}, tz='Asia/Tokyo', grace=3600, to={relay!r}): time.sleep(1)"
+        call(sys.executable, "-c", code)
+    for name in "url", "beat", "python":
+        site.wait(name, to="trusted")
+        job = site.get("node", node=f"jobs/{name}")["job"]
+        assert "-12-31T18:00:00" in job["due"] and job["margin_seconds"] == 3600 and job["timezone"] == "Asia/Tokyo", job
+    site.wait("wrong", to="learning")
+    site.program.line("invalid-job-options")
+    control = ["--control", site.at["control"], "--timeout=60s"]
+    assert "a due time and a margin" in run.output("tune", *control)
+    for options in [], ["--what-if=timeout=2x"]:
+        assert 'it runs at "0 3 1 jan *" (Asia/Tokyo)' in run.output("tune", "--node=jobs/url", *options, *control)
+
+
+def configured(run):
+    """a job in the configuration is missed although it never ran, and a reload changes its schedule"""
+    text = "nodes: {jobs/soon: {every: 1s, grace: 1s}, jobs/late: {schedule: '0 0 1 %d *', timezone: UTC}}\njoin_within: 1s"
+    (run.folder / "phi.yaml").write_text(text % 1)
+    site = Site(run, "--config=phi.yaml")
+    site.wait("soon", to="suspected")
+    answer = site.get("node", node="jobs/late")
+    assert answer["node"]["state"] == "new" and "-01-01T00:00:00" in answer["job"]["due"], answer
+    (run.folder / "phi.yaml").write_text(text % 7)
+    site.program.send_signal(signal.SIGHUP)
+    until("the new schedule", lambda: "-07-01T00:00:00" in site.get("node", node="jobs/late")["job"]["due"])
+
+
 def niceness(run):
     """a job of phi beat --once has the priority that nice gave"""
     site = Site(run)
@@ -258,4 +316,4 @@ def cluster(run):
     assert get(detectors[0].address, "/beat/jobs/0")[0] == 503
 
 
-Run(__doc__).main(shell, borgmatic, watchdog, rights, bodies, kill, once, niceness, cluster)
+Run(__doc__).main(shell, borgmatic, watchdog, rights, bodies, kill, once, runs, schedules, configured, niceness, cluster)

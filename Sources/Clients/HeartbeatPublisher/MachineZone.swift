@@ -1,0 +1,37 @@
+import Platform
+
+/// The time zone of this machine, in which its cron reads a schedule.
+package enum MachineZone {
+    private static let database = "/usr/share/zoneinfo/"
+
+    /// A name such as `Europe/Berlin`, from `TZ` or `/etc/localtime`. If neither has one, the present offset, such as `+01:00`.
+    package static var name: String {
+        let setting = getenv("TZ").map { String(cString: $0) } ?? linkedZone
+        let name = setting.split(separator: "zoneinfo/").last?.trimmingPrefix(":") ?? ""
+        return name.contains("/") && exists(String(name)) ? String(name) : presentOffset
+    }
+
+    /// Whether this looks like the name of a region, and the machine's time zone database lacks it.
+    package static func isUnknownRegion(_ name: String) -> Bool {
+        name.contains("/") && exists("UTC") && !exists(name)
+    }
+
+    private static func exists(_ name: String) -> Bool { access(database + name, R_OK) == 0 }
+
+    private static var linkedZone: String {
+        var path = [UInt8](repeating: 0, count: 1024)
+        let length = path.withUnsafeMutableBytes { bytes in
+            bytes.baseAddress.map { readlink("/etc/localtime", $0.assumingMemoryBound(to: CChar.self), bytes.count) }
+        }
+        return String(decoding: path.prefix(max(0, length ?? 0)), as: UTF8.self)
+    }
+
+    private static var presentOffset: String {
+        var now = time(nil)
+        var parts = tm()
+        localtime_r(&now, &parts)
+        let minutes = abs(parts.tm_gmtoff) / 60
+        func twoDigits(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
+        return "\(parts.tm_gmtoff < 0 ? "-" : "+")\(twoDigits(minutes / 60)):\(twoDigits(minutes % 60))"
+    }
+}

@@ -1,0 +1,121 @@
+import PhiAccrual
+
+/// When the next run of a job is due, and its last runs.
+public struct JobAnswer: Codable, Hashable, Sendable {
+    /// One run of a job.
+    public struct Run: Codable, Hashable, Sendable {
+        /// When it ended, or when an unfinished run began.
+        public var at: Timestamp
+        /// `succeeded`, `failed`, or `unfinished`: the next run began before this one reported an end.
+        public var status: String
+        /// Nil if the run reported no start, or no end.
+        public var durationSeconds: Double?
+        /// Why it failed, in one line; nil if it did not say.
+        public var reason: String?
+        /// The end of what it sent with its last ping; nil if it sent nothing, or if that is no longer kept.
+        public var output: String?
+        /// Above 1 if it sent a burst of pings.
+        public var pings: Int
+
+        private enum CodingKeys: String, CodingKey {
+            case at, status, reason, output, pings
+            case durationSeconds = "duration_seconds"
+        }
+    }
+    /// The job's rule in words, such as `it runs every 24 h, and may be 72 min late (learned from 90 runs)`.
+    public var rule: String
+    /// Its cron expression; nil without one.
+    public var schedule: String?
+    /// The time zone of the schedule. `local` is that of the detector.
+    public var timezone: String?
+    /// The stated or learned time between runs; nil with a schedule, and while it is unknown.
+    public var intervalSeconds: Double?
+    /// When the next run is due; nil while neither a schedule nor an interval is known.
+    public var due: Timestamp?
+    /// How long after the due time the job is suspected.
+    public var marginSeconds: Double?
+    /// When the run began that has not ended; nil if there is none.
+    public var started: Timestamp?
+    /// How long a run may take; nil if that is neither stated nor learned.
+    public var maxDurationSeconds: Double?
+    /// What the job states in its pings or in the configuration, by the names of the URL's parameters.
+    public var parameters: [String: String]
+    /// A sentence that advises a schedule; nil if the job needs none.
+    public var advice: String?
+    /// The newest first.
+    public var runs: [Run]
+
+    private enum CodingKeys: String, CodingKey {
+        case rule, schedule, timezone, due, started, parameters, advice, runs
+        case intervalSeconds = "interval_seconds"
+        case marginSeconds = "margin_seconds"
+        case maxDurationSeconds = "max_duration_seconds"
+    }
+}
+
+extension JobAnswer {
+    package init(_ job: JobStatus) {
+        let terms = job.terms
+        rule = job.rule
+        schedule = terms.schedule?.description
+        timezone = terms.schedule == nil ? nil : terms.zone?.name
+        intervalSeconds = job.interval?.seconds
+        due = job.due.map(Timestamp.init(unixNanoseconds:))
+        marginSeconds = job.due == nil ? nil : job.margin.seconds
+        started = job.started.map(Timestamp.init(unixNanoseconds:))
+        maxDurationSeconds = job.maxDuration?.seconds
+        var options = JobOptions()
+        options.schedule = terms.schedule
+        options.zone = timezone == "local" ? nil : timezone
+        options.grace = terms.grace.map { .nanoseconds($0) }
+        options.maxDuration = terms.maxDuration.map { .nanoseconds($0) }
+        parameters = options.texts
+        if terms.schedule == nil { parameters["every"] = terms.every.map { Duration.nanoseconds($0).notation } }
+        advice = job.rests.map { "The job " + Explanation.advice(for: $0) }
+        runs = job.runs.reversed().map { run in
+            Run(
+                at: Timestamp(unixNanoseconds: run.time), status: run.status.rawValue,
+                durationSeconds: run.duration?.seconds, reason: run.reason.isEmpty ? nil : run.reason,
+                output: run.output.isEmpty ? nil : run.output, pings: Int(run.pings))
+        }
+    }
+
+    /// The last run, the next one, and the rule, for people.
+    func sentences(about name: String, at now: Timestamp) -> [String] {
+        func seconds(until time: Timestamp) -> Double {
+            time.unixNanoseconds.subtractingSaturated(now.unixNanoseconds).seconds
+        }
+        func ago(_ time: Timestamp) -> String { max(0, -seconds(until: time)).formattedDuration + " ago" }
+        var sentences = ["\(name) is a job: \(rule)."]
+        if let last = runs.first(where: { $0.status != JobRun.Status.unfinished.rawValue }) {
+            let duration = last.durationSeconds.map { ", after \($0.formattedDuration)" } ?? ""
+            sentences.append("Its last run \(last.status) \(ago(last.at))\(duration).")
+        } else {
+            sentences.append("No run has ended yet.")
+        }
+        if let started, let limit = maxDurationSeconds {
+            sentences.append("A run began \(ago(started)), and may take \(limit.formattedDuration).")
+        } else if let due {
+            let left = seconds(until: due)
+            sentences.append(left > 0 ? "The next run is due in \(left.formattedDuration)." : "A run was due \(ago(due)).")
+        }
+        return sentences + [advice].compactMap(\.self)
+    }
+}
+
+extension JobStatus {
+    /// When the job is suspected, as the end of a sentence about it.
+    package var rule: String {
+        let timing: String
+        if let schedule = terms.schedule {
+            let zone = terms.zone?.name ?? "UTC"
+            timing = "it runs at \"\(schedule)\" (\(zone == "local" ? "the detector's local time" : zone))"
+        } else if let interval {
+            timing = "it runs every \(Explanation.formatted(interval))\(terms.every == nil ? " (learned)" : "")"
+        } else {
+            return "its interval is not known yet, so a missed run is not found; state a schedule or an interval"
+        }
+        let learned = samples == 0 ? "a first guess" : "learned from \(counted(samples, "run"))"
+        return "\(timing), and may be \(Explanation.formatted(margin)) late (\(terms.grace == nil ? learned : "its grace"))"
+    }
+}

@@ -1,0 +1,61 @@
+import HeartbeatProtocol
+import PhiAccrual
+import PhiConfiguration
+
+// The pings of jobs, from any source.
+
+extension WatchedFleet {
+    /// Whether a ping brings a name or labels to `announce`. One without labels keeps those of its node.
+    func isNews(inPing node: NodeAnnouncement) -> Bool {
+        !detector.hasName(node.key) || !node.labels.isEmpty && node.labels != labels[node.identity]
+    }
+
+    /// - Precondition: The ping's node is announced.
+    mutating func receive(_ ping: Ping, at now: Instant) {
+        let key = ping.node.key
+        let details = details(of: ping, at: now)
+        guard let heartbeat = ping.heartbeat else { return apply(.runStart(details, of: key, at: now)) }
+        if let reason = ping.reason {
+            reportUnlessSuspicionWill(reason, of: key, at: now)
+            note(reason, at: now)
+        }
+        apply(.pingDetails(details, of: key, at: now))
+        let batch: InlineArray<1, Heartbeat> = [heartbeat]
+        receive(batch.span, at: now)
+    }
+
+    /// A ping whose options cannot be used still counts.
+    mutating func report(invalidOptions problem: String, of node: NodeIdentity) {
+        report(.invalidJobOptions(problem), of: node, labels: labels[node])
+    }
+
+    private mutating func details(of ping: Ping, at now: Instant) -> PingDetails {
+        let node = ping.node.identity
+        let time = civilTime(of: now).unixNanoseconds
+        var details = PingDetails()
+        do {
+            details.terms = try JobTerms(ping.options, at: time)
+        } catch {
+            report(invalidOptions: "\(error)", of: node)
+        }
+        details.terms.completeZone(configured: detector.configuration.rules.jobs[node].zone, at: time)
+        details.terms.every = ping.interval > 0 ? ping.interval : nil
+        details.reason = ping.reason?.text ?? ""
+        details.output = ping.output
+        return details
+    }
+
+    /// A node that is suspected or paused already gets no transition that could quote the reason, so it gets a notice.
+    private mutating func reportUnlessSuspicionWill(_ reason: FailureReason, of key: NodeKey, at now: Instant) {
+        guard let status = detector.status(of: key, at: now),
+            status.levels[0].verdict == .suspected || status.pause != nil, reason.text != failure(of: status)
+        else { return }
+        report(.runFailed(reason: reason.text), of: reason.node, labels: labels[reason.node])
+    }
+
+    /// Why the node's last probe or run failed; nil if none did since its last heartbeat. A job keeps that over a restart.
+    func failure(of status: NodeStatus) -> String? {
+        if let job = status.job { return job.failure }
+        return status.identity.flatMap { failures.text(of: $0, after: status.lastArrival) }
+    }
+}

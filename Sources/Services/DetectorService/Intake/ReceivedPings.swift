@@ -1,0 +1,37 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Puts the frames of jobs together to pings, and keeps them until their batch is applied.
+///
+/// A job sends its options and the reason of a failure in frames of their own, just before the ping.
+struct ReceivedPings {
+    struct Entry {
+        var ping: Ping
+        /// Why its options are left out; nil if they are valid.
+        var problem: String?
+        var source: Connections.ConnectionID?
+    }
+    private var entries: [Entry] = []
+    /// The options that wait for their pings.
+    private var options: [NodeKey: [String: String]] = [:]
+
+    /// Only a sender that leaves its ping out makes more than a few wait.
+    private static let maxWaitingOptions = 10_000
+
+    var isEmpty: Bool { entries.isEmpty }
+
+    mutating func note(optionsIn frame: SideFrame) {
+        if options.count >= Self.maxWaitingOptions { options.removeAll() }
+        options[frame.node.key] = frame.node.labels
+    }
+
+    mutating func append(_ ping: Ping, from source: Connections.ConnectionID?) {
+        var entry = Entry(ping: ping, source: source)
+        if let texts = options.removeValue(forKey: ping.node.key) {
+            do { entry.ping.options = try JobOptions(texts: texts) } catch { entry.problem = "\(error)" }
+        }
+        entries.append(entry)
+    }
+
+    mutating func dequeue() -> [Entry] { entries.isEmpty ? [] : exchange(&entries, with: []) }
+}
