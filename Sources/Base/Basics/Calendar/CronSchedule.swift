@@ -36,8 +36,8 @@ package struct CronSchedule: Hashable, Sendable, CustomStringConvertible {
         func bits(_ index: Int, _ range: ClosedRange<Int>, names: [String] = []) throws(InvalidSchedule) -> UInt64 {
             if let bits = Self.bits(of: fields[index], in: range, names: names) { return bits }
             let field = String(fields[index]).escapingControls
-            throw InvalidSchedule(
-                text: text, reason: "\"\(field)\" allows no number from \(range.lowerBound) to \(range.upperBound)")
+            let choices = "a number from \(range.lowerBound) to \(range.upperBound), an ascending range, or a step like */2"
+            throw InvalidSchedule(text: text, reason: "\"\(field)\" is not \(choices)")
         }
         minutes = try bits(0, 0...59)
         hours = try bits(1, 0...23)

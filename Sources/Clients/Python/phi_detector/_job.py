@@ -167,7 +167,7 @@ def job(
         group, node, to, labels, key, server_key, insecure: As for `heartbeat`.
 
     Raises:
-        ValueError: If a name, a label, the schedule, a time, an endpoint, or a key is invalid.
+        ValueError: If a name, a label, a time, an endpoint, or a key is invalid, or if the schedule has not five fields.
     """
     endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure)
     interval = 0.0 if every is None else checked_interval("every", every)

@@ -88,7 +88,7 @@ extension JobAnswer {
         func ago(_ time: Timestamp) -> String { max(0, -seconds(until: time)).formattedDuration + " ago" }
         var sentences = ["\(name) is a job: \(rule)."]
         if let last = runs.first(where: { $0.status != JobRun.Status.unfinished.rawValue }) {
-            let duration = last.durationSeconds.map { ", after \($0.formattedDuration)" } ?? ""
+            let duration = last.durationSeconds.map { ", and took \($0.formattedDuration)" } ?? ""
             sentences.append("Its last run \(last.status) \(ago(last.at))\(duration).")
         } else {
             sentences.append("No run has ended yet.")

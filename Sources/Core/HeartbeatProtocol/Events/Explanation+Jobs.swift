@@ -36,8 +36,8 @@ extension Explanation {
             return "No run has succeeded for \(formatted(evidence.silence)). The job's interval is not known."
         }
         let late = formatted(max(0, evidence.silence.subtractingSaturated(expected)))
-        let limit = evidence.job?.hasGrace == true ? "its grace" : "usual for this job"
-        return "A run was due \(late) ago, which is later than \(limit). " + lastSuccess(transition)
+        let limit = evidence.job?.hasGrace == true ? "and its grace has passed" : "and the job is usually not so late"
+        return "A run was due \(late) ago, \(limit). " + lastSuccess(transition)
     }
 
     private static func lastSuccess(_ transition: Transition) -> String {

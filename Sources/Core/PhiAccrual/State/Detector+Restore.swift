@@ -110,8 +110,13 @@ extension Detector {
         nodes.coldStates[slot].restoreLife(life.number, restarts: life.restarts)
         nodes.coldStates[slot].silentSince = startOfSilence((lastHeard ?? now).nanoseconds, slot)
         let wasHeard = nodes[slot].confirmations > 0 || nodes[slot].incarnation > 0
+        var known = Array(verdicts.prefix(levelCount))
+        // A new event log has no verdicts. Other nodes get theirs within seconds, but the next run of a job may be weeks away.
+        if let state = stored?.node.state, nodes[slot].isJob, last == nil, known.allSatisfy({ $0 == nil }) {
+            known = (0..<levelCount).map(state.verdict(atLevel:))
+        }
         nodes[slot].state = Self.state(
-            emitted: Array(verdicts.prefix(levelCount)), last: last, wasHeard: wasHeard,
+            emitted: known, last: last, wasHeard: wasHeard,
             hadLeft: isSameLife && stored?.node.state.phase == .left, levels: levelCount,
             heard: &nodes[slot].confirmations)
         if nodes[slot].state.phase != .new, nodes.coldStates[slot].life == 0 {

@@ -56,7 +56,7 @@ struct LoopLog {
 
     /// A maximum timeout can be compared with the interval once a node is trusted.
     mutating func warnOfShortMaximum<Model>(_ transition: Transition, in fleet: borrowing WatchedFleet<Model>) {
-        guard transition.to == .trusted, transition.from == .learning,
+        guard transition.to == .trusted, transition.from == .learning, transition.effectivePolicy.origin.source != .job,
             let warning = transition.effectivePolicy.policy.warning(
                 level: fleet.detector.levels[transition.level].name, interval: transition.evidence.expected)
         else { return }

@@ -32,6 +32,8 @@ extension ConfigurationBuilder {
             return report(value.location, "\(error)")
         }
         var settings = jobSettings[scope] ?? JobSettings()
+        // Beside a schedule, `every` has no effect, in whichever order they are written.
+        stated.schedule = stated.schedule ?? settings.terms.schedule
         settings.terms = stated.overriding(settings.terms)
         settings.written[key] = (text, value.location)
         jobSettings[scope] = settings
@@ -48,9 +50,7 @@ extension ConfigurationBuilder {
         let listed = Set(expected.map(\.node))
         for (scope, settings) in jobSettings.sorted(by: { "\($0.key)" < "\($1.key)" }) {
             guard case .node(let node) = scope, let location = settings.written.values.first?.location else { continue }
-            var inherited = table.groups[node.group] ?? JobTerms()
-            if settings.terms.every != nil { inherited.schedule = nil }
-            let terms = settings.terms.overriding(inherited)
+            let terms = settings.terms.overriding(table.groups[node.group] ?? JobTerms())
             table.nodes[node] = terms
             if !terms.hasTiming {
                 refusePattern(node.description, at: location)

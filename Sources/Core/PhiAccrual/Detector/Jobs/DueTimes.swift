@@ -36,7 +36,7 @@ enum DueTimes {
     func earliestEnd(ofRunDueAt due: Int64) -> Int64 {
         switch self {
         // The clock of the job's machine may be a little ahead.
-        case .schedule: due.subtractingSaturated(min(Self.minute, gap(after: due) / 60))
+        case .schedule: due.subtractingSaturated(min(5 * Self.minute, gap(after: due) / 60))
         case .interval(let interval):
             due.subtractingSaturated(Int64(saturating: (1 - Rhythm.usualGaps.lowerBound) * Double(interval)))
         }

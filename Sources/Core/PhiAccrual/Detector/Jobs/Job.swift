@@ -42,6 +42,7 @@ package struct Job: Hashable, Sendable {
     private var configured = JobTerms()
     private var rhythm = Rhythm()
     private(set) var lateness = RecentDelays()
+    private var lateRuns = LateRuns()
     private(set) var durations = RecentDelays()
     private(set) var rests = RegularRests()
     private(set) var log = RunLog()
@@ -50,6 +51,10 @@ package struct Job: Hashable, Sendable {
     static let longestInterval: Int64 = 32 * day
     private static let day: Int64 = 86_400_000_000_000
     private static let minute: Int64 = 60_000_000_000
+    /// A run that is late by more than so many margins may have been repeated by hand.
+    private static let marginsOfLateRun: Int64 = 3
+    /// After so many runs, a change of the interval is news.
+    private static let runsOfSettledInterval = 16
 
     init(at now: Int64) { since = now }
 
@@ -177,7 +182,9 @@ package struct Job: Hashable, Sendable {
             log.append(JobRun(time: now, duration: duration, status: .succeeded, output: details.output))
         }
         if let duration, !isDisturbed { durations.append(duration) }
-        let isTypical = !isDisturbed && !hasFailed && usedExcuses == 0
+        // A job without an interval must learn one even if the detector restarts between all its runs.
+        let isExcused = usedExcuses & (due == nil ? Excuse.pause.rawValue : .max) != 0
+        let isTypical = !isDisturbed && !hasFailed && !isExcused
         let finding = isTypical ? learn(fromRunAt: now, gap: gap) : nil
         if log.runs.last?.pings == 1 {
             let hasOtherTiming = configured.hasTiming || rhythm.interval != nil
@@ -217,17 +224,27 @@ package struct Job: Hashable, Sendable {
                     finding = rests.noteRest(endingAt: now, interval: interval).map(JobFinding.restsRegularly)
                 }
             } else if now >= dueTimes.earliestEnd(ofRunDueAt: due) {
-                lateness.append(late)
+                learn(lateness: late, at: now)
             }
         }
         guard hasSucceeded else { return nil }
         let before = period
-        let wasSettled = lateness.count >= Rhythm.gapsOfSlowdown
+        let wasSettled = lateness.count >= Self.runsOfSettledInterval
         let isReplaced = rhythm.observe(gap)
         guard !terms.hasTiming else { return finding }
         followInterval()
         guard let before, let period, period != before, isReplaced || wasSettled else { return finding }
         return .intervalChanged(from: before, to: period)
+    }
+
+    private mutating func learn(lateness late: Int64, at now: Int64) {
+        let recurs = late > margin && lateRuns.note(endAt: now)
+        if late / Self.marginsOfLateRun <= margin {
+            lateness.append(late)
+        } else if recurs {
+            // It also stands for the earlier ones, which were left out.
+            for _ in 0..<2 { lateness.append(late) }
+        }
     }
 
     /// Whether the run before the one that was just logged came after a usual gap.
@@ -276,7 +293,7 @@ package struct Job: Hashable, Sendable {
     }
 
     private mutating func excuseRuns(until end: Int64) {
-        openRun = nil
+        if let run = openRun.take() { log.append(JobRun(time: run.lastStart, status: .unfinished)) }
         guard let former = due, let dueTimes else { return postpone(by: max(0, end.subtractingSaturated(since))) }
         // The excused run may have been due just after the end, and early.
         let isEarly = former > end && dueTimes.earliestEnd(ofRunDueAt: former) <= end
@@ -303,6 +320,11 @@ package struct Job: Hashable, Sendable {
     }
 
     private func mayHaveEnded(from start: Int64, to end: Int64) -> Bool {
+        if let run = openRun, durations.count == 0 {
+            // The run may end at any time. A short downtime is unlikely to hit that, and the retries of a ping bridge it.
+            let limit = run.deadline.subtractingSaturated(run.firstStart)
+            return end.subtractingSaturated(start) > max(Self.minute, limit / 10)
+        }
         guard let usual = usualEnd else { return true }
         // Many jobs are punctual to the second, and so are restarts by cron.
         let near = min((nextGap ?? .max) / 10, Self.minute)
@@ -332,6 +354,7 @@ extension Job: BinaryCodable {
         writer.write(configured)
         writer.write(rhythm)
         writer.write(lateness)
+        writer.write(lateRuns)
         writer.write(durations)
         writer.write(rests)
         writer.write(log)
@@ -357,6 +380,7 @@ extension Job: BinaryCodable {
         configured = try reader.state()
         rhythm = try reader.state()
         lateness = try reader.state()
+        lateRuns = try reader.state()
         durations = try reader.state()
         rests = try reader.state()
         log = try reader.state()

@@ -17,10 +17,10 @@ package struct JobTerms: Hashable, Sendable {
     /// Whether they say when runs are due.
     package var hasTiming: Bool { schedule != nil || every != nil }
 
-    /// These terms, with the others for what they leave open.
+    /// These terms, with the others for what they leave open. An interval also overrides a schedule of the others.
     package func overriding(_ others: JobTerms) -> JobTerms {
         var terms = JobTerms()
-        terms.schedule = schedule ?? others.schedule
+        terms.schedule = hasTiming ? schedule : others.schedule
         terms.zone = zone ?? others.zone
         terms.every = every ?? others.every
         terms.grace = grace ?? others.grace

@@ -23,6 +23,8 @@ struct Rhythm: Hashable, Sendable {
     private var hasHadLongGap = false
     /// The interval before the job slowed down, until the new one has proved itself.
     private var former: Int64?
+    /// Rises by two with each gap of half the interval, and falls by one with each usual gap.
+    private var evidenceOfHalf: UInt8 = 0
 
     /// The usual gaps, in intervals. The longest margin ends where they do.
     static let usualGaps = 0.75...1.75
@@ -31,8 +33,10 @@ struct Rhythm: Hashable, Sendable {
     private static let enoughGaps = 8
     /// So many long gaps in a row that agree give a longer interval.
     static let gapsOfSlowdown = 5
-    /// Pings are one run if the rest after them is so many times as long as they took.
-    private static let restOfOneRun: Int64 = 4
+    /// Pings are one run if the rest after them is so many times as long as they took. A night after business hours is a little less.
+    private static let restOfOneRun = 2.2
+    /// With so much evidence, the interval was learned from gaps in which every second run was missed.
+    private static let enoughEvidenceOfHalf: UInt8 = 12
     /// About as long as curl's five retries take.
     private static let retryTime: Int64 = 120_000_000_000
 
@@ -61,6 +65,7 @@ struct Rhythm: Hashable, Sendable {
         usual = (usual + [gap]).suffix(Self.maxUsual)
         if usual.count == Self.maxUsual { former = nil }
         self.interval = Self.median(of: usual)
+        evidenceOfHalf -= min(1, evidenceOfHalf)
         long = []
         forgetShortGaps()
         return false
@@ -77,8 +82,8 @@ struct Rhythm: Hashable, Sendable {
     }
 
     private mutating func observe(long gap: Int64, interval: Int64) -> Bool {
-        let followsOneRun = gap / Self.restOfOneRun > activeTime
-        let followsOnePing = activeTime < interval / Self.restOfOneRun
+        let followsOneRun = activeTime < Self.longestRun(beforeRest: gap)
+        let followsOnePing = activeTime < Self.longestRun(beforeRest: interval)
         // People try a URL by hand before the first real run, and the pings of a first run look like a short interval.
         let isFirstRest = !hasHadLongGap && followsOneRun || isTentative
         activeTime = 0
@@ -104,10 +109,15 @@ struct Rhythm: Hashable, Sendable {
             adopt(former, from: [former, gap])
             return true
         }
+        if Self.agrees(gap, with: interval / 2) { evidenceOfHalf += 2 }
+        if evidenceOfHalf >= Self.enoughEvidenceOfHalf {
+            adopt(gap, from: short + [gap, gap])
+            return true
+        }
         short = (short + [gap]).sorted().suffix(Self.enoughGaps)
         sumOfShort = sumOfShort.addingSaturated(gap)
         let wasTentative = isTentative
-        let longestRun = wasTentative ? interval / Self.restOfOneRun : interval.addingSaturated(interval / 2)
+        let longestRun = wasTentative ? Self.longestRun(beforeRest: interval) : interval.addingSaturated(interval / 2)
         guard short.count == Self.enoughGaps, sumOfShort > longestRun else { return false }
         // Most of the short gaps may lie within runs, but not the second longest.
         adopt(short[short.count - 2], from: short)
@@ -122,6 +132,7 @@ struct Rhythm: Hashable, Sendable {
         usual = gaps.filter { Self.usualGaps.contains(Double($0) / Double(interval)) }
         long = []
         former = nil
+        evidenceOfHalf = 0
         forgetShortGaps()
     }
 
@@ -130,7 +141,9 @@ struct Rhythm: Hashable, Sendable {
         sumOfShort = 0
     }
 
-    private static func agrees(_ gap: Int64, with other: Int64) -> Bool { abs(Double(gap) / Double(other) - 1) <= 0.15 }
+    private static func longestRun(beforeRest rest: Int64) -> Int64 { Int64(Double(rest) / restOfOneRun) }
+
+    static func agrees(_ gap: Int64, with other: Int64) -> Bool { abs(Double(gap) / Double(other) - 1) <= 0.15 }
 
     /// Of two in the middle, the longer.
     private static func median(of gaps: [Int64]) -> Int64 { gaps.sorted()[gaps.count / 2] }
@@ -144,6 +157,7 @@ extension Rhythm: BinaryCodable {
         writer.write(activeTime)
         writer.write(hasHadLongGap)
         writer.write(former)
+        writer.write(evidenceOfHalf)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         interval = try reader.optionalTime()
@@ -154,5 +168,6 @@ extension Rhythm: BinaryCodable {
         activeTime = try reader.integer(in: 0...(.max))
         hasHadLongGap = try reader.bool()
         former = try reader.optionalTime()
+        evidenceOfHalf = try reader.integer(in: 0...Self.enoughEvidenceOfHalf)
     }
 }

@@ -46,11 +46,11 @@ private let (minute, hour, day) = (60.0, RunningJob.hour, RunningJob.day)
         #expect(job.suspicions == [10 * minute])
     }
 
-    @Test func `keeps its deadline over a restart`() throws {
+    @Test(arguments: [10, 2 * hour]) func `keeps its deadline over a restart`(time: Double) throws {
         var job = try RunningJob(every: day)
         job.details.terms.maxDuration = Int64(3 * hour * 1e9)
         job.start(at: 0)
-        job.restart(from: 2 * hour, to: 2 * hour + 10)
+        job.restart(from: time, to: time + 10)
         job.advance(to: day)
         #expect(job.suspicions == [3 * hour])
     }

@@ -43,7 +43,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         #expect(job.suspicions.count == 1)
     }
 
-    @Test(arguments: [(8, 120.0), (50, 10), (30, 240)])
+    @Test(arguments: [(8, 120.0), (50, 10), (30, 240), (11, 1800)])
     func `with a burst of pings in each run is suspected at most once`(pings: Int, gap: Double) throws {
         var job = try RunningJob()
         for run in 0..<40 { for ping in 0..<pings { job.ping(at: Double(run) * day + Double(ping) * gap) } }
@@ -60,12 +60,43 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         #expect((gaps - 3...gaps).contains(job.suspicions.count))
     }
 
-    @Test(arguments: [2, 7, 1 / 24, 0.5]) func `that changes its interval is followed, with a notice`(days: Double) throws {
+    @Test(arguments: 0..<20 as Range<UInt64>) func `that missed half of its runs from the start learns its real interval`(
+        seed: UInt64
+    ) throws {
+        var random = SplitMix64(seed: seed)
+        var job = try RunningJob()
+        for run in 0..<200 where run < 8 ? run % 2 == 0 : Bool.random(using: &random) { job.ping(at: Double(run) * hour) }
+        #expect(job.status?.job?.interval?.seconds == hour)
+    }
+
+    @Test func `learns its interval although the detector restarts between all its runs`() throws {
+        var job = try RunningJob()
+        for week in 0..<4 {
+            job.ping(at: Double(week) * 7 * day)
+            job.restart(from: (Double(week) * 7 + 2) * day, to: (Double(week) * 7 + 2) * day + 60)
+        }
+        #expect(job.status?.job?.interval?.seconds == 7 * day)
+    }
+
+    @Test func `keeps its verdict in a new event log`() throws {
+        for report in [Heartbeat.Report.alive, .failed] {
+            var job = try RunningJob(every: day)
+            job.ping(at: 0)
+            job.ping(report, at: day)
+            let before = job.status?.levels.map(\.verdict)
+            job.restart(from: day + hour, to: day + 2 * hour, keepsEvents: false)
+            #expect(job.status?.levels.map(\.verdict) == before)
+            #expect(job.transitions.last?.from == .new && job.transitions.last?.to == before?.first)
+        }
+    }
+
+    @Test(arguments: [2, 7, 1 / 24, 0.5] as [Double]) func `that changes its interval is followed, with a notice`(days: Double) throws {
         var job = try RunningJob()
         for run in 0..<30 { job.ping(at: Double(run) * day) }
         for run in 1...80 { job.ping(at: (29 + Double(run) * days) * day) }
         #expect(job.suspicions.count == (days > 1 ? Rhythm.gapsOfSlowdown : 0))
-        #expect(job.findings.count == 1 && abs(try #require(job.status?.job?.interval).seconds - days * day) < 1)
+        let interval = try #require(job.status?.job?.interval)
+        #expect(job.findings.count == 1 && abs(interval.seconds - days * day) < 1)
     }
 
     @Test(arguments: [

@@ -72,14 +72,14 @@ struct RunningJob {
     }
 
     /// As after SIGKILL: the next run is not told when the node was last heard.
-    mutating func restart(from stop: Double, to start: Double) {
+    mutating func restart(from stop: Double, to start: Double, keepsEvents: Bool = true) {
         advance(to: stop)
         let (before, now) = (detector, Self.instant(start))
         detector = Detector(before.configuration)
         guard let node = before.persistedNode(of: Self.key, at: Self.instant(stop)) else { return }
         detector.restore(
             identity, key: Self.key, bytes: node.bytes,
-            verdicts: before.status(of: Self.key, at: now)?.levels.map(\.verdict) ?? [],
+            verdicts: keepsEvents ? before.status(of: Self.key, at: now)?.levels.map(\.verdict) ?? [] : [],
             incarnation: 0, persistedArrival: node.lastArrival, isExpected: before.glances(from: 0, limit: 1, at: now).page[0].isExpected, soonest: now + .seconds(5), latest: now + .seconds(60),
             at: now,
             into: &events)

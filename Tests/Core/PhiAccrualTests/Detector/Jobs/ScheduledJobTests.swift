@@ -102,4 +102,19 @@ private func terms(_ cron: String, grace: Double? = nil) throws -> JobTerms {
         job.advance(to: 3 * day)
         #expect(job.suspicions == [suspicion])
     }
+
+    @Test func `learns nothing from missed runs that are repeated by hand hours later`() throws {
+        var job = try RunningJob()
+        job.details.terms = try terms("0 1 * * *")
+        let repeated = [250, 257, 280, 291, 330]
+        for run in 201..<360 { job.ping(at: Double(run) * day + (repeated.contains(run) ? 7 * hour : minute)) }
+        #expect(job.suspicions.count == repeated.count)
+    }
+
+    @Test func `learns a long delay that recurs regularly`() throws {
+        var job = try RunningJob()
+        job.details.terms = try terms("0 1 * * *")
+        for run in 201..<500 { job.ping(at: Double(run) * day + (run % 30 == 0 && run > 260 ? 7 * hour : minute)) }
+        #expect(job.suspicions.count == 3)
+    }
 }
