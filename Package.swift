@@ -183,7 +183,7 @@ let programs: [Target] = [
             "EventLoop", "Gossip", "GossipService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay",
             "Incidents", "LoadGenerator", "NetworkProfiles", "NodeCommands", "Notifications", "PhiAccrual", "PhiClient",
             "PhiConfiguration", "Planning", "PlainText", "Platform", "Prober", "Probes", "ReceivingService",
-            "Recordings", "Roles", "Simulation", "Traces", "ZeroMQ", .argumentParser, .logging, .serviceLifecycle,
+            "Recordings", "Roles", "Simulation", "StateStore", "Traces", "ZeroMQ", .argumentParser, .logging, .serviceLifecycle,
             .unixSignals,
         ]),
     .program("phi", ["CommandSupport", "CWorkerPriority", "PhiCommands"]),

@@ -1,7 +1,12 @@
 """Floods of pings from wrk, beside nodes that send heartbeats over ZeroMQ."""
+import collections
+import contextlib
+import os
 import re
+import socket
 import statistics
 import sys
+import time
 from datetime import datetime
 from pathlib import Path
 
@@ -47,4 +52,29 @@ def rate(run: Run) -> None:
     run.expect(run.short or statistics.median(ratios) >= 0.7 and not false and delay < 0.5, "a ratio of 0.7, and verdicts that are right and in time")
 
 
-Run(__doc__).main(rate)
+def midnight(run: Run) -> None:
+    """the connections of many jobs open at once, and all get an answer, also beside a busy process on each core"""
+    nodes, jobs = (20, 300) if run.short else (1000, 2000)
+    detector = Detector(run, "--state=state")
+    events = run.transitions(detector.at["events"])
+    detector.swarm(nodes)
+    until("the nodes", lambda: detector.get("overview")["states"]["trusted"] == nodes)
+    host, port = detector.address.split(":")
+    for busy in [0] if run.short else [0, len(os.sched_getaffinity(0))]:
+        for _ in range(busy):
+            run.start("sh", "-c", "while :; do :; done")
+        start, answers = time.monotonic(), collections.Counter[str]()
+        with contextlib.ExitStack() as stack:
+            connections = [stack.enter_context(socket.create_connection((host, int(port)), timeout=60)) for _ in range(jobs)]
+            for number, connection in enumerate(connections):
+                connection.sendall(f"GET /beat/jobs/{number}?every=1d HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+            for connection in connections:
+                answers[connection.recv(100).decode()[9:12] or "none"] += 1
+        print(f"  beside {busy} busy processes: statuses {dict(answers)} in {time.monotonic() - start:.1f} s")
+        run.expect(answers["200"] == jobs, "all pings are accepted")
+    false = [each for each in events if each["to"] == "suspected"]
+    print(f"  {len(false)} false suspicions")
+    run.expect(run.short or not false, "no false suspicion")
+
+
+Run(__doc__).main(rate, midnight)

@@ -74,6 +74,7 @@ struct BlindSpots: Sendable {
         case (_, "state-store-lost"):
             let reason = notice.explanation.hasSuffix(".") ? String(notice.explanation.dropLast()) : notice.explanation
             set(.stateStore, reason, at: now)
+        case (_, "state-store-recovered"): set(.stateStore, nil, at: now)
         case (_, "detector-started"):
             endHolds(except: [], at: now)
             for cause in [Blindness.overload, .stateStore, .stalled] { set(cause, nil, at: now) }

@@ -27,7 +27,7 @@ extension ProbedFleet {
     }
 
     /// Nil before the first answer.
-    private func listed(by discovery: ProbeDiscovery, noting notes: inout [ProberNote]) -> [ProbeTarget]? {
+    func listed(by discovery: ProbeDiscovery, noting notes: inout [ProberNote]) -> [ProbeTarget]? {
         let lookup = names.lookUp(discovery.query)
         guard case .found(let entries) = lookup else { return lookup == .pending ? nil : [] }
         let (name, limit) = (discovery.query.name, ProbeDiscovery.maxTargets)

@@ -6,7 +6,7 @@ import PhiAccrual
 /// It owns no clock, socket, or resolver. After each call, carry out `dequeueActions()`. At `nextInstant()`, call `expire` and
 /// `beginNext`. Instants are nanoseconds of a monotonic clock.
 package struct ProbedFleet: Sendable {
-    let plan: ProbePlan
+    private(set) var plan = ProbePlan()
     let maxTargets: Int
     private(set) var nodes: [ProbedNode?] = []
     /// Two targets under one name would speak for each other.
@@ -39,20 +39,50 @@ package struct ProbedFleet: Sendable {
     /// - Parameter civilOffset: From the monotonic clock to Unix time.
     /// - Throws: `LabelsTooLong`.
     package init(_ plan: ProbePlan, maxTargets: Int, at now: Int64, civilOffset: Int64) throws {
-        (self.plan, self.maxTargets, self.civilOffset) = (plan, maxTargets, civilOffset)
+        self.maxTargets = maxTargets
+        self.civilOffset = civilOffset
+        try change(to: plan, at: now)
+    }
+
+    /// Follows another plan. Targets that it does not change go on undisturbed, and those that it lacks say goodbye.
+    ///
+    /// - Throws: `LabelsTooLong`; then nothing has changed.
+    package mutating func change(to new: ProbePlan, at now: Int64) throws {
+        try new.checkLabels()
+        // Before any name loses a follower, so that its last answer is kept.
+        for discovery in new.discoveries { names.follow(discovery.query, into: &actions) }
+        removeOutdatedTargets(for: new, at: now)
+        for discovery in plan.discoveries { names.followNoLonger(discovery.query, into: &actions) }
+        plan = new
+        var configured: Set<NodeIdentity> = []
         for target in plan.targets {
-            guard numbers[target.identity] == nil else {
+            guard configured.insert(target.identity).inserted else {
                 actions.append(.log(.nameInUse(target.identity)))
                 continue
             }
-            try add(target, origin: .configured, at: now)
+            if numbers[target.identity] == nil { try add(target, origin: .configured, at: now) }
         }
-        for discovery in plan.discoveries {
-            // With the longest name, so that no answer of a name server can bring a target that does not fit.
-            let longest = try NodeIdentity(
-                group: discovery.template.identity.group, name: String(repeating: "n", count: 64))
-            _ = try NodeAnnouncement(identity: longest, labels: discovery.template.labels)
-            names.follow(discovery.query, into: &actions)
+        followListings(at: now)
+    }
+
+    private mutating func removeOutdatedTargets(for new: ProbePlan, at now: Int64) {
+        let configured = Dictionary(new.targets.map { ($0.identity, $0) }) { first, _ in first }
+        var ignored: [ProberNote] = []
+        let discovered = new.discoveries.flatMap { (listed(by: $0, noting: &ignored) ?? []) + [$0.placeholder].compactMap(\.self) }
+        let remaining = Set(configured.keys).union(discovered.map(\.identity))
+        for case let node? in nodes {
+            let identity = node.target.identity
+            let isUnchanged =
+                node.origin == .configured
+                ? configured[identity] == node.target : new.discoveries == plan.discoveries && configured[identity] == nil
+            guard !isUnchanged || new.mode != plan.mode else { continue }
+            // DNS may have dropped a target because it died. That failure counts as long as the name is probed.
+            var keepsFailure = false
+            if case .discovered(let index) = node.origin, node.listing != .listed, !node.rule.isSound {
+                keepsFailure = new.discoveries.contains { $0.query == plan.discoveries[index].query }
+            }
+            if !remaining.contains(identity), !node.hasLeft, !keepsFailure { node.send(.leaving, at: now, into: &actions) }
+            remove(node.number)
         }
     }
 
@@ -257,5 +287,18 @@ package struct ProbedFleet: Sendable {
             starts.schedule(number, at: min(soon, node.nextSlot, starts.instant(of: number)))
         }
         beginOverdue(number, at: now)
+    }
+}
+
+extension ProbePlan {
+    /// - Throws: `LabelsTooLong`.
+    package func checkLabels() throws {
+        for target in targets { _ = try NodeAnnouncement(identity: target.identity, labels: target.labels) }
+        for discovery in discoveries {
+            // With the longest name, so that no answer of a name server can bring a target that does not fit.
+            let longest = try NodeIdentity(
+                group: discovery.template.identity.group, name: String(repeating: "n", count: 64))
+            _ = try NodeAnnouncement(identity: longest, labels: discovery.template.labels)
+        }
     }
 }

@@ -1,111 +1,6 @@
 import HTTPTypes
-import HeartbeatProtocol
 import NIOCore
 import NIOHTTPTypes
-import Synchronization
-
-/// The open HTTP connections, and what was refused.
-///
-/// A new connection displaces an old one, and does not wait behind it: idle connections must not lock out a health check.
-final class ConnectionTable: Sendable {
-    enum Refusal: String, CaseIterable, Sendable {
-        case malformed, timeout, displaced, listeners
-        case tooLarge = "too-large"
-        case unknownPath = "unknown-path"
-        case unknownMethod = "unknown-method"
-    }
-    struct Statistics: Sendable {
-        var open = 0
-        var listeners = 0
-        var refusals: [Refusal: Int] = [:]
-    }
-    private struct Connection {
-        let channel: any Channel
-        var awaitsResponse = false
-    }
-    /// The oldest first.
-    private let connections = Mutex<[Connection]>([])
-    /// Of server-sent events, the oldest first. No request displaces them.
-    private let listeners = Mutex<[any Channel]>([])
-    private let refusals = Mutex<[Refusal: Int]>([:])
-    /// Until when the bytes that were discarded so far use up `discardRate`.
-    private let discardedUntil = Mutex(NIODeadline.distantPast)
-    private let capacity: Int
-
-    static let maxListeners = 2000
-    /// Bytes per second that all connections together may send beyond what is kept of their bodies.
-    private static let discardRate: Int64 = 50_000_000
-
-    init(capacity: Int) { self.capacity = max(1, capacity) }
-
-    var statistics: Statistics {
-        Statistics(
-            open: connections.withLock(\.count), listeners: listeners.withLock(\.count),
-            refusals: refusals.withLock { $0 })
-    }
-
-    func count(_ refusal: Refusal) { refusals.withLock { $0[refusal, default: 0] += 1 } }
-
-    /// - Returns: When the connection may be read again.
-    fileprivate func discard(_ bytes: Int, at now: NIODeadline) -> NIODeadline {
-        discardedUntil.withLock { until in
-            until = max(until, now) + .nanoseconds(Int64(bytes) * 1_000_000_000 / Self.discardRate)
-            return until
-        }
-    }
-
-    fileprivate func add(_ channel: any Channel) {
-        let displaced = connections.withLock { connections in
-            defer { connections.append(Connection(channel: channel)) }
-            guard connections.count >= capacity else { return Connection?.none }
-            // Idle connections go first. But new ones are idle at first, so waiting scrapes must leave them some places.
-            let doMostAwait = connections.count(where: \.awaitsResponse) > capacity * 7 / 8
-            return connections.remove(at: connections.firstIndex { $0.awaitsResponse == doMostAwait } ?? 0)
-        }
-        guard let displaced else { return }
-        count(.displaced)
-        displaced.channel.close(promise: nil)
-    }
-
-    func set(awaitsResponse: Bool, of channel: any Channel) {
-        connections.withLock { connections in
-            guard let index = connections.firstIndex(where: { $0.channel === channel }) else { return }
-            connections[index].awaitsResponse = awaitsResponse
-        }
-    }
-
-    /// Lets a connection stay for as long as its client reads.
-    /// - Throws: `busy` if there are too many.
-    func addListener(_ channel: any Channel, spareDescriptors: Int) async throws {
-        try await channel.eventLoop.submit { [self] in
-            let room = room(spareDescriptors)
-            guard channel.isActive, listeners.withLock(\.count) < room else {
-                count(.listeners)
-                throw ControlError(.busy, "\(room) listeners are the maximum: try again later")
-            }
-            try channel.pipeline.syncOperations.handler(type: ConnectionLimits.self).beginStream(on: channel)
-            remove(channel)
-            listeners.withLock { $0.append(channel) }
-        }.get()
-    }
-
-    /// Ends the newest listeners when nodes need their file descriptors.
-    func limitListeners(spareDescriptors: Int) {
-        for channel in listeners.withLock({ $0.dropFirst(room(spareDescriptors)) }) {
-            count(.listeners)
-            channel.close(promise: nil)
-        }
-    }
-
-    private func room(_ spareDescriptors: Int) -> Int {
-        min(Self.maxListeners, max(capacity / 8, spareDescriptors / 2))
-    }
-
-    fileprivate func remove(_ channel: any Channel, isListener: Bool = false) {
-        connections.withLock { $0.removeAll { $0.channel === channel } }
-        if isListener { listeners.withLock { $0.removeAll { $0 === channel } } }
-    }
-}
 
 /// Limits one connection to one request, in size and in time. The body of a ping may have any size, and is cut.
 final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
@@ -187,7 +82,7 @@ final class ConnectionLimits: ChannelDuplexHandler, RemovableChannelHandler {
         context.eventLoop.assumeIsolated().scheduleTask(deadline: time) { context.read() }
     }
 
-    fileprivate func beginStream(on channel: any Channel) {
+    func beginStream(on channel: any Channel) {
         isStream = true
         timeout?.cancel()
         try? channel.syncOptions?.setOption(.socketOption(.so_sndbuf), value: Self.streamBuffer)

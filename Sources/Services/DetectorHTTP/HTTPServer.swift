@@ -17,8 +17,10 @@ package final class HTTPServer: Sendable {
 
     /// Binds, and answers that the service is starting.
     package init(at address: HTTPAddress, access: AccessControl) async throws(CannotServeHTTP) {
-        // Half of the descriptors that `limits.connections` leaves free.
-        let connections = ConnectionTable(capacity: min(128, openFileLimit / 8))
+        // Half of the descriptors that `limits.connections` leaves free are reserved for HTTP.
+        let connections = ConnectionTable(reserved: min(128, openFileLimit / 8)) { [detector] in
+            detector.monitor?.spareDescriptors ?? 0
+        }
         let (ports, continuation) = AsyncThrowingStream<Int?, any Error>.makeStream()
         let admission = Admission(access, at: address)
         let server = Server(
@@ -26,12 +28,13 @@ package final class HTTPServer: Sendable {
                 Routes(of: detector, connections, admission),
                 PingRoutes(detector: detector, admission: admission, access: access), connections),
             configuration: ServerConfiguration(
-                address: .hostname(address.host, port: Int(address.port)), backlog: 1024),
+                address: .hostname(address.host, port: Int(address.port)), backlog: 4096),
             onServerRunning: { channel in
                 // Without it, the server ends when the process has no file descriptor left for a moment.
                 try? await channel.eventLoop.submit {
                     try channel.pipeline.syncOperations.addHandler(
                         AcceptBackoffHandler(shouldForwardIOErrorCaught: false), position: .first)
+                    try channel.pipeline.syncOperations.addHandler(AcceptGate(of: connections))
                 }.get()
                 continuation.yield(channel.localAddress?.port)
             }, eventLoopGroup: HTTPThread.shared.group,
@@ -55,7 +58,8 @@ package final class HTTPServer: Sendable {
                 let url = PingURL(request.head.path)
                 let hasBody = request.method == .post || url != nil && request.head.announcesBody
                 let body = hasBody ? Array(buffer: try await request.body.collect(upTo: size)) : []
-                connections.set(awaitsResponse: true, of: channel)
+                let isHealthCheck = ["/livez", "/readyz"].contains(request.head.path)
+                connections.noteRequest(on: channel, isBrief: url != nil || isHealthCheck)
                 let response =
                     if let url {
                         await pings.response(
@@ -63,7 +67,6 @@ package final class HTTPServer: Sendable {
                     } else {
                         await routes.response(to: request.head, body: body, on: channel)
                     }
-                defer { connections.set(awaitsResponse: false, of: channel) }
                 try await writer.write(response: response.head, body: request.method == .head ? .init() : response.body)
             },
             configuration: .init(
@@ -93,12 +96,12 @@ extension HTTPRequest {
     }
 }
 
-/// The one thread of the sockets and tasks of HTTP. However busy clients keep it, the threads of the service go first.
+/// The one thread of the sockets and tasks of HTTP. It has the usual priority, or pings and health checks would starve on a busy host.
 final class HTTPThread: TaskExecutor {
     static let shared = HTTPThread()
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
-    private init() { group.next().execute { lowerPriorityOfCurrentThread() } }
+    private init() {}
 
     func enqueue(_ job: UnownedJob) { group.next().execute { job.runSynchronously(on: self.asUnownedTaskExecutor()) } }
 }

@@ -97,7 +97,7 @@ package final class DetectorService: Service {
             (self.incidents, started) = (incidents, incidents)
             monitor = ServiceMonitor(
                 levels: configuration.levels.map(\.name), bounds: configuration.limits, feed: feed, cluster: cluster,
-                incidents: incidents.link, links: links)
+                incidents: incidents.link, store: recovered.store, links: links)
             connectionWatch = try ConnectionWatch(of: endpoints, agent: source?.agent, links)
             publisher = try SocketThread(
                 name: "phi-feed",

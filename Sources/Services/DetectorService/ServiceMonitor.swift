@@ -12,6 +12,8 @@ package struct ServiceMonitor: Sendable {
     let feed: FeedReport
     let cluster: ClusterLink?
     let incidents: IncidentLink
+    /// Weak, because the state folder is locked as long as it exists.
+    weak var store: StoreWriter?
     let links: ServiceLinks
 
     /// Less than the ten seconds for which Prometheus waits.
@@ -23,6 +25,9 @@ package struct ServiceMonitor: Sendable {
     package var lastTurn: Instant { links.report.turn(at: MonotonicClock.now).at }
     /// Number of nodes by their verdict at the first level, at most a second old.
     package var verdicts: [Verdict: Int] { feed.statistics.withLock(\.verdicts) }
+
+    /// Whether the service has a state folder, and cannot write to it at present.
+    package var hasLostStore: Bool { store?.loss != nil }
 
     /// Measures the service now. One call at a time: a further one ends the census of the call before.
     package func measure() async -> ServiceMeasurements {
@@ -57,7 +62,7 @@ package struct ServiceMonitor: Sendable {
     >? {
         let needsLoop =
             switch request {
-            case .incidents, .pastIncidents, .availability: false
+            case .incidents, .pastIncidents, .availability, .backup: false
             case .events, .history, .detector: true
             }
         return await reply(within: Self.requestTimeout, needsLoop: needsLoop) {

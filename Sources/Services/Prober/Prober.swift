@@ -24,6 +24,9 @@ package final class Prober: Service {
     /// For a detector in the same process.
     package let progress: SourceProgress
     private let thread: ServiceThread
+    private let plans: Mailbox<ProbePlan>
+    private let nameServers: [String]
+    private let logger: Logger
 
     /// Descriptors that are left to everything but probes.
     private static let reservedDescriptors = 256
@@ -43,10 +46,26 @@ package final class Prober: Service {
         boundEndpoints = sender.boundEndpoints
         let (stopping, progress) = (try WakeUp(), SourceProgress(at: MonotonicClock.now))
         self.progress = progress
+        plans = try Mailbox()
+        nameServers = configuration.plan.nameServers
+        self.logger = logger
         let run = try ProberRun(
-            configuration.plan, maxTargets: limit, nodes: NodeHeartbeats(sender), until: stopping,
+            configuration.plan, changes: plans, maxTargets: limit, nodes: NodeHeartbeats(sender), until: stopping,
             progress: progress, logger: logger)
         thread = try ServiceThread(name: "phi-probe", owning: run, until: stopping) { try $0.run() }
+    }
+
+    /// Probes the targets of another plan from now on.
+    /// - Throws: `TooManyTargets` or `LabelsTooLong`; then nothing has changed.
+    package func change(to plan: ProbePlan) throws {
+        let limit = openFileLimit - Self.reservedDescriptors
+        guard plan.targets.count <= limit else { throw TooManyTargets(count: plan.targets.count, limit: limit) }
+        try plan.checkLabels()
+        plans.put(plan)
+        logger.info("probes reloaded", metadata: ["targets": "\(plan.targets.count)", "names": "\(plan.discoveries.count)"])
+        if plan.nameServers != nameServers {
+            logger.warning("name_servers has a new value, which needs a restart: the old value stays in effect")
+        }
     }
 
     /// Runs until the task is cancelled or the service group shuts down, and then stops.

@@ -28,6 +28,7 @@ struct ProberRun: ~Copyable {
     private var tcp: TCPChecks
     private let names: NameResolver
     private let commands: Mailbox<CommandResult>
+    private let plans: Mailbox<ProbePlan>
     /// Targets whose program has not ended. One that cannot be killed must not become many.
     private var running: Set<NodeKey> = []
     private let programs = RunningCommands()
@@ -41,7 +42,7 @@ struct ProberRun: ~Copyable {
 
     /// - Throws: `LabelsTooLong`, `CannotResolve`, or the system's refusal of a descriptor.
     init(
-        _ plan: ProbePlan, maxTargets: Int, nodes: consuming NodeHeartbeats, until stop: WakeUp,
+        _ plan: ProbePlan, changes plans: Mailbox<ProbePlan>, maxTargets: Int, nodes: consuming NodeHeartbeats, until stop: WakeUp,
         progress: SourceProgress, logger: Logger
     ) throws {
         let fleet = try ProbedFleet(plan, maxTargets: maxTargets, at: Self.now, civilOffset: WallClock.offset)
@@ -50,7 +51,7 @@ struct ProberRun: ~Copyable {
         let commands = try Mailbox<CommandResult>()
         // From here on nothing fails: a value with parts that cannot be copied is initialised as a whole.
         loop = EventLoop(until: stop, timer: try DeadlineTimer())
-        (self.names, self.commands) = (names, commands)
+        (self.names, self.commands, self.plans) = (names, commands, plans)
         self.nodes = nodes
         (self.fleet, self.progress, self.logger, self.files) = (fleet, progress, logger, files)
         (http, tcp) = (HTTPChecks(watching: files), TCPChecks(watching: files))
@@ -74,6 +75,7 @@ struct ProberRun: ~Copyable {
             if awake - latest > Self.toleratedLateness { fleet.notePause(awake - latest) }
             try nodes.advance(to: Instant(nanoseconds: awake))
             receive()
+            if !plans.isEmpty, let plan = plans.drain().last { try fleet.change(to: plan, at: Self.now) }
             fleet.expire(at: Self.now)
             try performActions()
             for _ in 0..<Self.startsPerTurn {

@@ -4,7 +4,7 @@ import PhiAccrual
 /// What a key or a token may do.
 package struct Rights: Hashable, Sendable {
     /// The rights of operators.
-    package enum Request: String, CaseIterable, Sendable { case read, tune, pause, forget, record }
+    package enum Request: String, CaseIterable, Sendable { case read, tune, pause, forget, record, backup }
 
     /// The nodes for which it may publish.
     package var nodes: [NodePattern] = []
@@ -62,6 +62,7 @@ package struct Rights: Hashable, Sendable {
 
 extension ControlRequest {
     fileprivate var right: Rights.Request {
+        if case .backup = self { return .backup }
         guard case .detector(let request) = self else { return .read }
         switch request {
         case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf: return .read

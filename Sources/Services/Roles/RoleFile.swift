@@ -14,10 +14,10 @@ package enum Role: String, CaseIterable, Sendable {
         switch self {
         case .publishers: "patterns of nodes, such as edge/*,db/db-1, or * for all"
         case .watchers: "prefixes of topics, such as e1/suspect/edge/, or * for all"
-        case .operators: "some of read,tune,pause,forget,record, or * for all"
+        case .operators: "some of read,tune,pause,forget,record,backup, or * for all"
         case .peers: "the word gossip"
         case .tokens:
-            "some of read,tune,pause,forget,record, prefixes of topics, such as e1/, or patterns of nodes, such as jobs/*"
+            "some of read,tune,pause,forget,record,backup, prefixes of topics, such as e1/, or patterns of nodes, such as jobs/*"
         case .pings: "one node, such as jobs/backup, or one group, such as jobs/*"
         }
     }

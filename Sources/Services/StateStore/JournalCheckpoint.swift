@@ -50,13 +50,16 @@ extension Database {
         try forEach(AppliedPosition.self, of: "journal", orderedBy: "id") { mark = $0 }
         return mark?.applied ?? 0
     }
-    fileprivate func lastSequence() throws -> UInt64 {
+    func firstSequence() throws -> UInt64 {
+        UInt64(clamping: try Int64.fetchOne(self, sql: "SELECT min(sequence) FROM events") ?? 1)
+    }
+    func lastSequence() throws -> UInt64 {
         UInt64(clamping: try Int64.fetchOne(self, sql: "SELECT max(sequence) FROM events") ?? 0)
     }
 }
 
 /// The two tables that each event goes to.
-private struct EventTables {
+struct EventTables {
     private let database: Database
     private var events: RowWriter
     private var state: RowWriter
@@ -77,6 +80,13 @@ private struct EventTables {
     mutating func append(_ event: StoredEvent) throws {
         let row = event.row
         try events.put(row)
+        try updateState(after: event, row)
+    }
+
+    /// For an event that is too old for the log.
+    mutating func putIntoState(_ event: StoredEvent) throws { try updateState(after: event, event.row) }
+
+    private mutating func updateState(after event: StoredEvent, _ row: [StoredValue]) throws {
         guard event.endsTopic else { return try state.put(row) }
         let (level, group, node) = event.topic.names
         try database.run(

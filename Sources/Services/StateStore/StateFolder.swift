@@ -30,12 +30,14 @@ struct FileIdentity: Hashable {
 /// | `phi.sqlite`, `-wal`, `-shm` | the database |
 /// | `phi.sqlite-events` | the journal: the newest records, not yet in the tables |
 /// | `complete` | present as long as every published event is in the state store; the number of the last journal record |
+/// | `origin` | says which file it is itself, so that a copy of the folder is noticed |
 /// | `incidents`, `notifications`, `scope` | open incidents, what receivers have acknowledged, and the scope of alerts; no part of the state store |
 /// | `phi.sqlite.damaged-…` | files that could not be read; the last two sets are kept |
+/// | `phi.sqlite.replaced-…` | files that a backup has replaced; the last two sets are kept |
 ///
 /// Deleting `complete` signals that events are missing, because deleting needs no space on a full disk.
 struct StateFolder: ~Copyable {
-    private static let damagedFilesKept = 2
+    private static let setsKeptAside = 2
     /// Suffixes of the files that together form one state store.
     private static let suffixes = ["", "-wal", "-shm", "-events"]
 
@@ -145,35 +147,37 @@ struct StateFolder: ~Copyable {
         FileIdentity(path + "/lock") == FileIdentity(lock.descriptor) && FileIdentity(database) == file
     }
 
-    // MARK: Damaged files
+    // MARK: Files that are no longer used
 
-    /// Moves unreadable files out of the way, so that the next state store starts empty.
+    /// Why files are moved aside. It is a part of their new names.
+    enum Discard: String { case damaged, replaced }
+
+    /// Moves the files of the state store out of the way.
     ///
     /// - Returns: The new path of the database.
     @discardableResult
-    func setAside(at unixMilliseconds: UInt64) throws(StoreError) -> String {
+    func setAside(as discard: Discard, at unixMilliseconds: UInt64) throws(StoreError) -> String {
         markIncomplete()
         let stamp = Date(timeIntervalSince1970: Double(unixMilliseconds / 1000)).formatted(
             Date.ISO8601FormatStyle(dateSeparator: .omitted, timeSeparator: .omitted, timeZone: .gmt))
-        let place = "\(database).damaged-\(stamp)"
+        let place = "\(database).\(discard)-\(stamp)"
         if (try? FileManager.default.attributesOfItem(atPath: journal)[.size] as? Int) == 0 { unlink(journal) }
         for suffix in Self.suffixes {
             guard rename(database + suffix, place + suffix) == 0 || errno == ENOENT else {
                 throw .unusable(
-                    folder: path, reason: "\(database)\(suffix) is damaged and cannot be moved: \(Self.reason())")
+                    folder: path, reason: "\(database)\(suffix) is \(discard) and cannot be moved: \(Self.reason())")
             }
         }
-        removeOldDamage()
+        removeOldSets(discard)
         return place
     }
 
-    private func removeOldDamage() {
+    private func removeOldSets(_ discard: Discard) {
         let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
-        let damaged = names.filter {
-            name in
-            name.hasPrefix("phi.sqlite.damaged-") && !Self.suffixes.dropFirst().contains { name.hasSuffix($0) }
+        let databases = names.filter { name in
+            name.hasPrefix("phi.sqlite.\(discard)-") && !Self.suffixes.dropFirst().contains { name.hasSuffix($0) }
         }
-        for name in damaged.sorted().dropLast(Self.damagedFilesKept) {
+        for name in databases.sorted().dropLast(Self.setsKeptAside) {
             for suffix in Self.suffixes { unlink("\(path)/\(name)\(suffix)") }
         }
     }

@@ -26,7 +26,7 @@ extension StateStore {
         let store = StateStore(
             folder: folder, file: recovery.file,
             backlog: StoreBacklog(journal: recovery.journal, lastRecord: recovery.lastRecord, found: recovery.found),
-            header: recovery.header, capacity: capacity, history: history)
+            capacity: capacity, history: history)
         recovery.found.events.removeFirst(max(0, recovery.found.events.count - max(1, capacity)))
         return (store, recovery.found)
     }
@@ -61,6 +61,9 @@ private struct StoreRecovery {
         }
         if log == nil || !isJournalWhole { incompleteReason = "some stored events cannot be read" }
         if last == nil, isComplete { incompleteReason = "the state store has no old log" }
+        if last != nil, OriginFile(in: folder.path).isCopy {
+            incompleteReason = "the state folder was restored or copied, so subscribers may have seen later events"
+        }
         if let incompleteReason {
             found.warnings.append("started a new event log: \(incompleteReason)")
         }
@@ -94,11 +97,12 @@ private struct StoreRecovery {
             } catch let error
                 where StoreDamage.explains(error)
             {
-                let place = try folder.setAside(at: unixMilliseconds)
+                let place = try folder.setAside(as: .damaged, at: unixMilliseconds)
                 recovery = try StoreRecovery(of: folder, history: history, boot: boot, at: unixMilliseconds)
                 recovery.found.warnings.append(
                     "\(folder.database) was damaged (\(error)): moved it to \(place), and created an empty state store")
             }
+            OriginFile(in: folder.path).renew()
             try folder.markComplete()
             folder.note(lastRecord: recovery.lastRecord)
             return recovery

@@ -8,30 +8,29 @@ import Synchronization
 /// One thread may append and enqueue while another writes to the tables. These two calls do not wait for such a write, unless the
 /// journal is full. Queries do.
 ///
-/// After one operation fails, every later one in this run fails too, and the service continues
-/// without persistence. The next start detects this, and never reuses a sequence number that subscribers may have seen
-/// on another event.
+/// After one operation fails, every later one fails too, until `reopen` and `resume` have succeeded. The service continues without
+/// persistence meanwhile. If it ends in that time, the next start detects it, and never reuses a sequence number that subscribers may
+/// have seen on another event.
 package final class StateStore: Sendable {
     /// Minimum number of events per deletion: events that share a database page are best deleted together. A deletion
     /// removes not many more.
     private static let deletedAtOnce: UInt64 = 64
 
-    private let folder: StateFolder
-    private let identity: FileIdentity?
-    private let header: LogHeader
+    let folder: StateFolder
+    let identity: FileIdentity?
     private let capacity: UInt64
-    private let historyBounds: HistoryBounds
+    let historyBounds: HistoryBounds
     /// Nil once it is closed. A method that needs both locks takes this one first.
-    private let database: Mutex<StoreDatabase?>
-    private let backlog: Mutex<StoreBacklog>
+    let database: Mutex<StoreDatabase?>
+    let backlog: Mutex<StoreBacklog>
 
     init(
-        folder: consuming StateFolder, file: StoreDatabase, backlog: StoreBacklog, header: LogHeader,
-        capacity: Int, history: HistoryBounds
+        folder: consuming StateFolder, file: StoreDatabase, backlog: StoreBacklog, capacity: Int, history: HistoryBounds
     ) {
         identity = FileIdentity(folder.database)
         self.folder = folder
-        (self.header, self.capacity, historyBounds) = (header, UInt64(max(1, capacity)), history)
+        self.capacity = UInt64(max(1, capacity))
+        historyBounds = history
         database = Mutex(file)
         self.backlog = Mutex(backlog)
     }
@@ -83,10 +82,7 @@ package final class StateStore: Sendable {
     /// - Throws: Also if the files were deleted or replaced, even if there is nothing to move.
     package func checkpoint() throws(StoreError) {
         try perform { file in
-            guard folder.isInPlace(identity) else {
-                throw StoreError.lost(
-                    file: folder.database, reason: "it was deleted or replaced while the detector ran")
-            }
+            guard folder.isInPlace(identity) else { throw StoreError.replaced(file: folder.database) }
             _ = try moveRecords(through: .max, to: file)
         }
     }
@@ -109,9 +105,17 @@ package final class StateStore: Sendable {
         return true
     }
 
+    /// Moves all records that the journal has now to the tables.
+    func checkpointAll() throws(StoreError) {
+        let last = backlog.withLock { $0.lastRecord }
+        var hasMoved = true
+        while hasMoved { try perform { hasMoved = try moveRecords(through: last, to: $0) } }
+    }
+
     /// Notes again that events are missing, in case the disk refused it when the state store was lost.
     package func noteLoss() {
-        if loss != nil { folder.markIncomplete() }
+        // With the lock, because `resume` may be ending the loss.
+        database.withLock { _ in if loss != nil { folder.markIncomplete() } }
     }
 
     // MARK: Learned state
@@ -156,16 +160,21 @@ package final class StateStore: Sendable {
     /// Do not use the state store afterwards, nor on another thread meanwhile.
     package func close() throws(StoreError) {
         while pendingRows > 0 { try checkpoint() }
-        var last = header
-        last.isClean = true
         try perform { file in
-            try file.writeDurably { try $0.put(last, into: "meta") }
+            try file.writeDurably { database in
+                guard var header = try database.logHeader() else { return }
+                header.isClean = true
+                try database.put(header, into: "meta")
+            }
             try file.close()
         }
+        OriginFile(in: folder.path).renew()
         database.withLock { $0 = nil }
     }
 
     func perform(_ body: (StoreDatabase) throws -> Void) throws(StoreError) {
+        // Also before the lock, which `reopen` may hold for seconds.
+        if let loss { throw loss }
         try database.withLock { (file) throws(StoreError) in
             if let loss { throw loss }
             guard let file else { preconditionFailure("the state store was closed") }
@@ -173,7 +182,7 @@ package final class StateStore: Sendable {
         }
     }
 
-    private func losingOnFailure(_ body: () throws -> Void) throws(StoreError) {
+    func losingOnFailure(_ body: () throws -> Void) throws(StoreError) {
         do { try body() } catch {
             // Events published from now on will not be in the file.
             folder.markIncomplete()

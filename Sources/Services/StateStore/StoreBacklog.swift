@@ -20,7 +20,7 @@ struct StoreBacklog {
     /// Limits of the journal. A start reads it too, which takes about a second per 100,000 rows.
     private static let maxJournal = (rows: 10_000, bytes: 16 << 20)
 
-    private let journal: EventJournal
+    private var journal: EventJournal
     /// Oldest first.
     private var records: Deque<JournalRecord> = []
     private var pages: Deque<StoredPage> = []
@@ -72,6 +72,24 @@ struct StoreBacklog {
     mutating func noteLoss(_ error: StoreError) -> StoreError {
         (loss, pages) = (loss ?? error, [])
         return loss ?? error
+    }
+
+    // MARK: After a loss
+
+    /// The tables have all that the journal had.
+    mutating func reopen(_ journal: EventJournal, lastRecord: UInt64) {
+        self.journal = journal
+        self.lastRecord = lastRecord
+        records = []
+        rows = 0
+        lastOperatorChanges = 0
+    }
+
+    /// The tables have all events that were published.
+    mutating func endLoss(firstSequence: UInt64, lastSequence: UInt64) {
+        self.firstSequence = firstSequence
+        self.lastSequence = lastSequence
+        loss = nil
     }
 
     // MARK: Removing

@@ -12,8 +12,10 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     case tooNew(file: String)
     /// Another program made the file.
     case foreign(file: String)
-    /// The disk is full or fails, or the file was damaged. Detection can continue without a state store.
+    /// The disk is full or fails, or the file is locked or damaged. Detection can continue without a state store.
     case lost(file: String, reason: String)
+    /// Someone deleted or replaced the file while the service ran, perhaps to restore it. So the service leaves it alone.
+    case replaced(file: String)
 
     /// One sentence without a full stop: what failed, on which path, and what to do.
     package var description: String {
@@ -29,6 +31,9 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
             "cannot open \(file.escapingControls): another program made it; name another folder"
         case .lost(let file, let reason):
             "cannot use \(file.escapingControls): \(reason.escapingControls); "
+                + "the detector persists nothing meanwhile, and tries again every few seconds"
+        case .replaced(let file):
+            "cannot use \(file.escapingControls): it was deleted or replaced while the detector ran; "
                 + "until the next start, the detector persists no events and no changes"
         }
     }
@@ -68,7 +73,7 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
             case .SQLITE_FULL: .lost(file: file, reason: "the disk is full")
             case .SQLITE_BUSY, .SQLITE_LOCKED: .lost(file: file, reason: "another program has locked it")
             case .SQLITE_IOERR: .lost(file: file, reason: "the disk failed or is full (\(error))")
-            default: .lost(file: file, reason: "\(error)")
+            default: .lost(file: file, reason: "it may be damaged, which only a restart mends (\(error))")
             }
     }
 }

@@ -72,6 +72,11 @@ struct ProbedWorld {
         perform()
     }
 
+    mutating func reloadProber() throws {
+        try prober?.change(to: plan, at: now)
+        perform()
+    }
+
     mutating func stopProber(gracefully: Bool) {
         if gracefully { prober?.leave(at: now) }
         perform()

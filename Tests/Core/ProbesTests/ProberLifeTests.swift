@@ -28,6 +28,41 @@ struct `A prober with its detector` {
     }
     private func node(_ name: String) throws -> NodeIdentity { try NodeIdentity(group: "g", name: name) }
 
+    /// Servers 1 to 3 can be in the plan by their address, and 4 to 6 by a name each. Every second one is dead.
+    @Test(arguments: 0..<10 as Range<UInt64>) func `follows each new plan, and invents no recovery`(seed: UInt64) throws {
+        var random = SplitMix64(seed: seed)
+        var world = try world()
+        for number in 1...6 {
+            world.servers["10.0.0.\(number)"] = .init(health: number % 2 == 0 ? .closed : .up)
+            world.zone[.addresses("name\(number)")] = [.init(host: "10.0.0.\(number)")]
+        }
+        try world.startProber()
+        for _ in 0..<8 {
+            let numbers = (1...6).filter { _ in Bool.random(using: &random) }
+            world.plan = try self.world(
+                numbers.filter { $0 <= 3 }.map { "http://10.0.0.\($0):80" }, names: numbers.filter { $0 > 3 }.map { "name\($0)" }
+            ).plan
+            for index in world.plan.targets.indices {
+                world.plan.targets[index].probe.period = .seconds(Int.random(in: 1...2, using: &random))
+            }
+            let before = try (1...6).map { world.verdict(try node("10.0.0.\($0):80")) }
+            let earlier = world.transitions.count
+            try world.reloadProber()
+            world.run(for: .seconds(60))
+            for number in 1...6 {
+                let name = try node("10.0.0.\(number):80")
+                let verdict = world.verdict(name)
+                guard numbers.contains(number) else {
+                    #expect(verdict == nil || verdict == .left)
+                    continue
+                }
+                #expect(verdict == (number % 2 == 0 ? .suspected : .trusted))
+                let changes = world.transitions.dropFirst(earlier).filter { $0.node == name && $0.level == 0 }
+                #expect(changes.isEmpty || before[number - 1] != verdict)
+            }
+        }
+    }
+
     @Test func `hears a target at once, and not after a period`() throws {
         var world = try world(["http://10.0.0.1"])
         world.plan.targets[0].probe.period = .seconds(3600)

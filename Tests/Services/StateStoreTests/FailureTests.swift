@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 @Suite struct `A failing state store` {
-    @Test func `stays closed for this run, and the next start keeps all but the log`() throws {
+    @Test func `stays closed until it is reopened, and the next start keeps all but the log`() throws {
         let scratch = Scratch()
         try {
             let store = try scratch.open(at: 1000).store
@@ -14,7 +14,7 @@ import Testing
             try scratch.execute("CREATE TRIGGER refusal BEFORE INSERT ON events BEGIN SELECT RAISE(FAIL, 'no'); END")
             try store.append([.transition(2)])
             let loss = try #require(throws: StoreError.self) { try store.checkpoint() }
-            #expect(loss.description.contains("until the next start"))
+            #expect(loss.description.contains("persists nothing"))
             try scratch.execute("DROP TRIGGER refusal")
             #expect(throws: loss) { try store.append([.transition(3)]) }
             #expect(throws: loss) { try store.checkpoint() }

@@ -22,11 +22,11 @@ final class Scratch {
         try StateStore.open(in: path, keeping: capacity, boot: boot, at: time)
     }
 
-    /// A copy of the files as they would be if the process were killed now.
+    /// A copy of the files as they would be if the process were killed now. It does not look like a copy.
     func killed() throws -> Scratch {
         let copy = Scratch()
         try FileManager.default.createDirectory(atPath: copy.path, withIntermediateDirectories: true)
-        for name in names where name != "lock" && !name.hasSuffix("-shm") {
+        for name in names where name != "lock" && name != "origin" && !name.hasSuffix("-shm") {
             try FileManager.default.copyItem(atPath: "\(path)/\(name)", toPath: "\(copy.path)/\(name)")
         }
         return copy

@@ -8,6 +8,7 @@
 #endif
 
 #if defined(__linux__)
+#include <linux/stat.h>
 #include <poll.h>
 #include <spawn.h>
 #include <stdint.h>
@@ -30,6 +31,13 @@ static inline void phi_set_time_slice(int32_t niceness, uint64_t nanoseconds) {
 // ppoll(2), which Swift does not see.
 static inline int phi_poll_exactly(struct pollfd *files, unsigned long count, struct timespec timeout) {
     return (int)syscall(SYS_ppoll, files, count, &timeout, NULL, 0UL);
+}
+
+// When an open file was created, in Unix nanoseconds; 0 if its file system does not say. Swift does not see statx(2).
+static inline int64_t phi_creation_time(int file) {
+    struct statx status;
+    if (syscall(SYS_statx, file, "", 0x1000 /* AT_EMPTY_PATH */, STATX_BTIME, &status) != 0) return 0;
+    return status.stx_mask & STATX_BTIME ? status.stx_btime.tv_sec * 1000000000 + status.stx_btime.tv_nsec : 0;
 }
 
 // Swift cannot call prctl(2), which has a variable number of arguments.

@@ -1,5 +1,9 @@
 import PlainText
 
+#if os(Linux)
+    import CLinux
+#endif
+
 /// Raises the limit on open files to the maximum that the system allows. Each connection uses one. At the limit, libzmq
 /// keeps one core busy and accepts no connections.
 package func raiseOpenFileLimit() {
@@ -63,6 +67,17 @@ package struct FileStatus: Hashable, Sendable {
         (permissions, owner, size) = (UInt16(status.st_mode & 0o777), status.st_uid, Int(status.st_size))
         version = [Int(truncatingIfNeeded: status.st_ino), changed.tv_sec, changed.tv_nsec]
     }
+}
+
+/// A number that an open file keeps for its whole life, and that a copy of it does not have. That is the time of its creation, or its
+/// inode if the file system does not keep that time. Inodes alone are not enough, because a new file often gets that of a deleted one.
+package func birthmark(of descriptor: Int32) -> Int64? {
+    #if os(Linux)
+        let time = phi_creation_time(descriptor)
+        if time != 0 { return time }
+    #endif
+    var status = stat()
+    return fstat(descriptor, &status) == 0 ? Int64(truncatingIfNeeded: status.st_ino) : nil
 }
 
 /// The text of a regular file, up to `size` bytes, as `TextDecoder` reads it, but with its own line ends. Nil with `errno` if it cannot be read.

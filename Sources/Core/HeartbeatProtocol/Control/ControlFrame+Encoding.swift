@@ -14,6 +14,10 @@ extension ControlFrame {
             self.init(id: id, do: .availability, to: .all(request.nodes))
             (level, from, to, seconds) = (request.level, request.from, request.to, request.seconds)
             (buckets, limit, outages) = (request.buckets, request.limit, request.outages)
+        case .backup(let copy, let offset):
+            self.init(id: id, do: .backup)
+            self.copy = copy
+            cursor = offset
         case .detector(let request): self.init(id: id, request)
         }
     }

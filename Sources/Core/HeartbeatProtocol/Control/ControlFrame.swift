@@ -6,7 +6,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package enum Action: String, Hashable, Sendable, CaseIterable {
         case status, nodes, events, snapshot, explain, tune
         case whatIf = "what-if"
-        case pause, resume, forget, record, history, overview, groups, incidents, availability
+        case pause, resume, forget, record, history, overview, groups, incidents, availability, backup
     }
     /// An integer that is returned with the reply; 0 if the request has none.
     package var id: Int64
@@ -18,7 +18,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var epoch: UInt64?
     /// `events`, `snapshot`: only topics with this prefix.
     package var prefix: String?
-    /// `nodes`, `history`, `incidents`: the cursor to continue from.
+    /// `nodes`, `history`, `incidents`, `backup`: the cursor to continue from.
     package var cursor: Int?
     /// Maximum number of items per answer.
     package var limit: Int?
@@ -57,10 +57,12 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var buckets: Int?
     /// `availability`: the number of last outages of each node.
     package var outages: Int?
+    /// `backup`: the copy to continue with.
+    package var copy: Int64?
 
     private enum CodingKeys: String, CodingKey {
         case id, since, epoch, prefix, cursor, limit, node, group, level, policy, unset, seconds, reason, on
-        case from, to, nodes, labels, state, fields, order, buckets, outages
+        case from, to, nodes, labels, state, fields, order, buckets, outages, copy
         case untilHeard = "until_heard"
         case action = "do"
     }
@@ -94,5 +96,6 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         order = try object.decodeIfPresent(String.self, forKey: .order)
         buckets = try object.decodeIfPresent(Int.self, forKey: .buckets)
         outages = try object.decodeIfPresent(Int.self, forKey: .outages)
+        copy = try object.decodeIfPresent(Int64.self, forKey: .copy)
     }
 }

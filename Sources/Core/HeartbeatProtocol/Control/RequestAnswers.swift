@@ -14,6 +14,8 @@ package struct SelectionAnswer: Codable, Hashable, Sendable {
     package var nodes: Int
     /// When their planned absence ends at the latest; nil for other requests.
     package var until: Timestamp?
+    /// For `forget`: how many of them the configuration expects; nil if none.
+    package var expected: Int?
     package init(nodes: Int, until: Timestamp? = nil) { (self.nodes, self.until) = (nodes, until) }
 }
 
@@ -32,7 +34,27 @@ package struct ResumeAnswer: Codable, Hashable, Sendable {
 /// Answer to `forget`: the service no longer watches the node.
 package struct ForgetAnswer: Codable, Hashable, Sendable {
     package var node: String
-    package init(node: String) { self.node = node }
+    /// True if the configuration expects the node, so that it returns at the next start or reload; otherwise nil.
+    package var expected: Bool?
+    package init(node: String, isExpected: Bool = false) {
+        self.node = node
+        expected = isExpected ? true : nil
+    }
+}
+
+/// Answer to `backup`.
+package struct BackupAnswer: Codable, Hashable, Sendable {
+    /// Identifies the copy in further requests.
+    package var copy: Int64
+    /// Of the whole copy, in bytes; nil while the detector is still making it.
+    package var size: Int?
+    /// Its bytes from the requested offset on, in Base64.
+    package var data: String
+    package init(copy: Int64, size: Int? = nil, data: String = "") {
+        self.copy = copy
+        self.size = size
+        self.data = data
+    }
 }
 
 /// Answer to `record`.

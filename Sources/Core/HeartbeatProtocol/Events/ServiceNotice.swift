@@ -24,6 +24,8 @@ package enum ServiceNotice: Hashable, Sendable {
     case feedCaughtUp(Duration)
     /// Events and learned state are no longer persisted.
     case stateStoreLost(String)
+    /// They are persisted again, after so much time.
+    case stateStoreRecovered(Duration)
     /// Inputs are no longer recorded.
     case recordingStopped(String)
     /// A policy was set, or removed if it is nil, while the service runs.
@@ -122,6 +124,10 @@ extension NoticeMessage {
         case .stateStoreLost(let reason):
             code = "state-store-lost"
             explanation = "Persistence disabled: \(reason)"
+        case .stateStoreRecovered(let time):
+            code = "state-store-recovered"
+            explanation =
+                "The detector persists its state again, after \(Explanation.formatted(time.nanoseconds)) in which it could not."
         case .recordingStopped(let reason):
             code = "recording-stopped"
             explanation = "Recording stopped: \(reason)"

@@ -13,14 +13,14 @@ struct ExplainCommand: ParsableCommand {
             Example: phi explain edge/edge-1
             """)
 
-    @Argument(help: "The node, as group/name.", transform: Parsing.node)
-    var node: NodeIdentity
+    @Argument(help: "The node, as group/name or as a unique name.", transform: NodeName.parse)
+    var node: NodeName
     @OptionGroup var times: TimeOptions
     @OptionGroup var service: RequestOptions
 
     func run() throws {
         let text = EventText(times: times.text())
-        try service.answer(.explain(node)) { (answer: ExplainAnswer) in
+        try service.answer(.explain(node.identity(at: service))) { (answer: ExplainAnswer) in
             answer.sentences
                 + (answer.verdicts.isEmpty ? [] : [""] + answer.verdicts.map { text.line($0, namesNode: false) })
         }

@@ -35,20 +35,34 @@ struct HistoryCommand: ParsableCommand {
     var group: String?
     @Option(help: "Only events of this level, such as suspect.")
     var level: String?
+    @Option(
+        help: ArgumentHelp(
+            "Only events of nodes with this label: 'zone=eu-1', or 'zone' with any value (repeatable; all must match).",
+            valueName: "name=value"))
+    var label: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "Only events of these kinds, separated by commas: transition, notice, hold, tune, incident (repeatable).",
+            valueName: "kinds"),
+        transform: Parsing.kinds)
+    var kind: [[EventMessage.Kind]] = []
     @Flag(
         help: "Show the availability and outages of each node and group instead, by default at the level of incidents.")
     var availability = false
     @OptionGroup var times: TimeOptions
     @OptionGroup var service: RequestOptions
 
-    func validate() throws { _ = try request(at: .now) }
+    func validate() throws {
+        _ = try request(at: .now)
+        if availability, !kind.isEmpty { throw ValidationError("--kind cannot be combined with --availability") }
+    }
 
     func request(at now: Timestamp) throws -> HistoryRequest {
         let period = try Period(since: since, until: until, at: now, in: times.zone)
         return HistoryRequest(
             from: period.from, to: period.to,
             nodes: try Parsing.explained {
-                try NodeSelection(groups: group.map { [$0] } ?? [], nodes: node.map { [$0] } ?? [])
+                try NodeSelection(groups: group.map { [$0] } ?? [], nodes: node.map { [$0] } ?? [], labels: label)
             },
             level: level)
     }
@@ -58,12 +72,14 @@ struct HistoryCommand: ParsableCommand {
         var request = try request(at: .now)
         if availability { return try printAvailability(of: request, from: &client) }
         let text = EventText(times: times.text())
+        // The detector applies the rest of the selection.
+        let filter = EventFilter(nodes: try NodeSelection(groups: [], nodes: [], labels: label), kinds: Set(kind.joined()))
         var isMemoryOnly = false
         while true {
             let answer: HistoryAnswer<JSONValue> = try client.request(
                 ControlFrame(.history(request)), within: service.timeout ?? .seconds(30))
             isMemoryOnly = answer.isMemoryOnly
-            for entry in answer.entries { try print(entry, text) }
+            for entry in answer.entries where admits(entry, filter) { try print(entry, text) }
             guard let next = answer.next else { break }
             (request.from, request.cursor) = (next.from, next.cursor)
         }
@@ -89,12 +105,20 @@ struct HistoryCommand: ParsableCommand {
         if let limitation = table.limitation(of: answer) { Console.note(limitation) }
     }
 
+    /// A summary of first heartbeats stands for transitions, and has no labels.
+    private func admits(_ entry: HistoryAnswer<JSONValue>.Entry, _ filter: EventFilter) -> Bool {
+        if filter == EventFilter() { return true }
+        guard entry.event != nil else { return label.isEmpty && filter.kinds.contains(.transition) }
+        return message(of: entry).map(filter.admits) ?? false
+    }
+
+    private func message(of entry: HistoryAnswer<JSONValue>.Entry) -> EventMessage? {
+        entry.event.flatMap { try? WireJSON.decode(EventMessage.self, from: WireJSON.encode($0)) }
+    }
+
     private func print(_ entry: HistoryAnswer<JSONValue>.Entry, _ text: EventText) throws {
         if service.json { return Console.print(try WireJSON.encode(entry)) }
         if let first = entry.firstHeartbeats { Console.print(text.line(first)) }
-        guard let event = entry.event,
-            let message = try? WireJSON.decode(EventMessage.self, from: WireJSON.encode(event))
-        else { return }
-        Console.print(text.line(message))
+        if let message = message(of: entry) { Console.print(text.line(message)) }
     }
 }

@@ -52,7 +52,8 @@ struct PauseCommand: ParsableCommand {
         guard time == nil || until == nil else {
             throw ValidationError("--for and --until cannot be combined: use one of them")
         }
-        for target in try nodes.targets { _ = try Parsing.explained { try request(target, at: .now) } }
+        try nodes.check()
+        _ = try Parsing.explained { try request(.all(NodeSelection()), at: .now) }
     }
 
     private func request(_ target: NodeTarget, at now: Timestamp) throws -> PauseRequest {
@@ -89,7 +90,7 @@ struct PauseCommand: ParsableCommand {
     func run() throws {
         if list { return try printList() }
         let (times, now) = (times.text(), Timestamp.now)
-        try service.answer(nodes.targets) {
+        try service.answer(nodes.targets(at: service)) {
             .pause(try request($0, at: now))
         } asText: { (answer: PauseAnswer) in
             "\(answer.node) is not suspected until \(times.format(answer.until))"

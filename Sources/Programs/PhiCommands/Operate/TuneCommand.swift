@@ -36,8 +36,8 @@ struct TuneCommand: ParsableCommand {
     var whatIf: WhatIfRequest?
     @Option(help: "Set, remove, or evaluate the policy only for this group.", transform: Parsing.group)
     var group: PolicyScope?
-    @Option(help: "Set, remove, evaluate, or show policies only for this node, as group/name.", transform: Parsing.node)
-    var node: NodeIdentity?
+    @Option(help: "Set, remove, evaluate, or show policies only for this node, as group/name or as a unique name.", transform: NodeName.parse)
+    var node: NodeName?
     @OptionGroup var service: RequestOptions
 
     /// The detector replays all of its recent arrivals twice, which takes longer than other requests.
@@ -58,10 +58,12 @@ struct TuneCommand: ParsableCommand {
     }
 
     func run() throws {
+        let node = try node?.identity(at: service)
+        let scope = node.map { .node($0) } ?? group ?? .everyone
         if let setting {
-            try tune(setting.name, setting.policy)
+            try tune(setting.name, setting.policy, for: scope)
         } else if let unset {
-            try tune(unset, nil)
+            try tune(unset, nil, for: scope)
         } else if var whatIf {
             whatIf.scope = scope
             try service.answer(.whatIf(whatIf), defaultTimeout: Self.whatIfTimeout) { (answer: WhatIfAnswer) in
@@ -72,14 +74,12 @@ struct TuneCommand: ParsableCommand {
         }
     }
 
-    private func tune(_ level: String, _ policy: Policy?) throws {
+    private func tune(_ level: String, _ policy: Policy?, for scope: PolicyScope) throws {
         let request = TuneRequest(level: level, policy: policy, scope: scope)
         try service.answer(.tune(request), defaultTimeout: Self.tuneTimeout) { (answer: TuneAnswer) in
             [answer.sentence]
         }
     }
-
-    private var scope: PolicyScope { node.map { .node($0) } ?? group ?? .everyone }
 
     private static func table(_ answer: PoliciesAnswer) -> [String] {
         let width = (answer.levels.map(\.policy) + answer.overrides.map(\.policy)).reduce(28) { max($0, $1.count) }

@@ -46,9 +46,14 @@ struct RequestOptions: ParsableArguments {
                 for line in lines(try client.request(request, within: within)) { Console.print(line) }
             }
         } catch let error as ControlError where [.noMatch, .unknownNode].contains(error.code) {
-            Console.error(error.message)
-            throw ExitCode(1)
+            throw failure(error.message)
         }
+    }
+
+    /// Reports that a request names no node that the detector has.
+    func failure(_ message: String) -> ExitCode {
+        Console.error(message)
+        return ExitCode(1)
     }
 }
 

@@ -5,7 +5,7 @@ import PhiAccrual
 
 /// The nodes that `pause`, `resume`, and `forget` change.
 struct TargetOptions: ParsableArguments {
-    @Argument(help: "Nodes, as group/name, or patterns such as 'edge/*' or 'db-*'.")
+    @Argument(help: "Nodes, as group/name or as a unique name, or patterns such as 'edge/*' or 'db-*'.")
     var nodes: [String] = []
     @Option(help: "All nodes of this group, or those whose name matches one of <nodes>.")
     var group: String?
@@ -15,20 +15,28 @@ struct TargetOptions: ParsableArguments {
             valueName: "name=value"))
     var label: [String] = []
 
+    private var isPlain: Bool { group == nil && label.isEmpty }
+
+    /// Fails unless they name nodes.
+    func check() throws {
+        guard !nodes.isEmpty || !isPlain else {
+            throw ValidationError("name the nodes: write, for example, edge/edge-1, 'edge/*', or --group edge")
+        }
+        for text in nodes where namesOneNode(text) { _ = try NodeName.parse(text) }
+        _ = try selection(of: nodes.filter { !namesOneNode($0) })
+    }
+
     /// One for each name or pattern.
-    var targets: [NodeTarget] {
-        get throws {
-            let isPlain = group == nil && label.isEmpty
-            guard !nodes.isEmpty || !isPlain else {
-                throw ValidationError("name the nodes: write, for example, edge/edge-1, 'edge/*', or --group edge")
-            }
-            if nodes.isEmpty { return [.all(try selection)] }
-            return try nodes.map { text in
-                if isPlain, !NodePattern.hasWildcard(text) { return .node(try Parsing.node(text)) }
-                return .all(try selection(of: [text]))
-            }
+    /// - Parameter service: Is asked for the group of a name that has none.
+    func targets(at service: RequestOptions) throws -> [NodeTarget] {
+        try check()
+        if nodes.isEmpty { return [.all(try selection)] }
+        return try nodes.map { text in
+            namesOneNode(text) ? .node(try NodeName.parse(text).identity(at: service)) : .all(try selection(of: [text]))
         }
     }
+
+    private func namesOneNode(_ text: String) -> Bool { isPlain && !NodePattern.hasWildcard(text) }
 
     /// All that are named or match; everything if nothing is said.
     var selection: NodeSelection { get throws { try selection(of: nodes) } }

@@ -38,7 +38,10 @@ struct DetectCommand: AsyncParsableCommand {
 
     func run() async throws {
         let read: @Sendable () throws -> EffectiveConfiguration = {
-            try options.read(adding: cluster.settings + member.settings, secretsMayBeHidden: isCheckBeforeReload)
+            let effective = try options.read(
+                adding: cluster.settings + member.settings, secretsMayBeHidden: isCheckBeforeReload)
+            if !testNotify { try Self.refuseReceiversOfCluster(in: effective.configuration) }
+            return effective
         }
         let effective = try InvalidConfiguration.reported(read)
         if testNotify {
@@ -64,8 +67,19 @@ struct DetectCommand: AsyncParsableCommand {
             Task.detached { for sentence in effective.configuration.timeoutForecast { logger.info("\(sentence)") } }
         }
         let probes = try targets.map { try Prober.local($0, logger: process.logger) }
+        if let prober = probes?.prober, let path = effective.configuration.probe {
+            process.onReload = { [logger = process.logger] in try prober.change(to: ProbeFile.read(path), logger: logger) }
+        }
         // What the prober says after the detector has ended is not heard.
         try await process.run(with: probes?.source, endingLast: probes?.prober)
+    }
+
+    /// A detector of a cluster forgets the nodes of a shard that it hands over, which would resolve their alerts.
+    private static func refuseReceiversOfCluster(in configuration: ServiceConfiguration) throws {
+        guard let name = configuration.cluster.name, !configuration.notify.isEmpty else { return }
+        throw ValidationError(
+            "a detector of a cluster cannot have 'notify', because it sees only its share of the nodes: "
+                + "move the receivers to a file of their own, and run 'phi watch --cluster \(name) --notify FILE'")
     }
 
     /// Fails if a key or a role file cannot be used.

@@ -17,6 +17,9 @@ struct DetectorProcess {
     let logger: Logger
     let access: AccessControl
     var onReady: @Sendable () -> Void = {}
+    /// Reads and applies the files that the detector does not use itself. If it throws, the reload is refused.
+    var onReload: @Sendable () throws -> Void = {}
+    private let files: FilesOfStart
     private let read: @Sendable () throws -> EffectiveConfiguration
     private let effective: EffectiveConfiguration
     private let hangUps: UnixSignalsSequence
@@ -33,6 +36,7 @@ struct DetectorProcess {
         hangUps = await UnixSignalsSequence(trapping: .sighup)
         for warning in effective.warnings { logger.warning("\(warning)") }
         raiseOpenFileLimit()
+        files = FilesOfStart(configuration)
         access = try AccessControl(configuration.security, logger: logger)
     }
 
@@ -49,8 +53,9 @@ struct DetectorProcess {
         defer { http?.stop() }
         let service = try await startDetector(with: source, http: binding)
         let reloads = ReloadOnHangUp(
-            hangUps: hangUps, read: read, start: configuration, access: access, logger: logger
-        ) {
+            hangUps: hangUps, read: read, start: configuration, files: files, access: access, logger: logger
+        ) { [onReload] in
+            try onReload()
             service.reload($0)
             http?.show(yaml: $1.yaml, pending: $0.refused)
         }
@@ -143,6 +148,7 @@ private struct ReloadOnHangUp: Service {
     let hangUps: UnixSignalsSequence
     let read: @Sendable () throws -> EffectiveConfiguration
     let start: ServiceConfiguration
+    let files: FilesOfStart
     let access: AccessControl
     let logger: Logger
     let apply: @Sendable (Reload, EffectiveConfiguration) async throws -> Void
@@ -158,7 +164,8 @@ private struct ReloadOnHangUp: Service {
                 for warning in effective.warnings where !current.notifyWarnings.contains(warning) {
                     logger.warning("\(warning)")
                 }
-                let reload = effective.configuration.changes(from: current)
+                var reload = effective.configuration.changes(from: current)
+                reload.refused += files.changes
                 try await apply(reload, effective)
                 current = reload.configuration
                 for sentence in reload.applied { logger.info("configuration: \(sentence)") }

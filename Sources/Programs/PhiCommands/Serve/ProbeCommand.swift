@@ -8,6 +8,7 @@ import Prober
 import Probes
 import ReceivingService
 import ServiceLifecycle
+import UnixSignals
 import ZeroMQ
 
 struct ProbeCommand: AsyncParsableCommand {
@@ -16,7 +17,8 @@ struct ProbeCommand: AsyncParsableCommand {
         abstract: "Send heartbeats for targets that answer probes: HTTP, TCP, gRPC, or a program.",
         discussion: """
             Each successful probe is a heartbeat, so 'phi detect' watches servers that know nothing of Phi. Name targets as URLs, \
-            or in a file whose probes are written as in Kubernetes. With --manifest, the probes of a pod are used as they are.
+            or in a file whose probes are written as in Kubernetes. With --manifest, the probes of a pod are used as they are. \
+            SIGHUP makes the command read the file or the manifest again.
 
             By default, the detector decides from the heartbeats when a target is suspected. With --fixed, it is suspected \
             after 'failureThreshold' failures in a row, as by kubelet. docs/reference/probes.md compares both.
@@ -54,21 +56,49 @@ struct ProbeCommand: AsyncParsableCommand {
         raiseOpenFileLimit()
         let logger = log.logger(label: "phi.probe")
         for warning in file.warnings { logger.warning("\(warning)") }
+        let hangUps = await UnixSignalsSequence(trapping: .sighup)
         let prober = try Prober(configuration, logger: logger)
+        let reloads = ProbeReloads(hangUps: hangUps, targets: targets, prober: prober, logger: logger)
         try configuration.connect.reportSecurityProblems(as: .publish, to: { logger.warning("\($0)") })
         let ready: Logger.Metadata = [
             "targets": "\(configuration.plan.targets.count)", "names": "\(configuration.plan.discoveries.count)",
             "to": "\(configuration.connect.joined(separator: ","))",
         ]
         try await ServiceGroup(
-            services: [ReadyNotifier(service: prober) { logger.info("ready", metadata: ready) }],
+            services: [ReadyNotifier(service: prober) { logger.info("ready", metadata: ready) }, reloads],
             gracefulShutdownSignals: [.sigterm, .sigint], logger: log.logger(label: "phi.life", level: .error)
         ).run()
         logger.info("stopped")
     }
 }
 
+/// Reads the targets again at each SIGHUP. If they are invalid, the current ones stay.
+private struct ProbeReloads: Service {
+    let hangUps: UnixSignalsSequence
+    let targets: ProbeTargetOptions
+    let prober: Prober
+    let logger: Logger
+
+    func run() async throws {
+        for await _ in hangUps.cancelOnGracefulShutdown() {
+            guard targets.manifest != "-" else {
+                logger.warning("probes not reloaded: standard input cannot be read again")
+                continue
+            }
+            do { try prober.change(to: targets.read(), logger: logger) } catch {
+                for line in (error as? InvalidConfiguration)?.lines ?? ["\(error)"] { logger.error("\(line)") }
+                logger.error("probes not reloaded because of the errors before this line; the old ones stay in effect")
+            }
+        }
+    }
+}
+
 extension Prober {
+    func change(to file: ProbeFile, logger: Logger) throws {
+        for warning in file.warnings { logger.warning("\(warning)") }
+        try change(to: file.plan)
+    }
+
     /// A prober in the process of a detector, and what connects both.
     static func local(_ file: ProbeFile, logger: Logger) throws -> (prober: Prober, source: LocalSource) {
         for warning in file.warnings { logger.warning("\(warning)") }

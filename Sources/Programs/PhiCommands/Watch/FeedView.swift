@@ -22,6 +22,8 @@ final class FeedView: Sendable {
         var isConnected = false
         var isOver = false
         var isLive = false
+        /// The epoch of an earlier watcher, until the feed has shown its own.
+        var earlierEpoch: UInt64?
         /// The epoch in which the feed was last up to date; nil if it was interrupted since.
         var liveEpoch: UInt64?
         /// Why the feed was interrupted since it was last up to date.
@@ -29,10 +31,11 @@ final class FeedView: Sendable {
     }
 
     init(
-        filter: EventFilter, text: EventText?, hooks: WatchHooks?, known: EventCursor?,
+        filter: EventFilter, text: EventText?, hooks: WatchHooks?, known: EventCursor?, earlierEpoch: UInt64? = nil,
         onError: @escaping @Sendable (any Error) -> Void
     ) {
         (self.filter, self.text, self.hooks, self.known, self.onError) = (filter, text, hooks, known, onError)
+        state.withLock { $0.earlierEpoch = earlierEpoch }
     }
 
     var isConnected: Bool { state.withLock { $0.isConnected } }
@@ -54,9 +57,18 @@ final class FeedView: Sendable {
         guard state.withLock({ !$0.isOver }) else { return false }
         switch item {
         case .interrupted, .gap, .rolledBack: state.withLock { $0.liveEpoch = nil }
+        case .event(let message, _): noteEpoch(message.place.epoch)
+        case .live(let epoch, _): noteEpoch(epoch)
         default: break
         }
         return true
+    }
+
+    private func noteEpoch(_ epoch: UInt64) {
+        guard let earlier = state.withLock({ $0.earlierEpoch.take() }), earlier != epoch else { return }
+        Console.note(
+            "the detector has a new event log (epoch \(epoch)), and the cursor is of epoch \(earlier), "
+                + "so events may be missing; this watcher begins anew")
     }
 
     func show(_ item: VerdictFeed.Item) {

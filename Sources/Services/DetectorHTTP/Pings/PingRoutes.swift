@@ -16,7 +16,9 @@ struct PingRoutes: Sendable {
     func response(to request: HTTPRequest, at url: PingURL, body: [UInt8], from address: String?) async -> Response {
         var response: Response
         do {
-            response = url.dialect.success(isCreated: try await accept(request, at: url, body: body, from: address))
+            let isCreated = try await accept(request, at: url, body: body, from: address)
+            let hasLostStore = detector.monitor?.hasLostStore == true
+            response = url.dialect.success(isCreated: isCreated, hasLostStore: hasLostStore)
         } catch {
             response = url.dialect.response(to: Failure(error))
         }
@@ -90,10 +92,15 @@ extension PingURL.Dialect {
     private static let text = "text/plain; charset=utf-8"
     private static let bodyLimit = HTTPField.Name("Ping-Body-Limit")
 
-    fileprivate func success(isCreated: Bool) -> Response {
-        guard self != .kuma else { return Response(json: Array(#"{"ok":true}"#.utf8)) }
-        let body = (isCreated ? "Created" : "OK") + (self == .native ? "\n" : "")
-        var response = Response(isCreated ? .created : .ok, Self.text, ByteBuffer(string: body))
+    /// A ping that is not persisted has arrived all the same. An error would make the job repeat it, or fail.
+    fileprivate func success(isCreated: Bool, hasLostStore: Bool) -> Response {
+        guard self != .kuma else {
+            return Response(json: Array((hasLostStore ? #"{"ok":true,"persisted":false}"# : #"{"ok":true}"#).utf8))
+        }
+        let body = (isCreated ? "Created" : "OK") + (hasLostStore ? " (not persisted)" : "") + (self == .native ? "\n" : "")
+        // Some clients of Healthchecks take any other status for a failure.
+        let status: HTTPResponse.Status = hasLostStore && self == .native ? .accepted : isCreated ? .created : .ok
+        var response = Response(status, Self.text, ByteBuffer(string: body))
         // Clients that heed it send the end of a longer output.
         if let name = Self.bodyLimit { response.headers[name] = "10000" }
         return response

@@ -41,6 +41,7 @@ struct EventPublisher: ~Copyable {
     private var unlogged: [EventMessage] = []
     private var nextBeacon = MonotonicClock.now
     private let store: StoreWriter?
+    private let backups = BackupSource()
     private let historyThread = BackgroundThread()
     private var lanes = EventLanes()
     private var counter: FeedCounter
@@ -49,7 +50,8 @@ struct EventPublisher: ~Copyable {
     /// To be persisted and then published.
     private var pendingEvents: [StoredEvent] = []
     private var changes: [StoreChange] = []
-    private var hasPublishedStoreLoss = false
+    /// When it was published that the state store is lost; nil while that works.
+    private var storeLostSince: Instant?
     private var folded = FoldedNotices()
     private var eventChanges = EventChanges()
 
@@ -90,10 +92,12 @@ struct EventPublisher: ~Copyable {
                 )
                 try sendBeacon()
                 returnMemoryAfterBurst()
+                backups.dropUnusedCopy(at: now)
             }
             if !sockets.isBound { sockets.bindAgain(at: MonotonicClock.now) }
             if loop.isStopped { break }
             try publishStoreLoss()
+            try resumeStore()
         }
         // The detector loop has ended by now: its last messages are published before the sockets close.
         try applyInputs(limit: .max)
@@ -264,13 +268,23 @@ struct EventPublisher: ~Copyable {
         try publishPending()
     }
 
-    /// Reports, once, that the state store was lost.
+    /// Reports that the state store was lost, once for each loss.
     private mutating func publishStoreLoss() throws(ZeroMQError) {
-        guard !hasPublishedStoreLoss, let reason = store?.loss else { return }
-        hasPublishedStoreLoss = true
+        guard storeLostSince == nil, let reason = store?.loss else { return }
+        storeLostSince = MonotonicClock.now
         links.logger.error("persistence disabled: \(reason)")
-        links.requests.put(.stateStoreLost)
         try number(.stateStoreLost("\(reason)."), at: MonotonicClock.now)
+        try publishPending()
+    }
+
+    private mutating func resumeStore() throws(ZeroMQError) {
+        guard let since = storeLostSince else { return }
+        try publishPending()
+        guard store?.resume(with: log) == true else { return }
+        storeLostSince = nil
+        links.logger.info("persistence works again")
+        links.requests.put(.stateStoreRecovered)
+        try number(.stateStoreRecovered(MonotonicClock.now - since), at: MonotonicClock.now)
         try publishPending()
     }
 
@@ -320,6 +334,10 @@ struct EventPublisher: ~Copyable {
             case .pastIncidents(let cursor, let limit):
                 try incidents.link.request(before: cursor, limit: limit, to: received.sink, through: links.publisher)
             case .availability(let request): incidents.link.availability.ask(.availability(request), to: received.sink)
+            case .backup(let id, let offset):
+                let answer = try backups.answer(copy: id, from: offset, of: store)
+                if id == nil, received.sender == nil { operatorLog.logBackup(from: received.address) }
+                Reply(content: .answer { try WireJSON.encode(answer) }, sink: received.sink).deliver()
             case .detector(let request):
                 try forward(request, received.sink)
                 if received.sender == nil { operatorLog.log(request, from: received.address) }

@@ -45,6 +45,12 @@ struct OperatorLog {
         logger.info("\(counted(sum.count, "more event")) in the same second", metadata: ["count": "\(sum.count)"])
     }
 
+    func logBackup(from address: String?) {
+        var metadata: Logger.Metadata = ["request": "backup"]
+        metadata["from"] = address.map { "\($0)" }
+        logger.info("operator request", metadata: metadata)
+    }
+
     /// Logs a request that changes something, and where it came from.
     func log(_ request: DetectorRequest, from address: String?) {
         var metadata: Logger.Metadata = ["request": "\(ControlFrame(.detector(request)).action)"]

@@ -127,6 +127,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         if !wasNamed { pauseIfSelected(identity, key, at: now) }
     }
 
+    /// Whether the configuration expects the node.
+    func isConfigured(_ identity: NodeIdentity) -> Bool { expected.contains(identity) }
+
     /// Does nothing if the configuration expects the node.
     mutating func expectNoLonger(_ identity: NodeIdentity, at now: Instant) {
         if !expected.contains(identity) { apply(.noExpectation(NodeKey(of: identity), at: now)) }

@@ -52,8 +52,8 @@ final class PingInbox: Sendable {
     let mailbox: Mailbox<PendingPing>
     private let unanswered = Atomic(0)
 
-    /// Some milliseconds of the loop.
-    private static let maxPending = 1000
+    /// More than the HTTP server has connections.
+    private static let maxPending = 5000
 
     init() throws(ZeroMQError) { mailbox = try Mailbox() }
 
@@ -70,7 +70,7 @@ final class PingInbox: Sendable {
 
     /// Pings that another detector has accepted. They are dropped before a loop that hangs.
     func put(shared pings: [Ping]) {
-        for ping in pings where mailbox.count < 10 * Self.maxPending {
+        for ping in pings where mailbox.count < 2 * Self.maxPending {
             mailbox.put(PendingPing(ping: ping, receipt: nil))
         }
     }

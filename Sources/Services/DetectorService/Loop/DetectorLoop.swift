@@ -210,7 +210,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             switch input {
             case .request(let request): requests.enqueue(request)
             case .census(let census): requests.begin(census)
-            case .stateStoreLost: learnedState = nil
+            case .stateStoreRecovered: learnedState?.persistJobsAgain(of: &fleet)
             case .reset: intake.requestReset()
             case .commonCause(let keys): fleet.apply(.commonCause(keys, at: MonotonicClock.now))
             }

@@ -16,8 +16,8 @@ enum DetectorLoopInput: Sendable {
     }
     case request(Request)
     case census(PendingCensus)
-    /// The state store was lost: learned state is no longer persisted.
-    case stateStoreLost
+    /// The state store works again, and lacks what was learned while it was lost.
+    case stateStoreRecovered
     /// Peers filled the memory of the socket to which nodes connect.
     case reset
     /// An incident says that these nodes are down together with their domain or their parent.

@@ -69,7 +69,7 @@ struct LearnedStateSchedule {
         guard transition.from == .new || transition.from == .learning else { return }
         note(NodeKey(of: transition.node))
     }
-    private mutating func note(_ key: NodeKey) {
+    mutating func note(_ key: NodeKey) {
         if unpersistedKeys.insert(key).inserted { unpersisted.insert(key.rawValue) }
     }
 

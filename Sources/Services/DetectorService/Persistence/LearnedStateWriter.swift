@@ -8,6 +8,10 @@ struct LearnedStateWriter {
     private let links: ServiceLinks
     /// How often each job was persisted since an instant of the last second, or since its verdict has changed.
     private var persistedJobs: (counts: [NodeKey: Int], since: Instant) = ([:], MonotonicClock.now)
+    /// The jobs that have sent a ping to this run of the service.
+    private var jobs: Set<NodeKey> = []
+    /// So many jobs are encoded in some milliseconds.
+    private static let jobsAtOnce = 2000
     /// Enough for the start and the end of a short run, and a retry.
     private static let maxWritesOfJobPerSecond = 4
 
@@ -16,6 +20,14 @@ struct LearnedStateWriter {
     mutating func note(_ transition: Transition) {
         schedule.note(transition)
         if !persistedJobs.counts.isEmpty { persistedJobs.counts[NodeKey(of: transition.node)] = nil }
+        if transition.to == .forgotten { jobs.remove(NodeKey(of: transition.node)) }
+    }
+
+    /// After a loss of the state store, jobs cannot wait for the next pass: their runs are in no event, and do not come again.
+    mutating func persistJobsAgain<Model>(of fleet: inout WatchedFleet<Model>) {
+        let now = MonotonicClock.now
+        persist(jobs.prefix(Self.jobsAtOnce).compactMap { fleet.detector.persistedNode(of: $0, at: now) }, of: Model.self)
+        for key in jobs.dropFirst(Self.jobsAtOnce) { schedule.note(key) }
     }
 
     /// Persists jobs at once, each a few times a second at most: the next ping may be a month away.
@@ -25,6 +37,7 @@ struct LearnedStateWriter {
     ) {
         let now = MonotonicClock.now
         if now - persistedJobs.since >= .seconds(1) { persistedJobs = ([:], now) }
+        jobs.formUnion(pinged.filter { fleet.detector.knows($0) })
         let keys = Set(pinged).filter { persistedJobs.counts[$0, default: 0] < Self.maxWritesOfJobPerSecond }
         guard !keys.isEmpty else { return }
         for key in keys { persistedJobs.counts[key, default: 0] += 1 }

@@ -21,16 +21,21 @@ struct RecoveredState {
             (store, kept) = (nil, nil)
             return
         }
+        let limits = configuration.limits
+        @Sendable func open() throws(StoreError) -> (store: StateStore, found: StoreContents) {
+            try StateStore.open(
+                in: folder, keeping: limits.events,
+                history: HistoryBounds(age: limits.history, size: limits.historySize), at: Self.unixMilliseconds)
+        }
         let opened: (store: StateStore, found: StoreContents)
-        do throws(StoreError) {
-            opened = try StateStore.open(
-                in: folder, keeping: configuration.limits.events,
-                history: HistoryBounds(
-                    age: configuration.limits.history, size: configuration.limits.historySize),
-                at: Self.unixMilliseconds)
-        } catch {
+        do throws(StoreError) { opened = try open() } catch {
             guard case .lost = error else { throw error }
-            (store, kept) = (try StoreWriter(.failure(error), in: folder), nil)
+            store = try StoreWriter(.failure(error), in: folder) {
+                let late = try? open().store
+                late?.markIncomplete()
+                return late
+            }
+            kept = nil
             return
         }
         for warning in opened.found.warnings { logger.warning("\(warning)") }

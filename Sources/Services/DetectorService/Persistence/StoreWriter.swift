@@ -3,6 +3,7 @@ import HeartbeatProtocol
 import PhiAccrual
 import Platform
 import StateStore
+import Synchronization
 import ZeroMQ
 
 /// The event publisher's access to the state store, and the thread that writes to its tables.
@@ -10,44 +11,50 @@ import ZeroMQ
 /// Each batch of events waits for one write to the journal. A write to the tables takes ten times as long, and sometimes waits for
 /// the disk.
 ///
-/// The state store keeps its first error, which `loss` gives. So errors are not passed on here.
+/// The state store keeps its first error, which `loss` gives. So errors are not passed on here. After a loss, the thread opens the
+/// files again until that works, and then the publisher calls `resume`.
 final class StoreWriter: Sendable {
     /// Above this number of pending pages, the caller stores one for each that it adds.
     static let maxPendingPages = 1000
 
     let folder: String
-    /// Kept after a loss: the folder stays locked.
-    private let opened: Result<StateStore, StoreError>
+    private let link: StoreLink
+    private let missed = Mutex(MissedChanges())
     private let work: Mailbox<Void>
     private let stop: WakeUp
-    private let thread: SocketThread?
+    private let thread: SocketThread
 
     /// Starts the thread.
-    init(_ opened: Result<StateStore, StoreError>, in folder: String) throws(ZeroMQError) {
+    /// - Parameter open: Tries again to open a state store that could not be opened.
+    init(
+        _ opened: Result<StateStore, StoreError>, in folder: String,
+        open: @escaping @Sendable () -> StateStore? = { nil }
+    ) throws(ZeroMQError) {
         let (work, stop) = (try Mailbox<Void>(), try WakeUp())
-        (self.opened, self.folder, self.work, self.stop) = (opened, folder, work, stop)
-        guard case .success(let store) = opened else {
-            thread = nil
-            return
-        }
+        let link = StoreLink(opened, open: open)
+        (self.link, self.folder, self.work, self.stop) = (link, folder, work, stop)
+        // It has the usual priority, because pings wait for it.
         thread = try SocketThread(name: "phi-store") {
-            lowerPriorityOfCurrentThread()
             var loop = EventLoop(until: stop)
             var schedule = StoreSchedule()
+            var retries = RetrySchedule()
             loop.add(work)
             repeat {
                 _ = work.drain()
+                let now = MonotonicClock.now
+                if retries.isDue(at: now, isLost: link.needsReopening) { link.reopen() }
+                let next = link.store.map { schedule.step($0, at: now) } ?? now + .seconds(1)
                 // Waiting fails only for sockets, and this loop has none.
-                try? loop.wait(until: schedule.step(store, at: MonotonicClock.now))
+                try? loop.wait(until: next)
             } while !loop.isStopped
         }
     }
 
     deinit { endThread() }
 
-    private var store: StateStore? { try? opened.get() }
+    var store: StateStore? { link.store }
     /// Why the state store was lost; nil while it works.
-    var loss: StoreError? { if case .failure(let error) = opened { error } else { store?.loss } }
+    var loss: StoreError? { link.loss }
     var eventCount: UInt64 { store?.eventCount ?? 0 }
     var statistics: FeedStatistics.Store {
         .init(
@@ -59,8 +66,20 @@ final class StoreWriter: Sendable {
 
     /// Persists events and the changes that follow from them, before the events are published.
     func append(_ events: [StoredEvent], _ changes: [StoreChange]) {
-        guard let store, (try? store.append(events, changes)) != nil else { return }
+        guard let store, (try? store.append(events, changes)) != nil else {
+            return missed.withLock { missed in for change in changes { missed.add(change) } }
+        }
         if StoreSchedule.mustCheckpointAtOnce(store) { wake() }
+    }
+
+    /// Writes what a lost state store has missed, if its files can be written again.
+    /// - Returns: Whether that has ended the loss.
+    func resume(with log: EventLog) -> Bool {
+        missed.withLock { missed in
+            guard link.resume(with: log, missed) else { return false }
+            missed = MissedChanges()
+            return true
+        }
     }
 
     func learned(_ page: StoredPage) {
@@ -95,7 +114,7 @@ final class StoreWriter: Sendable {
 
     private func endThread() {
         stop.signal()
-        thread?.join()
+        thread.join()
     }
 }
 

@@ -20,6 +20,8 @@ struct BulkChange: Sendable {
     private var cursor = 0
     /// Number of nodes changed so far.
     private var count = 0
+    /// Number of forgotten nodes that the configuration expects.
+    private var expected = 0
     /// Whether it has changed the pause of the selection itself, which new nodes get.
     private var hasChangedSelection = false
 
@@ -56,6 +58,7 @@ struct BulkChange: Sendable {
         case .pause, .resume, .forget, .release: break
         }
         for (key, _) in selected where apply(to: key, in: &fleet, at: now) { count += 1 }
+        if case .forget = action { expected += selected.count { fleet.isConfigured($0.identity) } }
         for node in selectedDropped where apply(toDropped: node, in: &fleet, at: now) { count += 1 }
         cursor = next ?? cursor
         return next != nil
@@ -104,7 +107,9 @@ struct BulkChange: Sendable {
         guard count > 0 || hasChangedSelection else {
             throw ControlError(.noMatch, "no node matches \(selection), so nothing was changed")
         }
-        guard case .pause(let announced) = action else { return SelectionAnswer(nodes: count) }
-        return SelectionAnswer(nodes: count, until: fleet.civilTime(of: announced.until))
+        var answer = SelectionAnswer(nodes: count)
+        if case .pause(let announced) = action { answer.until = fleet.civilTime(of: announced.until) }
+        if expected > 0 { answer.expected = expected }
+        return answer
     }
 }

@@ -16,12 +16,23 @@ extension ReceivedRequest {
                 .request, by: sender.name, "Refused the request \"\(action)\" of key \(sender.name): \(reason).")
             throw ControlError(.forbidden, "the request \"\(action)\" is forbidden for key \(sender.name): \(reason)")
         }
-        guard case .detector(let change) = request, let (phrase, scope) = change.effect else { return request }
+        guard let (phrase, scope) = request.effect else { return request }
         let explanation =
             "Key \(sender.name) at \(address ?? "localhost") asked to \(phrase.escapingControls.cut(to: 500))."
         audit.record(AccessNotice(.operatorRequest, explanation, by: sender.name, about: scope))
-        guard case .pause(let pause) = change else { return request }
+        guard case .detector(.pause(let pause)) = request else { return request }
         return .detector(.pause(try pause.signed(by: sender.name)))
+    }
+}
+
+extension ControlRequest {
+    /// What the audit trail says about it, and for which nodes; nil if it says nothing.
+    fileprivate var effect: (phrase: String, scope: PolicyScope)? {
+        switch self {
+        case .detector(let request): request.effect
+        case .backup(copy: nil, _): ("make a backup", .everyone)
+        default: nil
+        }
     }
 }
 

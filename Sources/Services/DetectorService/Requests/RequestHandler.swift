@@ -113,7 +113,7 @@ struct RequestHandler {
         case .forget(.node(let identity)):
             _ = try fleet.status(of: identity, at: now)
             fleet.apply(.forgetting(NodeKey(of: identity), at: now))
-            return .answer(ForgetAnswer(node: identity.description), to: sink)
+            return .answer(ForgetAnswer(node: identity.description, isExpected: fleet.isConfigured(identity)), to: sink)
         case .whatIf(let request): try whatIf(request, to: sink, &fleet, at: now)
         case .record(let isOn): return .answer(try recording.record(isOn, &fleet, at: now), to: sink)
         }

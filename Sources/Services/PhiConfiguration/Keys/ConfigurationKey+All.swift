@@ -51,7 +51,7 @@ extension ConfigurationKey {
             ],
             meaning: """
                 File with targets that the detector probes by HTTP, gRPC, TCP, or a program, because they send no \
-                heartbeats, or `none`. [Probes](probes.md) describes the file.
+                heartbeats, or `none`. [Probes](probes.md) describes the file. A reload reads the same file again.
                 """),
         .init(
             "shard",

@@ -30,7 +30,7 @@ extension ConfigurationKey {
             .applied(\.jobs) { _, _ in "schedules or limits of jobs changed" }),
         meaning: """
             Settings by group: `levels`, policies for the group's nodes; `expect`, names of nodes that must send \
-            heartbeats; `min_trusted`, the number of trusted or learning nodes below which an incident opens; `schedule`, `timezone`, \
+            heartbeats, where `"web-{1..18}"` stands for 18 names; `min_trusted`, the number of trusted or learning nodes below which an incident opens; `schedule`, `timezone`, \
             `grace`, and `max_duration` for its [jobs](pings.md#when-a-run-is-due); and, instead of the \
             global values, `retention`, `join_within`, `interval`, `hold`, `on_close`, and \
             `trust_again_after`.

@@ -86,13 +86,13 @@ extension ConfigurationBuilder {
     }
 
     private mutating func parseExpected(_ value: RawValue, _ path: String, group: String) {
-        for (name, location) in items(of: value, path, expected: "a list of node names") ?? [] {
-            let node: NodeIdentity
-            do { node = try NodeIdentity(group: group, name: name) } catch {
-                report(location, "\(error)")
-                continue
-            }
-            expected.append((node, location))
+        let maxNames = 1_000_000
+        for (text, location) in items(of: value, path, expected: "a list of node names") ?? [] {
+            do {
+                for name in try NameRange.names(of: text, limit: max(0, maxNames - expected.count)) {
+                    expected.append((try NodeIdentity(group: group, name: name), location))
+                }
+            } catch { report(location, "\(error)") }
         }
     }
 

@@ -1,0 +1,73 @@
+import ArgumentParser
+import CommandSupport
+import Foundation
+import HeartbeatProtocol
+import PhiAccrual
+import PhiClient
+import Platform
+
+struct BackupCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup",
+        abstract: "Copy the state of a running detector to a file.",
+        discussion: """
+            The file has all that is in the detector's state folder: what it has learned, its history, tuned policies, pauses, \
+            incidents, and what its receivers were told. The detector goes on working meanwhile, and needs room for one more \
+            copy of its state on its disk. An earlier file is replaced only when the new one is complete.
+
+            With keys, the command needs the right 'backup'. 'phi restore' is the way back.
+
+            Example: phi backup /srv/backups/phi.backup
+            """)
+
+    @Argument(help: "The file to write.")
+    var file: String
+    @OptionGroup var service: RequestOptions
+
+    private struct Summary: Encodable {
+        let file: String
+        let bytes: Int
+    }
+
+    func run() throws {
+        // Renaming would replace a device or a pipe.
+        guard file != "-", FileStatus(of: file)?.isRegular ?? true else {
+            throw ValidationError("\(file.escapingControls) is not a regular file: name the file to write")
+        }
+        var template = Array("\(file).partial-XXXXXX".utf8CString)
+        let descriptor = mkstemp(&template)
+        guard descriptor >= 0 else { throw CannotWrite(path: file, code: errno) }
+        defer {
+            close(descriptor)
+            unlink(template)
+        }
+        let size = try fetch(into: descriptor)
+        guard fsync(descriptor) == 0 || errno == EINVAL, rename(template, file) == 0 else {
+            throw CannotWrite(path: file, code: errno)
+        }
+        if service.json { return Console.print(try WireJSON.encode(Summary(file: file, bytes: size))) }
+        Console.print("wrote \(file.escapingControls) (\(counted(size, "byte")))")
+    }
+
+    /// - Returns: The size of the backup, in bytes.
+    private func fetch(into descriptor: Int32) throws -> Int {
+        var client = try service.makeClient()
+        var id: Int64?
+        var offset = 0
+        while true {
+            let answer: BackupAnswer = try client.request(
+                ControlFrame(.backup(copy: id, from: offset)), within: service.timeout ?? .seconds(id == nil ? 3 : 30))
+            id = answer.copy
+            guard let size = answer.size else {
+                usleep(50_000)
+                continue
+            }
+            guard let part = Data(base64Encoded: answer.data), !part.isEmpty else {
+                throw ControlError(.malformed, "invalid reply from \(service.control): a part of the backup is missing")
+            }
+            if let code = writeAll(Array(part), to: descriptor) { throw CannotWrite(path: file, code: code) }
+            offset += part.count
+            if offset >= size { return size }
+        }
+    }
+}

@@ -1,0 +1,45 @@
+import ArgumentParser
+import CommandSupport
+import EventLoop
+import PhiAccrual
+import StateStore
+
+struct RestoreCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore",
+        abstract: "Put a file of 'phi backup' into a state folder.",
+        discussion: """
+            Stop the detector first, and run the command as the user that the detector runs as. The folder is created if it \
+            does not exist. A state store that is already there is moved aside.
+
+            At its next start, the detector begins a new event log, so subscribers take a snapshot and miss no node that is down.
+
+            Example: phi restore /srv/backups/phi.backup --state /var/lib/phi
+            """)
+
+    @Argument(help: "The file that 'phi backup' wrote.")
+    var file: String
+    @Option(help: ArgumentHelp("The state folder of the detector.", valueName: "dir"))
+    var state: String
+
+    private struct Failure: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    func run() throws {
+        let restoration: Backup.Restoration
+        do {
+            restoration = try Backup.restore(file, into: state, at: UInt64(max(0, WallClock.now / 1_000_000)))
+        } catch {
+            throw Failure(description: "cannot restore \(file.escapingControls): \(error)")
+        }
+        Console.print("Restored \(file.escapingControls) into \(state.escapingControls). Start the detector now.")
+        if let former = restoration.formerDatabase {
+            Console.print("The earlier state store is now \(former.escapingControls).")
+        }
+        Console.print(
+            restoration.hasKeptAlerts
+                ? "The folder still knew which alerts are open, so the detector will end each of them in time."
+                : "The detector does not know of alerts that opened after the backup. In PagerDuty, resolve them by hand.")
+    }
+}

@@ -1,0 +1,50 @@
+import CommandSupport
+import HeartbeatProtocol
+import PhiAccrual
+import PhiClient
+
+/// A node as a user names it: `edge/edge-1`, or only `edge-1` if no other group has such a node.
+enum NodeName: Hashable, Sendable {
+    case whole(NodeIdentity)
+    case withoutGroup(String)
+
+    /// An error lists at most so many nodes.
+    private static let maxListed = 5
+
+    static func parse(_ text: String) throws -> NodeName {
+        guard NodeIdentity.invalidity(ofName: text) == nil, !NodePattern.hasWildcard(text) else {
+            return .whole(try Parsing.node(text))
+        }
+        return .withoutGroup(text)
+    }
+
+    /// Asks the detector for the group, if that is missing.
+    func identity(at service: RequestOptions) throws -> NodeIdentity {
+        switch self {
+        case .whole(let identity): return identity
+        case .withoutGroup(let name):
+            let found = try Self.nodes(named: name, at: service)
+            if found.count == 1 { return found[0] }
+            if found.isEmpty {
+                throw service.failure(
+                    "unknown node \(name): 'phi status' lists the watched nodes. For any other, also write its group, as in edge/\(name)")
+            }
+            let listed = found.prefix(Self.maxListed).map(\.description).joined(separator: ", ")
+            throw service.failure(
+                "several groups have a node \(name): write one of \(listed)\(found.count > Self.maxListed ? ", …" : "")")
+        }
+    }
+
+    private static func nodes(named name: String, at service: RequestOptions) throws -> [NodeIdentity] {
+        var client = try service.makeClient()
+        var search = ControlFrame(.detector(.nodes(from: 0, limit: maxListed + 1)))
+        search.nodes = name
+        var found: [NodeIdentity] = []
+        while search.cursor != nil, found.count <= maxListed {
+            let answer: NodesAnswer = try client.request(search, within: service.timeout ?? .seconds(3))
+            found += answer.nodes.compactMap { try? NodeIdentity(group: $0.group ?? "", name: $0.node ?? "") }
+            search.cursor = answer.cursor
+        }
+        return found.sorted { $0.description < $1.description }
+    }
+}

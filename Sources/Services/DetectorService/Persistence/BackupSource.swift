@@ -1,0 +1,79 @@
+import EventLoop
+import Foundation
+import HeartbeatProtocol
+import PhiAccrual
+import StateStore
+import Synchronization
+
+/// Makes a backup of the state folder on another thread, and hands it out in parts. There is one at a time.
+final class BackupSource: Sendable {
+    private struct Copy {
+        let id: Int64
+        /// Nil while it is being made.
+        var file: Result<FileHandle, ControlError>?
+        var lastUse = MonotonicClock.now
+    }
+    private let current = Mutex<Copy?>(nil)
+    private let thread = BackgroundThread()
+
+    /// In bytes. Reading and encoding so many delays events by about a millisecond.
+    private static let partSize = 256 << 10
+    /// A copy that no client has asked for in this time is deleted.
+    private static let timeUnused: Duration = .seconds(30)
+
+    /// - Parameter id: Nil begins a new copy.
+    func answer(copy id: Int64?, from offset: Int, of writer: StoreWriter?) throws(ControlError) -> BackupAnswer {
+        guard let id else { return try begin(with: writer) }
+        return try current.withLock { current throws(ControlError) in
+            guard current?.id == id else {
+                throw ControlError(.gone, "the detector no longer has this backup, perhaps because it restarted: begin again")
+            }
+            current?.lastUse = MonotonicClock.now
+            guard let made = current?.file else { return BackupAnswer(copy: id) }
+            let part = made.flatMap { Self.part(of: $0, copy: id, from: offset) }
+            let answer = try? part.get()
+            if offset >= (answer?.size ?? 0) - Self.partSize { current = nil }
+            return try part.get()
+        }
+    }
+
+    func dropUnusedCopy(at now: Instant) {
+        current.withLock { if let copy = $0, copy.file != nil, now - copy.lastUse > Self.timeUnused { $0 = nil } }
+    }
+
+    private func begin(with writer: StoreWriter?) throws(ControlError) -> BackupAnswer {
+        guard let writer else {
+            throw ControlError(.refused, "the detector has no state to back up: start it with --state DIR")
+        }
+        if let loss = writer.loss { throw Self.refusal(loss) }
+        guard let store = writer.store, current.withLock({ $0 == nil }) else {
+            throw ControlError(.busy, "another backup is being made: try again in a minute")
+        }
+        let id = WallClock.now / 1_000_000
+        current.withLock { $0 = Copy(id: id) }
+        do throws(ControlError) {
+            try thread.run {
+                Result { try Backup.make(of: store) }.mapError(Self.refusal)
+            } then: { [self] file in
+                current.withLock { $0 = Copy(id: id, file: file) }
+            }
+        } catch {
+            current.withLock { $0 = nil }
+            throw error
+        }
+        return BackupAnswer(copy: id)
+    }
+
+    private static func part(of file: FileHandle, copy id: Int64, from offset: Int) -> Result<BackupAnswer, ControlError> {
+        Result {
+            let size = try file.seekToEnd()
+            try file.seek(toOffset: min(size, UInt64(offset)))
+            let data = try file.read(upToCount: partSize) ?? Data()
+            return BackupAnswer(copy: id, size: Int(size), data: data.base64EncodedString())
+        }.mapError(refusal)
+    }
+
+    private static func refusal(_ error: any Error) -> ControlError {
+        ControlError(.refused, "cannot make a backup: \(error)")
+    }
+}

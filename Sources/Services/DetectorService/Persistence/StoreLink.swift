@@ -1,0 +1,82 @@
+import HeartbeatProtocol
+import PhiAccrual
+import StateStore
+import Synchronization
+
+/// The state store of a service through losses and recoveries. One thread reopens it, and another one resumes it.
+final class StoreLink: Sendable {
+    private struct State {
+        /// A lost state store is kept, so that its folder stays locked.
+        var opened: Result<StateStore, StoreError>
+        /// A state store whose files can be written again, and that lacks what happened meanwhile.
+        var reopened: StateStore?
+    }
+    private let state: Mutex<State>
+    private let open: @Sendable () -> StateStore?
+
+    init(_ opened: Result<StateStore, StoreError>, open: @escaping @Sendable () -> StateStore?) {
+        state = Mutex(State(opened: opened))
+        self.open = open
+    }
+
+    var store: StateStore? { try? state.withLock { $0.opened }.get() }
+
+    var loss: StoreError? {
+        switch state.withLock({ $0.opened }) {
+        case .success(let store): store.loss
+        case .failure(let error): error
+        }
+    }
+
+    var needsReopening: Bool { state.withLock { $0.reopened == nil } && loss != nil }
+
+    /// May take seconds.
+    func reopen() {
+        var reopened = store
+        do { try reopened?.reopen() } catch { return }
+        reopened = reopened ?? open()
+        state.withLock { $0.reopened = reopened }
+    }
+
+    /// - Returns: Whether the state store works again.
+    func resume(with log: EventLog, _ missed: MissedChanges) -> Bool {
+        guard let store = state.withLock({ $0.reopened }) else { return false }
+        defer { state.withLock { $0 = State(opened: .success(store)) } }
+        return (try? store.resume(with: log, changes: missed.changes)) != nil
+    }
+}
+
+/// When a lost state store is opened again: after a second at first, and then after ever longer waits.
+struct RetrySchedule {
+    private static let waits: ClosedRange<Duration> = .seconds(1)...(.seconds(8))
+    /// After a state store has worked for so long, the next loss begins with the shortest wait.
+    private static let timeToProve: Duration = .seconds(60)
+
+    private var wait = waits.lowerBound
+    private var lastTry: Instant?
+    private var nextTry: Instant?
+
+    mutating func isDue(at now: Instant, isLost: Bool) -> Bool {
+        guard isLost else {
+            if let lastTry, now - lastTry >= Self.timeToProve { wait = Self.waits.lowerBound }
+            return false
+        }
+        let due = nextTry ?? now + wait
+        nextTry = now < due ? due : nil
+        guard nextTry == nil else { return false }
+        lastTry = now
+        wait = min(wait * 2, Self.waits.upperBound)
+        return true
+    }
+}
+
+extension EventLog: PresentLog {
+    func allEvents(after sequence: UInt64) -> [StoredEvent]? {
+        guard (firstInMemory - 1...lastSequence).contains(sequence) else { return nil }
+        return recentEvents(since: sequence, limit: .max).map(\.unpacked)
+    }
+
+    var contents: (events: [StoredEvent], state: [StoredEvent]) {
+        (recentEvents(since: 0, limit: .max).map(\.unpacked), state.filter { !$0.isDropped }.map(\.unpacked))
+    }
+}

@@ -1,0 +1,134 @@
+import DurableFiles
+import Foundation
+import GRDB
+import Platform
+
+/// Why a backup cannot be made or restored.
+package struct BackupError: Error, CustomStringConvertible {
+    package let description: String
+    init(_ description: String) { self.description = description }
+}
+
+/// A whole state folder in one file.
+///
+/// The file is the SQLite database of the state store with one more table, `backup_1`. That has the folder's files about alerts, each
+/// in a row with its name and its contents. Another format needs another name for this table.
+package enum Backup {
+    private static let table = "backup_1"
+    /// Incidents come first, so that the ledgers of the receivers know of every alert for them.
+    private static let alertFiles: KeyValuePairs<String, DurableFile.Layout> = [
+        "incidents": .twoCopies, "notifications": .twoCopies, "scope": .text,
+    ]
+    /// What a copy must leave free on the disk for the state store itself, in bytes.
+    private static let spareRoom = 32 << 20
+
+    /// What a restore has done.
+    package struct Restoration: Sendable {
+        /// Where the folder's earlier database is now; nil if it had none.
+        package var formerDatabase: String?
+        /// Whether the folder knew the alerts of the same detector. That knowledge is newer than the backup's, so it has stayed.
+        package var hasKeptAlerts: Bool
+    }
+
+    // MARK: Making
+
+    /// Copies a state store that is in use. The service goes on writing meanwhile.
+    ///
+    /// - Returns: The copy. It has no name, so its space is free again when it is closed.
+    package static func make(of store: StateStore) throws -> FileHandle {
+        try store.checkpointAll()
+        let folder = store.folder.path
+        let path = folder + "/backup.new"
+        remove(path)
+        defer { remove(path) }
+        try checkRoom(in: folder, for: store.size + spareRoom)
+        var readOnly = Configuration()
+        readOnly.readonly = true
+        readOnly.busyMode = .timeout(2)
+        let copy = try copy(DatabaseQueue(path: store.folder.database, configuration: readOnly), to: path)
+        try copy.write { database in
+            try database.execute(sql: "DROP TABLE IF EXISTS \(table); CREATE TABLE \(table) (name TEXT, contents BLOB)")
+            for (name, layout) in alertFiles {
+                guard let contents = try DurableFile(path: "\(folder)/\(name)", layout: layout).read() else { continue }
+                try database.execute(sql: "INSERT INTO \(table) VALUES (?, ?)", arguments: [name, Data(contents)])
+            }
+        }
+        try copy.close()
+        return try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
+    }
+
+    /// The copy has no write-ahead log, so it is one file.
+    private static func copy(_ source: DatabaseQueue, to path: String) throws -> DatabaseQueue {
+        let copy = try DatabaseQueue(path: path)
+        try source.backup(to: copy)
+        try source.close()
+        try copy.writeWithoutTransaction { _ = try String.fetchOne($0, sql: "PRAGMA journal_mode = DELETE") }
+        return copy
+    }
+
+    private static func checkRoom(in folder: String, for size: Int) throws {
+        var disk = statvfs()
+        guard statvfs(folder, &disk) == 0, Double(disk.f_bavail) * Double(disk.f_frsize) < Double(size) else { return }
+        throw BackupError("the disk of the state folder needs \(size / 1_000_000 + 1) MB of free space for the copy")
+    }
+
+    private static func remove(_ database: String) {
+        for suffix in ["", "-journal", "-wal", "-shm"] { unlink(database + suffix) }
+    }
+
+    // MARK: Restoring
+
+    /// Puts a backup into a state folder that no service uses. The next start there begins a new event log.
+    ///
+    /// The folder's state store is changed only after the whole backup has been checked.
+    package static func restore(_ backup: String, into path: String, at unixMilliseconds: UInt64) throws -> Restoration {
+        guard let status = FileStatus(of: backup), access(backup, R_OK) == 0 else { throw BackupError(lastErrorText) }
+        guard status.isRegular, let header = DatabaseHeader(backup) else { throw notBackup }
+        try header.check(backup)
+        let folder = try StateFolder(path)
+        let new = path + "/restored.new"
+        remove(new)
+        defer { remove(new) }
+        try checkRoom(in: path, for: status.size)
+        let files = try unpack(backup, to: new)
+
+        guard OriginFile(in: path).markAsCopy() else { throw BackupError("cannot write to \(path): \(lastErrorText)") }
+        let scope = try? DurableFile(path: path + "/scope", layout: .text).read()
+        let keepsAlerts = scope != nil && scope == files["scope"]
+        for (name, layout) in alertFiles where !keepsAlerts {
+            for suffix in ["", ".0", ".1"] { unlink("\(path)/\(name)\(suffix)") }
+            if let contents = files[name] { try DurableFile(path: "\(path)/\(name)", layout: layout).write(contents) }
+        }
+        let hadDatabase = FileStatus(of: folder.database) != nil
+        let former = try folder.setAside(as: .replaced, at: unixMilliseconds)
+        guard rename(new, folder.database) == 0 else { throw BackupError("cannot write to \(path): \(lastErrorText)") }
+        return Restoration(formerDatabase: hadDatabase ? former : nil, hasKeptAlerts: keepsAlerts)
+    }
+
+    private static var notBackup: BackupError { BackupError("it is not a file that 'phi backup' wrote") }
+
+    /// Writes the database of a backup to a path.
+    /// - Returns: The other files, by their names.
+    private static func unpack(_ backup: String, to path: String) throws -> [String: [UInt8]] {
+        try FileManager.default.copyItem(atPath: URL(fileURLWithPath: backup).resolvingSymlinksInPath().path, toPath: path)
+        chmod(path, 0o600)
+        do {
+            let database = try DatabaseQueue(path: path)
+            defer { try? database.close() }
+            return try database.write { database in
+                let verdict = try String.fetchOne(database, sql: "PRAGMA integrity_check(1)")
+                guard verdict == "ok" else { throw BackupError("it is damaged: \(verdict ?? "")") }
+                guard try database.tableExists(table) else { throw notBackup }
+                var files: [String: [UInt8]] = [:]
+                for (name, _) in alertFiles {
+                    let query = "SELECT contents FROM \(table) WHERE name = ?"
+                    files[name] = try Data.fetchOne(database, sql: query, arguments: [name]).map(Array.init)
+                }
+                try database.execute(sql: "DROP TABLE \(table)")
+                return files
+            }
+        } catch let error as DatabaseError where StoreDamage.explains(error) {
+            throw BackupError("it is damaged or incomplete: \(error.message ?? "\(error)")")
+        }
+    }
+}

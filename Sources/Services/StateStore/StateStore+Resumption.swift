@@ -1,0 +1,80 @@
+import GRDB
+import HeartbeatProtocol
+
+// How a state store that was lost comes back while the service runs.
+
+/// The present event log of a service, for a state store that has missed its end.
+package protocol PresentLog {
+    var epoch: UInt64 { get }
+    /// All events after this one; nil if some of them are no longer kept.
+    func allEvents(after sequence: UInt64) -> [StoredEvent]?
+    /// All events that are kept, and the last transition of each node and level.
+    var contents: (events: [StoredEvent], state: [StoredEvent]) { get }
+}
+
+extension StateStore {
+    /// Opens the files anew after a loss, and tries whether they can be written. That may take seconds. The state store stays lost
+    /// until `resume`.
+    package func reopen() throws(StoreError) {
+        try database.withLock { (file) throws(StoreError) in
+            guard folder.isInPlace(identity) else { throw .replaced(file: folder.database) }
+            // After a fault of the disk, a connection may be in a transaction that cannot be rolled back.
+            try? file.take()?.close()
+            do {
+                let opened = try StoreDatabase(folder.database, needsCheck: false)
+                let journal = try EventJournal(folder.journal, in: folder.path)
+                let (lastRecord, _) = try opened.catchUp(with: journal, keeping: historyBounds)
+                try opened.writeDurably(Self.tryRoom)
+                try journal.removeAll()
+                backlog.withLock { $0.reopen(journal, lastRecord: lastRecord) }
+                file = opened
+            } catch { throw StoreError(error, with: folder.database, in: folder.path) }
+        }
+    }
+
+    /// For a state store that was opened later than the log began. If the service ends before `resume`, the next start begins a new log.
+    package func markIncomplete() { folder.markIncomplete() }
+
+    /// A disk with a few free blocks would be full again at once, and each such round would be an alert.
+    private static func tryRoom(in database: Database) throws {
+        try database.execute(sql: "CREATE TABLE room AS SELECT randomblob(250000); DROP TABLE room")
+    }
+
+    /// Writes all that the state store has missed, all or nothing. Afterwards, it works again, and the next start continues the log.
+    ///
+    /// - Precondition: `reopen` has succeeded since the loss, or the state store was opened later than the log began.
+    package func resume(with log: some PresentLog, changes: [StoreChange]) throws(StoreError) {
+        try database.withLock { (file) throws(StoreError) in
+            guard let file else { preconditionFailure("the state store is not open") }
+            try losingOnFailure {
+                try file.writeDurably { database in
+                    try write(log, to: database)
+                    for change in changes { try database.apply(change) }
+                }
+                let (first, last) = try file.read { (try $0.firstSequence(), try $0.lastSequence()) }
+                try folder.markComplete()
+                let lastRecord = backlog.withLock { backlog in
+                    backlog.endLoss(firstSequence: first, lastSequence: last)
+                    return backlog.lastRecord
+                }
+                folder.note(lastRecord: lastRecord)
+            }
+        }
+    }
+
+    private func write(_ log: some PresentLog, to database: Database) throws {
+        var tables = EventTables(database)
+        var header = try database.logHeader()
+        if header?.epoch == log.epoch, let missed = log.allEvents(after: try database.lastSequence()) {
+            for event in missed { try tables.append(event) }
+            return
+        }
+        try database.moveEventsToHistory(before: .max, within: historyBounds)
+        try database.execute(sql: "DELETE FROM state")
+        let (events, state) = log.contents
+        for event in state { try tables.putIntoState(event) }
+        for event in events { try tables.append(event) }
+        header?.epoch = log.epoch
+        if let header { try database.put(header, into: "meta") }
+    }
+}

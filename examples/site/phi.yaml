@@ -1,0 +1,33 @@
+# One small installation: nine nodes in three racks, two jobs, and two probed servers.
+# docs/how-to/run-a-site.md starts it and goes through its daily chores. Paths start at the folder in which you run phi.
+
+# What the detector has learned and which alerts are open. Without it, a restart forgets every dead node.
+state: state
+
+# These addresses are the defaults, and only this machine reaches them.
+# For nodes on other machines, write tcp://*:7710, and add keys as docs/how-to/secure.md shows.
+heartbeats: ["tcp://127.0.0.1:7710"]
+# The live page, the pings of jobs, and /metrics, which prometheus.yml scrapes.
+http: 127.0.0.1:7780
+
+# Nodes register themselves, so a list is not required. But only a listed node is missed if it never starts.
+# Racks need no setting here: start each node with --label rack=NAME, and a rack that fails is one alert.
+groups:
+  web:
+    expect: ["web-{1..6}"]
+  db:
+    expect: ["db-{1..3}"]
+    # Also alert if fewer than two are left.
+    min_trusted: 2
+
+# Jobs, with the cron expressions of their crontabs. Phi learns how late each one may be, unless you give it a grace.
+nodes:
+  jobs/backup: {schedule: "0 3 * * *", timezone: Europe/Berlin}
+  jobs/report: {schedule: "0 6 * * mon-fri", timezone: Europe/Berlin, grace: 1h}
+
+# Servers that send no heartbeats. SIGHUP reads that file again, as it does this one.
+probe: probes.yaml
+
+# Who is told. docs/reference/notifications.md also has slack, pagerduty, ntfy, email, and webhook.
+notify:
+  - {alertmanager: "http://localhost:9093"}
