@@ -12,6 +12,9 @@ package struct TraceOptions: Sendable {
     package var nodeColumn: String?
     package var sequenceColumn: String?
     package var statusColumn: String?
+    /// The statuses that mean success, in any case; every other status is a failure. `*` at the end of one stands for any text.
+    /// Empty: Phi's own vocabulary decides.
+    package var successValues: [String]
     package var timeFormat: TimeFormat?
     /// That of times without an offset; nil: UTC.
     package var zone: CivilZone?
@@ -20,11 +23,12 @@ package struct TraceOptions: Sendable {
 
     package init(
         unit: TimeUnit? = nil, timeColumn: String? = nil, nodeColumn: String? = nil, sequenceColumn: String? = nil,
-        statusColumn: String? = nil, timeFormat: TimeFormat? = nil, zone: CivilZone? = nil
+        statusColumn: String? = nil, successValues: [String] = [], timeFormat: TimeFormat? = nil, zone: CivilZone? = nil
     ) {
         (self.unit, self.timeFormat, self.zone) = (unit, timeFormat, zone)
         (self.timeColumn, self.nodeColumn) = (timeColumn, nodeColumn)
         (self.sequenceColumn, self.statusColumn) = (sequenceColumn, statusColumn)
+        self.successValues = successValues
     }
 
     var notation: TimeNotation { TimeNotation(format: timeFormat, zone: zone, now: modified) }
@@ -35,11 +39,12 @@ package struct TraceOptions: Sendable {
             ?? zone.map { _ in "--timezone" }
     }
 
-    /// The first option that names a column, as it is typed.
+    /// The first option that needs columns, as it is typed.
     var columnOption: String? {
         let options = [
             ("time", timeColumn), ("node", nodeColumn), ("sequence", sequenceColumn), ("status", statusColumn),
         ]
-        return options.first { $0.1 != nil }.map { "--\($0.0)-column" }
+        if let named = options.first(where: { $0.1 != nil }) { return "--\(named.0)-column" }
+        return successValues.isEmpty ? nil : "--success-values"
     }
 }

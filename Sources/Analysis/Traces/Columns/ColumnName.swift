@@ -117,6 +117,10 @@ struct ColumnName {
         guard words.last != "code" else { return words.dropLast().last.map(Self.codes.contains) ?? true }
         return lastWord(in: Self.statuses) || isSuccess || isFailure || isLoss
     }
+    /// Whether it says nothing, or may be about the result of a check.
+    var mayBeStatus: Bool { isStatus || isMessage || isAnonymous || lastWord(in: Self.checks) }
+    /// Whether it may be the state of a device, which is alive in each of its states.
+    var isState: Bool { words.last == "state" }
     /// Whether it is the text of an entry in a log.
     var isMessage: Bool { lastWord(in: Self.messages) }
     /// Whether it is a share of lost packets.
@@ -180,7 +184,11 @@ struct ColumnName {
     private static let counters = set("counter count cnt sn n i beat heartbeat tick packet pkt")
     private static let rowNumbers = set("id index idx row line frame no nr unnamed")
 
-    private static let statuses = set("status state result outcome health code zustand estado état etat statut stato")
+    private static let statuses = set(
+        "status state result outcome health code zustand estado état etat statut stato статус 状态")
+    private static let checks = set(
+        "check ping probe test reply response answer connection connectivity internet availability detail details reason "
+            + "ergebnis verbindung resultado conexion resultat résultat connexion esito")
     private static let codes = set("status state result response resp http exit return error err health")
     private static let messages = set("message msg log text line raw body")
     private static let explanations = set("message msg text reason description")

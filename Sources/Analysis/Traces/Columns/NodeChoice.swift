@@ -38,6 +38,7 @@ struct NodeChoice {
             try guess(among: sample.guessable.filter { !taken.contains($0.index) }, sample, time)
         }
         if options.nodeColumn == nil, warnings.isEmpty, Set(codes ?? []).count <= 1 { warnOfWords(sample, time) }
+        if isGuess, warnings.isEmpty, nodes == .cells([]) { warnOfNames(sample, time) }
     }
 
     /// `message:3` is the third word of the column `message`.
@@ -51,7 +52,11 @@ struct NodeChoice {
 
     /// The messages of one program may be about several nodes.
     private mutating func warnOfWords(_ sample: TableSample, _ time: TimeChoice) {
-        guard let cells = sample.guessable.first(where: { $0.name.isMessage && $0.values.count > 1 }) else { return }
+        guard
+            let cells = sample.guessable.first(where: {
+                $0.name.isMessage && $0.values.count > 1 && !time.taken.contains($0.index)
+            })
+        else { return }
         let rows = SampleTimes(time.times, of: sample)
         let position = (1...15).first { position in
             let codes = cells.codes(ofWord: position)
@@ -64,6 +69,18 @@ struct NodeChoice {
         warnings.append(
             "all rows were read as one node: if word \(position) in the column \(quoted(cells.title)) names the nodes, "
                 + "use --node-column \(quoted("\(cells.title):\(position)"))")
+    }
+
+    /// A short file, or one whose nodes follow each other, has no rhythm that would show its nodes. Their names still do.
+    private mutating func warnOfNames(_ sample: TableSample, _ time: TimeChoice) {
+        guard let cells = sample.guessable.first(where: { !time.taken.contains($0.index) && $0.hasNamesOfNodes }) else {
+            return
+        }
+        warnings.append(Self.doubt(aboutOneNode: cells))
+    }
+
+    private static func doubt(aboutOneNode cells: TableSample.Column) -> String {
+        "all rows were read as one node: if the column \(quoted(cells.title)) names the nodes, say so with --node-column"
     }
 
     private mutating func use(_ columns: [TableSample.Column]) {
@@ -168,9 +185,7 @@ struct NodeChoice {
             $0.cells.values.count > 5000 && $0.cells.nodeHint == .none && !$0.cells.isNumeric
         }
         if !guessHeaders(columns, sample, time), let doubtful = (fitting + many).first {
-            warnings.append(
-                "all rows were read as one node: if the column \(doubtful.title) names the nodes, say so with --node-column"
-            )
+            warnings.append(Self.doubt(aboutOneNode: doubtful.cells))
         }
     }
 
@@ -204,7 +219,7 @@ struct NodeChoice {
         let named = columns.filter {
             !sample.fields.names[$0.index].isEmpty && (!$0.name.isRowNumber || kind($0).isEmpty)
         }
-        let areOutcomes = named.allSatisfy(StatusColumn.hasOnlyOutcomes)
+        let areOutcomes = named.allSatisfy(\.hasOnlyOutcomes)
         let areReadings = named.allSatisfy { cells in
             let isMeasured =
                 cells.isNumeric
@@ -271,6 +286,24 @@ extension TableSample.Column {
         let (points, colons) = (text.count { $0 == UInt8(ascii: ".") }, text.count { $0 == UInt8(ascii: ":") })
         return points >= (text.first?.isDecimalDigit == true ? 3 : 2) || colons >= 3
             || text.firstIndex(of: "://") != nil
+    }
+
+    /// Whether several addresses or numbered names, such as `web-1`, come more than once in it. In a file that is too short
+    /// for a rhythm, any words that take turns count.
+    fileprivate var hasNamesOfNodes: Bool {
+        guard name.node != .against || name.isDestination, values.count * 2 <= filled else { return false }
+        let turns = zip(codes, codes.dropFirst()).count { $0 != nil && $1 != nil && $0 != $1 }
+        if codes.count < 30, name.isAnonymous, !isNumeric, turns * 3 > codes.count * 2 { return true }
+        let rowsByValue = Dictionary(codes.compactMap(\.self).map { ($0, 1) }, uniquingKeysWith: +)
+        let names = rowsByValue.count { code, rows in
+            rows > 1 && values[code].withUnsafeBytes { Self.isAddress($0) || Self.isNumberedName($0) }
+        }
+        return names > 1
+    }
+
+    private static func isNumberedName(_ text: UnsafeRawBufferPointer) -> Bool {
+        guard let first = text.first, text.last?.isDecimalDigit == true else { return false }
+        return Unicode.Scalar(first).properties.isAlphabetic && !text.contains { $0.isOne(of: " :=.") }
     }
 
     /// For each row, a number for the word at this position.

@@ -6,7 +6,7 @@ struct TableColumns {
     private let sequence: Int?
     private var status: StatusColumn?
     /// Judges the cells where each column is a node.
-    private var outcomes = StatusColumn()
+    private var outcomes: StatusColumn
     private let titles: [String]
     private let headers: [[UInt8]]
     private let isNodeGuessed: Bool
@@ -33,7 +33,10 @@ struct TableColumns {
         titles = sample.fields.names.indices.map(sample.title)
         headers = sample.fields.names.map { Array($0.utf8) }
         let taken = times.taken.union(nodes.columns + [sequence].compactMap(\.self))
-        status = try StatusColumn.chosen(sample, apartFrom: taken, options: options, warnings: &doubts)
+        let statuses = try StatusChoice(sample, apartFrom: taken, node: node, options: options)
+        status = statuses.status
+        doubts += statuses.warnings
+        outcomes = StatusColumn(successValues: SuccessValues(options.successValues))
     }
 
     /// Passes the arrivals of the present row to the intake.
@@ -75,9 +78,8 @@ struct TableColumns {
             for column in columns where !fields[column].isMissingValue {
                 found.node = fields.copy(headers[column])
                 let cell = fields[column]
-                let fails =
-                    cell[0] < UInt8(ascii: "A")
-                    ? zeroFails && NumberStyle.wholeNumber(cell) == 0 : outcomes.isFailure(cell)
+                let isReading = cell[0] < UInt8(ascii: "A") && !outcomes.hasSuccessValues
+                let fails = isReading ? zeroFails && NumberStyle.wholeNumber(cell) == 0 : outcomes.isFailure(cell)
                 if fails { intake.drop(.failedCheck) } else { try intake.add(found, of: records) }
             }
         }
@@ -129,7 +131,7 @@ struct TableColumns {
             sent: sent.map { titles[$0.column] }, status: status.map { titles[$0.column] },
             ignored: titles.indices.filter { !used.contains($0) }.map { titles[$0] })
         summary.unit = time.unit
-        summary.warnings += doubts + time.warnings
+        summary.warnings += doubts + time.warnings + [status?.warning, outcomes.warning].compactMap(\.self)
     }
 
     var guesses: Plausibility.Guesses {

@@ -12,13 +12,6 @@ struct LogMessage {
 
     private static let maxWords = 15
     private static let keys: [StaticString] = ["NODE", "HOST", "DEVICE", "SENSOR", "CLIENT", "PEER", "ID", "SEQ"]
-    private static let failures: [StaticString] = [
-        "FAIL", "FAILED", "FAILURE", "TIMEOUT", "TIMED", "UNREACHABLE", "DOWN", "OFFLINE", "LOST", "MISSED", "REFUSED",
-    ]
-    /// They report a failure after `no` or `not`.
-    private static let answers: [StaticString] = [
-        "ANSWER", "REPLY", "RESPONSE", "HEARTBEAT", "RESPONDING", "REACHABLE", "RECEIVED", "OK",
-    ]
 
     init() {}
 
@@ -41,7 +34,10 @@ struct LogMessage {
     /// Before a line is read.
     func begin(_ fields: RecordFields) {
         guard fields.names.isEmpty else { return }
-        if !columns.isEmpty { fields.begin(with: columns) }
+        if !columns.isEmpty {
+            fields.begin(with: columns)
+            fields.words = 1..<columns.count
+        }
         fields.addColumn("result")
         if isExchange, let column = fields.addColumn("from") { fields.assign(.node, to: column) }
     }
@@ -64,13 +60,17 @@ struct LogMessage {
             text.skip(anyOf: " \t;")
             if text.rest.isEmpty { return }
             if text.rest.starts(with: "{") {
-                _ = JSONObject.read(text.rest, into: fields)
-                return
+                if JSONObject.read(text.rest, into: fields) { return }
+                // The words after the braces may name the node.
+                var nesting = JSONNesting()
+                guard let end = text.rest.firstIndex(where: { nesting.isClosed(by: $0) }) else { return }
+                text.drop(end + 1)
+                continue
             }
             position += 1
             if let (key, value) = text.parsePair() {
                 let isLevel = key.spells("level") || key.spells("lvl")
-                if isLevel ? LogLevel(value, ignoringCase: true) == .error : value.isAny(of: Self.failures) {
+                if isLevel ? LogLevel(value, ignoringCase: true) == .error : StatusWords.reportsFailure(value) {
                     isFailure = true
                 }
                 if !isLevel, let column = fields.column(named: key) { fields[column] = value }
@@ -83,7 +83,7 @@ struct LogMessage {
                 if level == .error { isFailure = true }
                 continue
             }
-            if Self.isFailure(word, after: before, followedBy: text.rest) { isFailure = true }
+            if StatusWords.reportsFailure(word, after: before, followedBy: text.rest) { isFailure = true }
             if dropsPorts { word = Self.address(of: word) ?? word }
             if position < columns.count { fields[position] = word }
             if before.isAny(of: Self.keys), word.contains(where: \.isDecimalDigit),
@@ -92,16 +92,6 @@ struct LogMessage {
                 fields[column] = word
             }
         }
-    }
-
-    /// `timeout 5s` and `0 lost` report none.
-    private static func isFailure(
-        _ word: UnsafeRawBufferPointer, after before: UnsafeRawBufferPointer, followedBy rest: UnsafeRawBufferPointer
-    ) -> Bool {
-        if before.isIgnoringCase("NO") || before.isIgnoringCase("NOT") { return word.isAny(of: answers) }
-        guard word.isAny(of: failures), !before.spells("0"), !before.spells("0%") else { return false }
-        var rest = LineScanner(rest)
-        return rest.parseWord().map { !$0[0].isDecimalDigit || $0.count { $0 == UInt8(ascii: ".") } > 1 } ?? true
     }
 
     /// - Parameter position: From 1.
@@ -171,6 +161,7 @@ enum LogLevel {
     /// Removes the level with which a text begins, if it does.
     init?(skippedIn text: inout UnsafeRawBufferPointer) {
         var rest = LineScanner(text)
+        _ = rest.skip("[ ")  // ROS pads its levels, as in `[ INFO]`
         guard text.first?.isDecimalDigit == false, let word = rest.parseWord() else { return nil }
         self.init(LogMessage.bare(word))
         text = rest.rest
@@ -191,7 +182,7 @@ extension LineScanner {
 
 extension UnsafeRawBufferPointer {
     /// - Parameter word: In capitals.
-    fileprivate func isIgnoringCase(_ word: StaticString) -> Bool {
+    func isIgnoringCase(_ word: StaticString) -> Bool {
         count == word.utf8CodeUnitCount && indices.allSatisfy { self[$0] & 0xDF == word.utf8Start[$0] }
     }
 

@@ -10,6 +10,8 @@ final class RecordFields {
     private(set) var roles: [ColumnRole: Int] = [:]
     /// The units of numeric times that the format knows, by column.
     private(set) var units: [Int: TimeUnit] = [:]
+    /// The columns that have the words of a message in a log.
+    var words = 0..<0
 
     private let cells = UnsafeMutableBufferPointer<UnsafeRawBufferPointer>.allocate(capacity: maxColumns)
     private let copies = UnsafeMutableRawBufferPointer.allocate(byteCount: maxCopiedBytes, alignment: 1)

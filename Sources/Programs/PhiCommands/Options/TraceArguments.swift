@@ -22,6 +22,13 @@ struct TraceArguments: ParsableArguments {
     var sequenceColumn: String?
     @Option(help: ArgumentHelp("Column that marks failed checks, or 'none' (default: guessed).", valueName: "column"))
     var statusColumn: String?
+    @Option(
+        help: ArgumentHelp(
+            """
+            Statuses that mean success, with commas between them, such as 'Activo,Reply in*'; every other status is a \
+            failed check (default: known words such as 'up' and 'ok').
+            """, valueName: "values"))
+    var successValues: String?
     @Option(help: "Unit of times that are numbers (default: that of the header, or else by their magnitude).")
     var unit: TimeUnit?
     @Option(
@@ -38,9 +45,11 @@ struct TraceArguments: ParsableArguments {
     var timezone: CivilZone?
 
     var options: TraceOptions {
-        TraceOptions(
+        let successes = successValues?.split(separator: ",", omittingEmptySubsequences: false) ?? []
+        return TraceOptions(
             unit: unit, timeColumn: timeColumn, nodeColumn: nodeColumn, sequenceColumn: sequenceColumn,
-            statusColumn: statusColumn, timeFormat: timeFormat, zone: timezone)
+            statusColumn: statusColumn, successValues: successes.map { String($0) }, timeFormat: timeFormat,
+            zone: timezone)
     }
 
     /// The files of a command line.

@@ -1,0 +1,138 @@
+/// A column that says whether a check succeeded. A failed check is no heartbeat.
+struct StatusColumn {
+    /// What a number in the column means.
+    enum Numbers {
+        case nothing
+        case zeroFails
+        case othersFail
+        case httpCodes
+        case percentLost
+        /// The time of a round trip, which a failed check lacks.
+        case roundTrips
+    }
+
+    private(set) var column = 0
+    private(set) var numbers = Numbers.nothing
+    /// If the user named the statuses that mean success, no other rule applies.
+    private let successValues: SuccessValues?
+    private var trueFails = false
+    /// What an empty cell means; nil if that is not known.
+    private var missing: Outcome? = .success
+    /// Whether every word but one of success is a failure.
+    private var unknownFails = false
+    /// Words are judged once.
+    private var known = NodeNames()
+    private var outcomes: [Outcome?] = []
+
+    private var tally = StatusTally()
+    private var place = "the columns of the nodes"
+    private var isState = false
+
+    private static let maxKnown = 4096
+
+    /// One that knows only words, for a table in which each column is a node.
+    init(successValues: SuccessValues? = nil) { self.successValues = successValues }
+
+    /// - Parameter isStated: Whether the user named the column.
+    init(_ cells: TableSample.Column, isStated: Bool, successValues: SuccessValues? = nil) {
+        self.successValues = successValues
+        column = cells.index
+        place = "the column \(quoted(cells.title))"
+        isState = cells.name.isState
+        trueFails = cells.name.isFailure
+        numbers = Self.numbers(in: cells, isStated: isStated)
+        let isEmptyOnSuccess = trueFails || numbers == .othersFail
+        if successValues != nil || numbers == .roundTrips || (isStated && cells.isNumeric && !isEmptyOnSuccess) {
+            missing = .failure
+        } else if !isEmptyOnSuccess, cells.filled * 2 > cells.codes.count {
+            missing = nil
+        }
+        unknownFails = isStated && cells.isMostlySuccess && !failures(in: cells).contains(true)
+    }
+
+    private static func numbers(in cells: TableSample.Column, isStated: Bool) -> Numbers {
+        let name = cells.name
+        let wholes = cells.map(NumberStyle.wholeNumber).compactMap(\.self)
+        if name.isLoss { return .percentLost }
+        if name.isRoundTrip { return .roundTrips }
+        let mayBeCodes = wholes.allSatisfy { $0 <= 0 || (100..<600).contains($0) }
+        if mayBeCodes, wholes.contains(where: { (200..<400).contains($0) }), !name.isFailure { return .httpCodes }
+        guard cells.isBinary || isStated else { return .nothing }
+        if name.isFailure { return .othersFail }
+        if name.isSuccess { return .zeroFails }
+        let isMeasured = !cells.isBinary && (cells.filled < cells.codes.count || cells.hasFailedReadings)
+        guard isStated, !isMeasured else { return .nothing }
+        return wholes.count { $0 == 0 } * 2 > wholes.count ? .othersFail : .zeroFails
+    }
+
+    var hasSuccessValues: Bool { successValues != nil }
+
+    /// For each row of the sample, whether it is a failed check.
+    func failures(in cells: TableSample.Column) -> [Bool] {
+        cells.map { judge($0) == .failure }.map { $0 ?? (missing == .failure) }
+    }
+
+    /// Judges the cell of the next row.
+    mutating func isFailure(_ cell: UnsafeRawBufferPointer) -> Bool {
+        let outcome = outcome(of: cell)
+        tally.count(outcome, of: cell)
+        return outcome == .failure
+    }
+
+    /// Names the statuses that were not understood. Ask for it after the last row.
+    var warning: String? { tally.warning(about: place, mayBeConstant: isState) }
+
+    private mutating func outcome(of cell: UnsafeRawBufferPointer) -> Outcome? {
+        // The user may name a mark such as `none` or `-` as a success.
+        if successValues == nil, cell.isMissingValue { return missing }
+        if successValues == nil, numbers == .roundTrips, cell[0].isDecimalDigit { return .success }
+        if let index = known.index(ofKnown: cell) { return outcomes[index] }
+        let outcome = judge(cell)
+        if outcomes.count < Self.maxKnown, known.index(of: cell) != nil { outcomes.append(outcome) }
+        return outcome
+    }
+
+    /// - Returns: Nil if the cell is not understood.
+    func judge(_ cell: UnsafeRawBufferPointer) -> Outcome? {
+        if let successValues { return successValues.contains(cell) ? .success : .failure }
+        let code = UnsafeRawBufferPointer(rebasing: cell.prefix { !$0.isPadding && $0 != UInt8(ascii: "%") })
+        if let number = NumberStyle.wholeNumber(code) { return isFailure(number: number) ? .failure : .success }
+        if StatusWords.wording(of: cell).isEmpty { return .success }
+        let isMeasurement = NumberStyle.isNumber(code)
+        return judgeWords(cell) ?? (isMeasurement ? .success : nil)
+    }
+
+    private func isFailure(number: Int64) -> Bool {
+        switch numbers {
+        case .nothing: false
+        case .zeroFails: number == 0
+        case .othersFail: number != 0
+        case .httpCodes: !(100..<400).contains(number)
+        case .percentLost: number == 100
+        case .roundTrips: number < 0
+        }
+    }
+
+    private func judgeWords(_ cell: UnsafeRawBufferPointer) -> Outcome? {
+        let text = String(decoding: cell.prefix(256), as: UTF8.self)
+        // Both `TimeOut` and `HostUnreachable` name a failure.
+        let words = text.lowercased().split { !$0.isLetter }
+        let parts = ColumnName(text).words.map { $0[...] }
+        let first = words.first ?? ""
+        if words.count == 1, ["true", "yes", "t", "y", "wahr", "vrai"].contains(first) {
+            return trueFails ? .failure : .success
+        }
+        if words.count == 1, ["false", "no", "f", "n", "falsch", "faux"].contains(first) {
+            return trueFails ? .success : .failure
+        }
+        let namesFailure = (words + parts).contains { Array($0.utf8).withUnsafeBytes(StatusWords.isFailure) }
+        // “No error” is a success, and “no reply” or “not ok” is none.
+        if parts.first == "no" || parts.first == "not" { return namesFailure ? .success : .failure }
+        if Array(first.utf8).withUnsafeBytes(StatusWords.successes.contains) { return .success }
+        // A column of errors has a text only for a failure.
+        if trueFails { return .failure }
+        if let outcome = StatusWords.outcome(ofSentence: cell) { return outcome }
+        if namesFailure || unknownFails { return .failure }
+        return LogLevel(cell, ignoringCase: true) == .ordinary ? .success : nil
+    }
+}

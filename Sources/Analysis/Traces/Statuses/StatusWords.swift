@@ -1,0 +1,62 @@
+/// What a status says about a check.
+enum Outcome { case success, failure }
+
+/// The words with which tables and logs say whether a check succeeded.
+enum StatusWords {
+    static let successes = WordList(
+        "up ok success successful succeeded pass passed alive online reachable available healthy ready connected active"
+    )
+
+    private static let failures = WordList(
+        "down fail failed failing failure error timeout timedout timed unreachable unavailable offline lost missed dead "
+            + "refused unhealthy nok notready disconnected fehler fehlgeschlagen échec Échec erreur errore erro fallo fout"
+    )
+    /// These words report a failure as a status. In a sentence, as in “0% packet loss”, they usually mean something else.
+    private static let failuresOutsideSentences = WordList("err loss ko inactive fatal unknown")
+    /// These words report a failure after a negation.
+    private static let answers = WordList("answer reply response heartbeat responding reachable received ok")
+    private static let negations = WordList("no not without")
+    /// After a word of failure, these words show that it names a quantity or a setting.
+    private static let quantities = WordList("rate count ratio")
+
+    /// Whether a word reports a failure if it is the status itself.
+    static func isFailure(_ word: UnsafeRawBufferPointer) -> Bool {
+        failures.contains(word) || failuresOutsideSentences.contains(word)
+    }
+
+    /// Whether a word of a sentence reports a failure. `no answer` does; `no error`, `timeout 5s`, and `0 lost` do not.
+    static func reportsFailure(
+        _ word: UnsafeRawBufferPointer, after before: UnsafeRawBufferPointer = .empty,
+        followedBy rest: UnsafeRawBufferPointer = .empty
+    ) -> Bool {
+        if negations.contains(before) {
+            // “Not ready” is a failure, and “no active users” is none.
+            return answers.contains(word) || (before.isIgnoringCase("NOT") && successes.contains(word))
+        }
+        guard failures.contains(word), !before.spells("0"), !before.spells("0%") else { return false }
+        var rest = LineScanner(rest)
+        guard let next = rest.parseWord() else { return true }
+        let isAddress = next.count { $0 == UInt8(ascii: ".") } > 1
+        return next[0].isDecimalDigit ? isAddress : !quantities.contains(LogMessage.bare(next))
+    }
+
+    /// A word of failure counts more than a word of success.
+    ///
+    /// - Returns: Nil if the sentence has neither.
+    static func outcome(ofSentence sentence: UnsafeRawBufferPointer) -> Outcome? {
+        var text = LineScanner(sentence)
+        var before = UnsafeRawBufferPointer.empty
+        var outcome: Outcome?
+        while let word = text.parseWord().map(LogMessage.bare) {
+            if reportsFailure(word, after: before, followedBy: text.rest) { return .failure }
+            if successes.contains(word) { outcome = .success }
+            before = word
+        }
+        return outcome
+    }
+
+    /// The letters and symbols of a status, without its numbers: `Reply in 12 ms` and `Reply in 7.5 ms` have the same wording.
+    static func wording(of status: some Sequence<UInt8>) -> [UInt8] {
+        status.map(\.lowercasedASCII).filter { $0 >= 0x80 || (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) }
+    }
+}

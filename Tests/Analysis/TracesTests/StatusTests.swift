@@ -1,0 +1,82 @@
+import Testing
+import Traces
+
+@Suite struct `The status of a check` {
+    private static let early = Beat.all.filter { $0.number < 30 }
+
+    /// A table in which the last ten checks of each node fail.
+    private static func table(_ name: String?, _ good: String, _ bad: String) -> MadeTable {
+        MadeTable(name.map { "time,host,\($0)" }) { "\($0.iso),\($0.name),\($0.number < 30 ? good : bad)" }
+    }
+
+    private static func log(_ good: String, _ bad: String) -> MadeTable {
+        MadeTable(nil) { "\($0.iso) \($0.name) \($0.number < 30 ? good : bad)" }
+    }
+
+    @Test(arguments: [
+        "Connection failed", "Site is down", "host not responding", "is unhealthy", "DNS error", "Fehler",
+    ])
+    func `has the same words in tables and logs`(failure: String) {
+        for name in ["message", "status", nil] { Self.table(name, "Site is up", failure).read().expect(Self.early) }
+        Self.log("Site is up", failure).read().expect(Self.early)
+    }
+
+    @Test(arguments: ["0% packet loss", "no error", "done without error", "error rate 0.1", "errors: 0", "timeout 5s"])
+    func `is no failure in a sentence that only mentions one`(remark: String) {
+        Self.log(remark, remark).read().expect()
+        Self.table("message", remark, remark).read().expect()
+    }
+
+    private static let unknown: [(MadeTable, String)] = [
+        (table("status", "✅", "❌"), "✅"), (table("estado", "Activo", "Caído"), "activo"),
+        (table("状态", "正常", "异常"), "正常"), (table("Связь", "есть", "нет"), "есть"),
+        (table(nil, "Activo", "Parado"), "Activo"), (table("status", "UP", "Parado"), "UP"),
+        (table("status", "UP", ""), "UP"), (table("http_code", "200", ""), "200"),
+        (table("message", "Respuesta en 12 ms", "Sin respuesta"), "Respuesta en*"),
+        (table("detail", "12 ms", "Connection refused"), "12 ms"), (log("activo", "parado"), "activo"),
+        (log("status=bien", "status=mal"), "bien"), (log("ok", "mal"), "ok"),
+        (table("note", "Site is up", "Could not connect"), "Site is up"), (table("check", "Good", "Bad"), "Good"),
+    ]
+    @Test(arguments: unknown) func `needs an option if Phi does not know its words`(table: MadeTable, success: String) {
+        table.read().expect(warning: "--success-values")
+        table.read(TraceOptions(successValues: [success])).expect(Self.early)
+        table.read(TraceOptions(statusColumn: "none")).expect()
+    }
+
+    @Test func `is doubted if only some of its failures are known`() {
+        let table = MadeTable("time,host,status") {
+            "\($0.iso),\($0.name),\($0.number < 30 ? "up" : ["down", "roto"][$0.number % 2])"
+        }
+        #expect(table.read().says(#""roto" (15 rows)"#))
+    }
+
+    @Test func `is doubted if a second column has other failures`() {
+        let table = MadeTable("time,host,status,result") {
+            "\($0.iso),\($0.name),\($0.number < 30 ? "up" : "down"),\($0.number == 3 ? "timeout" : "ok")"
+        }
+        table.read().expect(Self.early, warning: #"the column "result""#)
+    }
+
+    @Test func `is doubted for a word that only the rows outside the sample have`() {
+        let rows = (0..<24_100).map { "\(1_742_216_707 + $0),\($0 == 24_001 ? "roto" : "up")\n" }
+        #expect(Reading("time,status\n" + rows.joined()).says(#""roto" (1 row)"#))
+    }
+
+    @Test func `may be a failure in every row of a table without a header`() {
+        #expect(Self.table(nil, "DOWN", "DOWN").read().error?.reason.contains("120 failed checks") == true)
+    }
+
+    @Test func `may be named for a table in which each column is a node`() {
+        let table = MadeTable("time,web,db", Beat.ofOneNode) { "\($0.iso),✅,\($0.number < 30 ? "✅" : "❌")" }
+        #expect(table.read(TraceOptions(nodeColumn: "headers")).says("--success-values"))
+        #expect(table.read(TraceOptions(nodeColumn: "headers", successValues: ["✅"])).rows.count == 70)
+    }
+
+    @Test func `cannot have values of success that fit no column or several`() {
+        #expect(Self.table("status", "a", "b").read(TraceOptions(successValues: ["c"])).says("no column has"))
+        let table = Self.table("x,y", "si,si", "no,no")
+        #expect(table.read(TraceOptions(successValues: ["si"])).error?.reason.contains("--status-column") == true)
+        table.read(TraceOptions(statusColumn: "y", successValues: ["si"])).expect(Self.early)
+        #expect(table.read(TraceOptions(statusColumn: "none", successValues: ["si"])).error != nil)
+    }
+}
