@@ -1,12 +1,12 @@
 /// The words in written times.
-enum TimeWords {
+package enum TimeWords {
     /// The number of a month whose name, or at least three bytes of it, is this word.
-    static func month(_ word: UnsafeRawBufferPointer) -> Int16? {
+    package static func month(_ word: UnsafeRawBufferPointer) -> Int16? {
         guard word.count >= 3, let index = months.firstIndex(where: { begins($0, with: word) }) else { return nil }
         return Int16(index % 12 + 1)
     }
 
-    static func isWeekday(_ word: UnsafeRawBufferPointer) -> Bool {
+    package static func isWeekday(_ word: UnsafeRawBufferPointer) -> Bool {
         word.count >= 2 && weekdays.contains { begins($0, with: word) }
     }
 

@@ -67,13 +67,7 @@ struct Plausibility {
             let cause = summary.droppedRows.map { ", and dropped: \($0)" + (advice ?? "") } ?? ""
             throw MalformedLine("the file has no heartbeats: read as \(summary.title)\(cause)")
         }
-        if summary.format == "table" {
-            for (reason, what) in [(DropReason.noTime, "time"), (.noNode, "node")] {
-                guard let count = summary.dropped[reason], count * 10 > rows else { continue }
-                summary.warnings.append(
-                    "\(count) of \(count + rows) rows have no \(what) and were dropped: check --\(what)-column")
-            }
-        }
+        if summary.columns != nil { summary.warnings += warnings(aboutDroppedIn: summary) }
         let gaps = rows - last.count
         if rows >= 10, gaps < rows / 10 {
             let column = summary.columns.flatMap(\.node.first).map { " in the column \(quoted($0))" } ?? ""
@@ -112,5 +106,29 @@ struct Plausibility {
                 "the times name no unit and were read as seconds, which gives an interval of "
                     + "\((usual.mean / 1e9).formattedDuration): if that is wrong, use --unit")
         }
+    }
+
+    /// Rows that lack a time or a node may be heartbeats that were not understood, so more than a few get a warning.
+    private func warnings(aboutDroppedIn summary: TraceSummary) -> [String] {
+        func many(_ reason: DropReason) -> String? {
+            guard let count = summary.dropped[reason], count * 10 > rows else { return nil }
+            return "\(count) of \(count + rows)"
+        }
+        var warnings: [String] = []
+        if let share = many(.noTime), summary.format == "log" {
+            warnings.append(
+                "\(share) lines do not begin with a time and were dropped: if they have heartbeats or name the nodes, "
+                    + "put each heartbeat on one line with its time, or describe the times with --time-format")
+        } else if let share = many(.noTime) {
+            warnings.append("\(share) rows have no time and were dropped: check --time-column")
+        }
+        if let share = many(.noNode) {
+            warnings.append("\(share) rows have no node and were dropped: check --node-column")
+        }
+        // A table names its first unreadable row in a warning of its own.
+        if let share = many(.unreadable), summary.format != "table" {
+            warnings.append("\(share) rows cannot be read as \(summary.title) and were dropped")
+        }
+        return warnings
     }
 }

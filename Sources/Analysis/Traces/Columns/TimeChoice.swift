@@ -1,3 +1,5 @@
+import CivilTime
+
 /// Chooses the column of arrival times, and that of sending times: a time is what parses as one and advances.
 struct TimeChoice {
     let arrival: TimeColumn
@@ -76,6 +78,22 @@ struct TimeChoice {
         for column in instants + [arrival] + (sent.map { [$0] } ?? []) {
             taken.formUnion(column.columns)
         }
+        // The comma of `Mon, 17 Mar 2025` makes the weekday a column, which repeats as the names of nodes do.
+        if let first = arrival.columns.min(), first > 0, sample.column(first - 1).endsWithWeekdays {
+            taken.insert(first - 1)
+        }
+        if options.timeColumn == nil { warnOfUnreadDate(beside: chosen, sample) }
+    }
+
+    /// Without its date, a time of day hides each gap of more than twelve hours.
+    private mutating func warnOfUnreadDate(beside chosen: Candidate, _ sample: TableSample) {
+        guard arrival.form == .written(.timeOfDay), arrival.dateColumn == nil,
+            let date = sample.guessable.first(where: { $0.index != arrival.column && $0.mayHaveDates })
+        else { return }
+        warnings.append(
+            "only the time of day in the column \(chosen.title) was read, but the column \(quoted(date.title)) may have "
+                + "a part of the date: describe the whole time with --time-format, or name its columns with --time-column"
+        )
     }
 
     private static func column(_ cells: TableSample.Column, _ sample: TableSample, _ options: TraceOptions)
@@ -200,5 +218,26 @@ struct TimeChoice {
         }.sorted()
         guard let middle = delays.middleValue, abs(middle) < 86_400e9 else { return false }
         return delays.count < 8 || delays[delays.count * 3 / 4] - delays[delays.count / 4] <= arrival.span / 4
+    }
+}
+
+extension TableSample.Column {
+    fileprivate var endsWithWeekdays: Bool {
+        let share = share { cell in
+            let start = cell.lastIndex(where: \.isPadding).map { $0 + 1 } ?? 0
+            return TimeWords.isWeekday(cell.part(start...))
+        }
+        return values.count > 1 && share == 1
+    }
+
+    /// Whether each cell has the name of a month or a recent year, and the column has no name that says something else.
+    fileprivate var mayHaveDates: Bool {
+        guard name.isAnonymous || name.time > .none, filled * 2 > codes.count else { return false }
+        let share = share { cell in
+            let numbers = cell.split { !$0.isDecimalDigit }
+            let hasYear = numbers.contains { $0.count == 4 && $0.starts(with: "20".utf8) }
+            return hasYear || TimeWords.month(LogMessage.bare(cell)) != nil
+        }
+        return share == 1
     }
 }

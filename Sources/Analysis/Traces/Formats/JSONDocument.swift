@@ -3,6 +3,8 @@
 struct JSONDocument: BinaryFormat {
     private var object: [UInt8] = []
     private var count = 0
+    /// How to convert the file if its first object is its only one.
+    private var advice = ""
     private var journal: JournalColumns?
 
     var description: FormatDescription { FormatDescription(key: "json", title: "JSON", hasFields: true) }
@@ -24,17 +26,21 @@ struct JSONDocument: BinaryFormat {
             guard !object.isEmpty || byte == UInt8(ascii: "{") else { continue }
             object.append(byte)
             guard object.count <= RecordFields.maxCopiedBytes / 2 else {
-                throw MalformedLine("a JSON object has more than the maximum of 512 KiB: \(JSONLines.advice)")
+                throw MalformedLine(
+                    "a JSON object has more than the maximum of 512 KiB: \(JSONLines.advice(for: object))")
             }
             guard nesting.isClosed(by: byte) else { continue }
             count += 1
-            if count == 1 { journal = JournalColumns([object]) }
+            if count == 1 {
+                journal = JournalColumns([object])
+                advice = JSONLines.advice(for: object)
+            }
             journal?.begin(fields)
             guard JSONObject.read(fields.copy(object), into: fields) else { return .dropped(.unreadable) }
             journal?.finish(fields)
             return .fields
         }
-        guard count != 1 else { throw MalformedLine("the file has only one JSON object: \(JSONLines.advice)") }
+        guard count != 1 else { throw MalformedLine("the file has only one JSON object: \(advice)") }
         return object.isEmpty ? nil : .dropped(.incomplete)
     }
 }

@@ -4,7 +4,15 @@ struct JSONLines: LineFormat {
 
     var description: FormatDescription { FormatDescription(key: "json_lines", title: "JSON Lines", hasFields: true) }
 
-    static let advice = "write one object for each arrival on a line of its own, for example with jq -c '.items[]' FILE"
+    /// How to convert a document that begins with these bytes.
+    static func advice(for document: [UInt8]) -> String {
+        let start = "write one object for each arrival on a line of its own"
+        guard document.withUnsafeBytes({ $0.has(#""resultType""#) }) else {
+            return start + ", for example with jq -c '.items[]' FILE if the list of arrivals is called items"
+        }
+        return start + "; for this answer of Prometheus, use "
+            + "jq -c '.data.result[] | .metric.instance as $node | .values[] | {time: .[0], node: $node, value: .[1]}' FILE"
+    }
 
     init?(head: TraceHead, options: TraceOptions) throws(MalformedLine) {
         let fields = RecordFields()
@@ -19,7 +27,8 @@ struct JSONLines: LineFormat {
         }
         let count = lines.count(where: \.isObject)
         if lines.count == 1 ? lines[0].hasList : lines.first?.opens == true && count * 2 < lines.count {
-            throw MalformedLine("the file is JSON, but not JSON Lines: \(Self.advice)")
+            throw MalformedLine(
+                "the file is JSON, but not JSON Lines: \(Self.advice(for: Array(head.lines.prefix(8).joined())))")
         }
         guard count > 0, count * 2 >= lines.count else { return nil }
         journal = JournalColumns(head.lines)

@@ -40,6 +40,8 @@ struct CellSplitter {
             let isQuoted = index < line.count && line[index] == Self.quote && honoursQuotes
             if isQuoted, let found = quotedCell(line, from: index + 1, fields) {
                 (cell, index, row.isOpen) = found
+            } else if separator == .blanks, let time = time(in: line, at: index) {
+                (cell, index) = time
             } else {
                 if isQuoted { row.hasStrayQuote = true }
                 let end = end(ofCellIn: line, from: index)
@@ -58,12 +60,22 @@ struct CellSplitter {
         var index = start
         switch separator {
         case .byte(let byte): while index < line.count, line[index] != byte { index += 1 }
-        case .blanks:
-            index += times?.length(atStartOf: line.part(start...)) ?? 0
-            while index < line.count, !line[index].isPadding { index += 1 }
+        case .blanks: while index < line.count, !line[index].isPadding { index += 1 }
         case .none: index = line.count
         }
         return index
+    }
+
+    /// The time that begins here, without the brackets and the punctuation that a sentence puts around it.
+    ///
+    /// - Returns: Also the index of the blank that follows, or the length of the line. Nil if no time begins here.
+    private func time(in line: UnsafeRawBufferPointer, at index: Int) -> (cell: UnsafeRawBufferPointer, end: Int)? {
+        guard let times, index < line.count else { return nil }
+        let start = line[index].isOne(of: "[(") ? index + 1 : index
+        guard let length = times.length(atStartOf: line.part(start...)) else { return nil }
+        let end = end(ofCellIn: line, from: start + length)
+        let isPunctuation = line[(start + length)..<end].allSatisfy { $0.isOne(of: "]):,.;!") }
+        return (line.part(start..<(isPunctuation ? start + length : end)), end)
     }
 
     /// - Parameter start: Behind the opening quote.

@@ -1,3 +1,5 @@
+import Basics
+
 /// A table as programs and spreadsheets write it. Its layout says where its rows begin; which columns matter is decided later.
 struct TableFormat: LineFormat {
     private let layout: TableLayout
@@ -5,6 +7,7 @@ struct TableFormat: LineFormat {
     private let header: [[UInt8]]
     private var number = 0  // of the last line
     private var overlong: (count: Int, first: Int) = (0, 0)
+    private var hasTooManyColumns = false
     /// The lines so far of a row in which a cell has line ends, and the number of the first.
     private var pending: (bytes: [UInt8], first: Int) = ([], 0)
 
@@ -34,13 +37,25 @@ struct TableFormat: LineFormat {
                 "line \(overlong.first) has more cells than the header (\(overlong.count) in all), so its columns may be "
                     + "shifted: put cells that contain the separator in quotes")
         }
+        if hasTooManyColumns {
+            description.warnings.append(
+                "the table has more than the maximum of \(RecordFields.maxColumns) columns, and the others were not read"
+            )
+        }
+        if let first = layout.rowsAboveStart.first {
+            description.warnings.append(
+                "\(counted(layout.rowsAboveStart.count, "row")) above the table, from line \(first + 1) on, did not count: "
+                    + "if they have heartbeats, give them the header and the form of the other rows")
+        }
         return description
     }
 
     mutating func read(_ line: Line, into fields: RecordFields) throws(MalformedLine) -> Record {
         number += 1
         if number == 1 { name(fields) }
-        guard number > layout.start else { return .nothing }
+        guard number > layout.start else {
+            return layout.rowsAboveStart.contains(number - 1) ? .dropped(.otherKind) : .nothing
+        }
         guard let row = try cells(of: line.bytes, into: fields), row.filled > 0 else { return .nothing }
         let key = layout.key ?? 0
         if fields[key].first?.isDecimalDigit != true || (key == 0 && Self.isComment(line.bytes)) {
@@ -50,7 +65,9 @@ struct TableFormat: LineFormat {
             if try repeatsHeader(row, fields) { return .nothing }
         }
         if line.ending == .endOfFile, row.count < layout.width, row.count > key + 1 { return .dropped(.incomplete) }
-        if row.filled > layout.width, !header.isEmpty, layout.separator != .blanks {
+        if row.filled > RecordFields.maxColumns {
+            hasTooManyColumns = true
+        } else if row.filled > layout.width, !header.isEmpty, layout.separator != .blanks {
             overlong = (overlong.count + 1, overlong.count == 0 ? number : overlong.first)
         }
         return .fields

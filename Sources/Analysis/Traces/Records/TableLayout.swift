@@ -10,11 +10,15 @@ struct TableLayout {
     private(set) var header: [String] = []
     /// The index of the line below the header, or else of the first row.
     private(set) var start = 0
+    /// The indices of the lines above `start` that look like rows, and not like a title.
+    private(set) var rowsAboveStart: [Int] = []
     private(set) var width = 0
     /// The column that tells rows from other lines; nil if no line is a row.
     private(set) var key: Int?
 
     private var strength = Content.text
+    /// Whether the time of the first row has more words than a date and a time of day, which columns could join.
+    private var hasLongTimes = false
     private var regularity = 0.0  // share of the lines that have the usual number of cells
 
     /// What a cell can be, from the least to the most telling.
@@ -26,6 +30,12 @@ struct TableLayout {
         var isComment: Bool
 
         func content(_ column: Int) -> Content { column < contents.count ? contents[column] : .text }
+        /// Whether the cell has digits such as `13:05:07`, even if its time cannot be read.
+        func showsClock(_ column: Int) -> Bool {
+            guard column < cells.count else { return false }
+            let shape = cells[column].utf8.map { $0.isDecimalDigit ? UInt8(ascii: "0") : $0 }
+            return shape.withUnsafeBytes { $0.has("0:00:00") }
+        }
         var namesTime: Bool { cells.contains { ColumnName($0).time > .none } }
     }
     /// Of a wide table, these are looked at.
@@ -40,14 +50,16 @@ struct TableLayout {
         }
         var found = layouts(Self.declaredSeparator(in: head).map { [$0] } ?? [])
         if found.isEmpty { found = layouts("\t;|,".utf8.map { .byte($0) } + [.none]) }
+        if Self.hasCommasInTimes(head, reader) {
+            found.removeAll { $0.separator == .byte(UInt8(ascii: ",")) && $0.header.count <= 1 }
+        }
         if !found.contains(where: { $0.key != nil }) {
-            found += layouts([.blanks])
-            // A header has one name for all words of a time.
-            if found.last?.header.isEmpty == true {
-                found += layouts([.blanks], joinsTimes: true).filter {
-                    $0.header.contains { ColumnName($0).time > .none }
-                }
-            }
+            let words = layouts([.blanks])
+            // A header with a name for each word says that the words of a time are columns.
+            let mayJoin = words.allSatisfy(\.header.isEmpty)
+            let joined = mayJoin ? layouts([.blanks], joinsTimes: true) : []
+            found += joined.filter(\.hasLongTimes) + words
+            found += joined.filter { $0.header.isEmpty || $0.header.contains { ColumnName($0).time > .none } }
         }
         if found.contains(where: { $0.separator == .none }), Self.hasDecimalCommas(head) {
             found.removeAll { $0.separator == .byte(UInt8(ascii: ",")) && $0.header.isEmpty }
@@ -66,7 +78,7 @@ struct TableLayout {
     private init?(_ all: [Row], _ splitter: CellSplitter) {
         self.splitter = splitter
         let lines = all.filter { !$0.isComment }
-        guard let (key, strength) = Self.key(of: lines) else {
+        guard let (key, strength) = Self.key(of: Self.withoutRepeatedText(lines)) else {
             // A header alone, or times that cannot be read: the reader of columns names the cause.
             guard let names = lines.first(where: { $0.cells.contains { ColumnName($0).time == .plain } }),
                 names.cells.count > 1 || separator == .none, separator != .blanks
@@ -83,21 +95,41 @@ struct TableLayout {
         regularity = Double(lines.count { $0.cells.count >= width }) / Double(lines.count)
         let run = lines.indices.first { lines[$0...].prefix(3).allSatisfy(isRow) && $0 + 3 <= lines.count }
         guard let first = (run ?? lines.firstIndex(where: isRow)).map({ lines[$0] }) else { return nil }
+        hasLongTimes = strength == .instant && first.cells[key].split(separator: " ").count > 2
         let above = all.filter { $0.line < first.line }
-        guard let names = Self.header(among: above, over: first, key: key, isRow: isRow, separator) else {
+        if let nearest = Self.header(among: above, over: first, key: key, isRow: isRow, separator) {
+            // A script that appends to a file may write the header again at each run.
+            let names = above.first { $0.cells == nearest.cells } ?? nearest
+            (header, start) = (names.cells, names.line + 1)
+            // R writes no name for the column of its row numbers.
+            if header.count + 1 == first.cells.count, first.cells.first == "1", key > 0 { header.insert("", at: 0) }
+            for row in above where row.line >= start && !row.isComment {
+                guard !isRow(row), !row.cells.contains(where: { $0.contains(where: \.isNumber) }) else { break }
+                appendUnits(row.cells)
+                start = row.line + 1
+            }
+            width = max(header.count, separator == .blanks ? width : 0)
+        } else {
             let fitting = above.filter { !$0.isComment && isRow($0) && $0.cells.count >= width }
             start = (fitting.first ?? first).line
-            return
         }
-        (header, start) = (names.cells, names.line + 1)
-        // R writes no name for the column of its row numbers.
-        if header.count + 1 == first.cells.count, first.cells.first == "1", key > 0 { header.insert("", at: 0) }
-        for row in above where row.line >= start && !isRow(row) && !row.isComment {
-            guard !row.cells.contains(where: { $0.contains(where: \.isNumber) }) else { break }
-            appendUnits(row.cells)
-            start = row.line + 1
+        rowsAboveStart = rows(among: lines.filter { $0.line < start }, like: first, isRow: isRow).map(\.line)
+    }
+
+    /// Tells rows from the lines of a title, which may also have a time or two.
+    private func rows(among skipped: [Row], like first: Row, isRow: (Row) -> Bool) -> [Row] {
+        let areManyTimes = strength == .instant && skipped.count(where: isRow) > 2
+        return skipped.filter { row in
+            if isRow(row), areManyTimes || row.contents == first.contents { return true }
+            // Without a header, nothing says where the title ends.
+            return header.isEmpty && row.cells.indices.contains(where: row.showsClock)
         }
-        width = max(header.count, separator == .blanks ? width : 0)
+    }
+
+    /// Repeated headers may be as many as the rows, so each line of text counts once.
+    private static func withoutRepeatedText(_ lines: [Row]) -> [Row] {
+        var seen: Set<[String]> = []
+        return lines.filter { $0.contents.contains { $0 > .text } || seen.insert($0.cells).inserted }
     }
 
     /// A second line of the header may have units.
@@ -126,6 +158,7 @@ struct TableLayout {
     ) -> Row? {
         let filled = first.cells.count { !$0.isEmpty }
         let fitting = above.filter { row in
+            guard !row.showsClock(key) else { return false }
             let names = row.cells.count { !$0.isEmpty }
             guard !isRow(row), !row.contents.contains(.instant), row.cells.count >= key, names * 2 > filled else {
                 return names * 2 == filled && !row.isComment && !isRow(row) && row.namesTime && row.cells.count > key
@@ -187,6 +220,21 @@ struct TableLayout {
             line.count > 4
         else { return nil }
         return .byte(line[4])
+    }
+
+    /// In `Mon, 17 Mar 2025 13:05:07`, the comma separates no cells. If such a time follows other words, the line is a sentence.
+    private static func hasCommasInTimes(_ head: TraceHead, _ reader: TimeReader) -> Bool {
+        let lines = head.meanings { line -> Bool in
+            let commas = line.indices.filter { line[$0] == UInt8(ascii: ",") }
+            guard let comma = commas.first, commas.allSatisfy({ line.part($0...).starts(with: ", ") }) else {
+                return false
+            }
+            let wordStarts = (0..<comma).filter { $0 == 0 ? commas.count == 1 : line[$0 - 1].isOne(of: " [(") }
+            return wordStarts.suffix(4).contains { start in
+                reader.length(atStartOf: line.part(start...)).map { start + $0 > comma + 1 } ?? false
+            }
+        }
+        return lines.count { $0 } * 2 > lines.count
     }
 
     /// In `17,05`, the comma separates no cells: whole numbers do not begin with 0.
