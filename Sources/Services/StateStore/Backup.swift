@@ -15,9 +15,10 @@ package struct BackupError: Error, CustomStringConvertible {
 /// in a row with its name and its contents. Another format needs another name for this table.
 package enum Backup {
     private static let table = "backup_1"
-    /// Incidents come first, so that the ledgers of the receivers know of every alert for them.
+    /// Incidents come first, so that the ledgers of the receivers know of every alert for them. The file `id` is random, and
+    /// tells the folder of a backup from a new one that a detector has made in its place.
     private static let alertFiles: KeyValuePairs<String, DurableFile.Layout> = [
-        "incidents": .twoCopies, "notifications": .twoCopies, "scope": .text,
+        "incidents": .twoCopies, "notifications": .twoCopies, "scope": .text, "id": .text,
     ]
     /// What a copy must leave free on the disk for the state store itself, in bytes.
     private static let spareRoom = 32 << 20
@@ -26,7 +27,7 @@ package enum Backup {
     package struct Restoration: Sendable {
         /// Where the folder's earlier database is now; nil if it had none.
         package var formerDatabase: String?
-        /// Whether the folder knew the alerts of the same detector. That knowledge is newer than the backup's, so it has stayed.
+        /// Whether the backup was made of this folder. What the folder knows about alerts is then newer, and has stayed.
         package var hasKeptAlerts: Bool
     }
 
@@ -42,6 +43,8 @@ package enum Backup {
         remove(path)
         defer { remove(path) }
         try checkRoom(in: folder, for: store.size + spareRoom)
+        let id = DurableFile(path: folder + "/id", layout: .text)
+        if try id.read() == nil { try id.write(Array("\(UUID())\n".utf8)) }
         var readOnly = Configuration()
         readOnly.readonly = true
         readOnly.busyMode = .timeout(2)
@@ -93,8 +96,8 @@ package enum Backup {
         let files = try unpack(backup, to: new)
 
         guard OriginFile(in: path).markAsCopy() else { throw BackupError("cannot write to \(path): \(lastErrorText)") }
-        let scope = try? DurableFile(path: path + "/scope", layout: .text).read()
-        let keepsAlerts = scope != nil && scope == files["scope"]
+        let id = try? DurableFile(path: path + "/id", layout: .text).read()
+        let keepsAlerts = id != nil && id == files["id"]
         for (name, layout) in alertFiles where !keepsAlerts {
             for suffix in ["", ".0", ".1"] { unlink("\(path)/\(name)\(suffix)") }
             if let contents = files[name] { try DurableFile(path: "\(path)/\(name)", layout: layout).write(contents) }

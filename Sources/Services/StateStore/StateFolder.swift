@@ -30,6 +30,7 @@ struct FileIdentity: Hashable {
 /// | `phi.sqlite`, `-wal`, `-shm` | the database |
 /// | `phi.sqlite-events` | the journal: the newest records, not yet in the tables |
 /// | `complete` | present as long as every published event is in the state store; the number of the last journal record |
+/// | `id` | a random text, from the first backup on |
 /// | `origin` | says which file it is itself, so that a copy of the folder is noticed |
 /// | `incidents`, `notifications`, `scope` | open incidents, what receivers have acknowledged, and the scope of alerts; no part of the state store |
 /// | `phi.sqlite.damaged-…` | files that could not be read; the last two sets are kept |
@@ -160,7 +161,8 @@ struct StateFolder: ~Copyable {
         markIncomplete()
         let stamp = Date(timeIntervalSince1970: Double(unixMilliseconds / 1000)).formatted(
             Date.ISO8601FormatStyle(dateSeparator: .omitted, timeSeparator: .omitted, timeZone: .gmt))
-        let place = "\(database).\(discard)-\(stamp)"
+        var place = "\(database).\(discard)-\(stamp)"
+        while access(place, F_OK) == 0 { place += "+" }
         if (try? FileManager.default.attributesOfItem(atPath: journal)[.size] as? Int) == 0 { unlink(journal) }
         for suffix in Self.suffixes {
             guard rename(database + suffix, place + suffix) == 0 || errno == ENOENT else {

@@ -32,8 +32,18 @@ extension StateStore {
         }
     }
 
-    /// For a state store that was opened later than the log began. If the service ends before `resume`, the next start begins a new log.
-    package func markIncomplete() { folder.markIncomplete() }
+    /// Prepares `resume` for a state store that could be opened only after the service had begun its log.
+    ///
+    /// - Throws: `.notLoaded` if it has state that the service lacks.
+    package func prepareLateResumption(found: StoreContents) throws(StoreError) {
+        // If the service ends before `resume`, the next start must begin a new log.
+        folder.markIncomplete()
+        var hasNodes = false
+        try perform { hasNodes = try $0.read { try Row.fetchOne($0, sql: "SELECT 1 FROM learned LIMIT 1") != nil } }
+        guard !hasNodes, found.tunings.isEmpty, found.selectionPauses.isEmpty else {
+            throw .notLoaded(file: folder.database)
+        }
+    }
 
     /// A disk with a few free blocks would be full again at once, and each such round would be an alert.
     private static func tryRoom(in database: Database) throws {
@@ -42,7 +52,7 @@ extension StateStore {
 
     /// Writes all that the state store has missed, all or nothing. Afterwards, it works again, and the next start continues the log.
     ///
-    /// - Precondition: `reopen` has succeeded since the loss, or the state store was opened later than the log began.
+    /// - Precondition: `reopen` has succeeded since the loss, or `prepareLateResumption` has.
     package func resume(with log: some PresentLog, changes: [StoreChange]) throws(StoreError) {
         try database.withLock { (file) throws(StoreError) in
             guard let file else { preconditionFailure("the state store is not open") }

@@ -16,6 +16,8 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     case lost(file: String, reason: String)
     /// Someone deleted or replaced the file while the service ran, perhaps to restore it. So the service leaves it alone.
     case replaced(file: String)
+    /// The service had to start without the state in this file. To write to it now would hide that nodes are not watched.
+    case notLoaded(file: String)
 
     /// One sentence without a full stop: what failed, on which path, and what to do.
     package var description: String {
@@ -32,6 +34,9 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         case .lost(let file, let reason):
             "cannot use \(file.escapingControls): \(reason.escapingControls); "
                 + "the detector persists nothing meanwhile, and tries again every few seconds"
+        case .notLoaded(let file):
+            "\(file.escapingControls) can be used again, but the detector had to start without the nodes and changes in it; "
+                + "restart the detector to load them"
         case .replaced(let file):
             "cannot use \(file.escapingControls): it was deleted or replaced while the detector ran; "
                 + "until the next start, the detector persists no events and no changes"

@@ -31,19 +31,28 @@ struct BackupCommand: ParsableCommand {
 
     func run() throws {
         // Renaming would replace a device or a pipe.
-        guard file != "-", FileStatus(of: file)?.isRegular ?? true else {
-            throw ValidationError("\(file.escapingControls) is not a regular file: name the file to write")
+        guard !file.isEmpty, file != "-", FileStatus(of: file)?.isRegular ?? true else {
+            throw ValidationError("\"\(file.escapingControls)\" is not a regular file: name the file to write")
         }
-        var template = Array("\(file).partial-XXXXXX".utf8CString)
-        let descriptor = mkstemp(&template)
+        let target = URL(fileURLWithPath: file).resolvingSymlinksInPath().path
+        // The name is always the same, so that interrupted runs leave at most one such file.
+        let partial = target + ".partial"
+        let descriptor = open(partial, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw CannotWrite(path: file, code: errno) }
-        defer {
-            close(descriptor)
-            unlink(template)
+        defer { close(descriptor) }
+        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK else {
+            throw ValidationError("another 'phi backup' is writing \(file.escapingControls)")
         }
-        let size = try fetch(into: descriptor)
-        guard fsync(descriptor) == 0 || errno == EINVAL, rename(template, file) == 0 else {
-            throw CannotWrite(path: file, code: errno)
+        let size: Int
+        do {
+            guard ftruncate(descriptor, 0) == 0 else { throw CannotWrite(path: file, code: errno) }
+            size = try fetch(into: descriptor)
+            guard fsync(descriptor) == 0 || errno == EINVAL, rename(partial, target) == 0 else {
+                throw CannotWrite(path: file, code: errno)
+            }
+        } catch {
+            unlink(partial)
+            throw error
         }
         if service.json { return Console.print(try WireJSON.encode(Summary(file: file, bytes: size))) }
         Console.print("wrote \(file.escapingControls) (\(counted(size, "byte")))")

@@ -9,7 +9,7 @@ struct RestoreCommand: ParsableCommand {
         commandName: "restore",
         abstract: "Put a file of 'phi backup' into a state folder.",
         discussion: """
-            Stop the detector first, and run the command as the user that the detector runs as. The folder is created if it \
+            Stop the detector first. Afterwards, the files must belong to the user that the detector runs as. The folder is created if it \
             does not exist. A state store that is already there is moved aside.
 
             At its next start, the detector begins a new event log, so subscribers take a snapshot and miss no node that is down.

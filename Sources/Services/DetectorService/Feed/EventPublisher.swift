@@ -50,8 +50,8 @@ struct EventPublisher: ~Copyable {
     /// To be persisted and then published.
     private var pendingEvents: [StoredEvent] = []
     private var changes: [StoreChange] = []
-    /// When it was published that the state store is lost; nil while that works.
-    private var storeLostSince: Instant?
+    /// What was last published about the loss of the state store; nil while that works.
+    private var storeLoss: (reason: StoreError, since: Instant)?
     private var folded = FoldedNotices()
     private var eventChanges = EventChanges()
 
@@ -268,20 +268,20 @@ struct EventPublisher: ~Copyable {
         try publishPending()
     }
 
-    /// Reports that the state store was lost, once for each loss.
+    /// Reports that the state store was lost, once for each loss and reason.
     private mutating func publishStoreLoss() throws(ZeroMQError) {
-        guard storeLostSince == nil, let reason = store?.loss else { return }
-        storeLostSince = MonotonicClock.now
+        guard let reason = store?.loss, reason != storeLoss?.reason else { return }
+        storeLoss = (reason, storeLoss?.since ?? MonotonicClock.now)
         links.logger.error("persistence disabled: \(reason)")
         try number(.stateStoreLost("\(reason)."), at: MonotonicClock.now)
         try publishPending()
     }
 
     private mutating func resumeStore() throws(ZeroMQError) {
-        guard let since = storeLostSince else { return }
+        guard let since = storeLoss?.since else { return }
         try publishPending()
         guard store?.resume(with: log) == true else { return }
-        storeLostSince = nil
+        storeLoss = nil
         links.logger.info("persistence works again")
         links.requests.put(.stateStoreRecovered)
         try number(.stateStoreRecovered(MonotonicClock.now - since), at: MonotonicClock.now)

@@ -19,7 +19,9 @@ final class BackupSource: Sendable {
     /// In bytes. Reading and encoding so many delays events by about a millisecond.
     private static let partSize = 256 << 10
     /// A copy that no client has asked for in this time is deleted.
-    private static let timeUnused: Duration = .seconds(30)
+    static let timeUnused: Duration = .seconds(30)
+    /// After this time, a new backup may take its place, because its client was probably interrupted.
+    private static let timeAbandoned: Duration = .seconds(3)
 
     /// - Parameter id: Nil begins a new copy.
     func answer(copy id: Int64?, from offset: Int, of writer: StoreWriter?) throws(ControlError) -> BackupAnswer {
@@ -37,8 +39,8 @@ final class BackupSource: Sendable {
         }
     }
 
-    func dropUnusedCopy(at now: Instant) {
-        current.withLock { if let copy = $0, copy.file != nil, now - copy.lastUse > Self.timeUnused { $0 = nil } }
+    func dropUnusedCopy(at now: Instant, after time: Duration = timeUnused) {
+        current.withLock { if let copy = $0, copy.file != nil, now - copy.lastUse > time { $0 = nil } }
     }
 
     private func begin(with writer: StoreWriter?) throws(ControlError) -> BackupAnswer {
@@ -46,6 +48,7 @@ final class BackupSource: Sendable {
             throw ControlError(.refused, "the detector has no state to back up: start it with --state DIR")
         }
         if let loss = writer.loss { throw Self.refusal(loss) }
+        dropUnusedCopy(at: MonotonicClock.now, after: Self.timeAbandoned)
         guard let store = writer.store, current.withLock({ $0 == nil }) else {
             throw ControlError(.busy, "another backup is being made: try again in a minute")
         }

@@ -30,11 +30,7 @@ struct RecoveredState {
         let opened: (store: StateStore, found: StoreContents)
         do throws(StoreError) { opened = try open() } catch {
             guard case .lost = error else { throw error }
-            store = try StoreWriter(.failure(error), in: folder) {
-                let late = try? open().store
-                late?.markIncomplete()
-                return late
-            }
+            store = try StoreWriter(.failure(error), in: folder) { try? open() }
             kept = nil
             return
         }

@@ -5,16 +5,21 @@ import Synchronization
 
 /// The state store of a service through losses and recoveries. One thread reopens it, and another one resumes it.
 final class StoreLink: Sendable {
+    /// Nil if the state store still cannot be opened.
+    typealias Opening = @Sendable () -> (store: StateStore, found: StoreContents)?
+
     private struct State {
         /// A lost state store is kept, so that its folder stays locked.
         var opened: Result<StateStore, StoreError>
         /// A state store whose files can be written again, and that lacks what happened meanwhile.
         var reopened: StateStore?
+        /// A state store that only a restart can load. It is kept, so that its folder stays locked.
+        var unloaded: StateStore?
     }
     private let state: Mutex<State>
-    private let open: @Sendable () -> StateStore?
+    private let open: Opening
 
-    init(_ opened: Result<StateStore, StoreError>, open: @escaping @Sendable () -> StateStore?) {
+    init(_ opened: Result<StateStore, StoreError>, open: @escaping Opening) {
         state = Mutex(State(opened: opened))
         self.open = open
     }
@@ -28,14 +33,23 @@ final class StoreLink: Sendable {
         }
     }
 
-    var needsReopening: Bool { state.withLock { $0.reopened == nil } && loss != nil }
+    var needsReopening: Bool { state.withLock { $0.reopened == nil && $0.unloaded == nil } && loss != nil }
 
     /// May take seconds.
     func reopen() {
-        var reopened = store
-        do { try reopened?.reopen() } catch { return }
-        reopened = reopened ?? open()
-        state.withLock { $0.reopened = reopened }
+        guard let store else { return openLate() }
+        if (try? store.reopen()) != nil { state.withLock { $0.reopened = store } }
+    }
+
+    private func openLate() {
+        guard let (store, found) = open() else { return }
+        do {
+            try store.prepareLateResumption(found: found)
+            state.withLock { $0.reopened = store }
+        } catch {
+            guard case .notLoaded = error else { return }
+            state.withLock { $0 = State(opened: .failure(error), unloaded: store) }
+        }
     }
 
     /// - Returns: Whether the state store works again.

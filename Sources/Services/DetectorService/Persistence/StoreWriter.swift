@@ -28,7 +28,7 @@ final class StoreWriter: Sendable {
     /// - Parameter open: Tries again to open a state store that could not be opened.
     init(
         _ opened: Result<StateStore, StoreError>, in folder: String,
-        open: @escaping @Sendable () -> StateStore? = { nil }
+        open: @escaping StoreLink.Opening = { nil }
     ) throws(ZeroMQError) {
         let (work, stop) = (try Mailbox<Void>(), try WakeUp())
         let link = StoreLink(opened, open: open)

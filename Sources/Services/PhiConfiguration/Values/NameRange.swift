@@ -8,7 +8,7 @@ enum NameRange {
     }
 
     /// A text without a range stands for itself.
-    /// - Throws: If a range descends, or if there are more names than `limit`.
+    /// - Throws: If a range descends or is mistyped, or if there are more names than `limit`.
     static func names(of text: String, limit: Int) throws(Invalid) -> [String] {
         // No name is so long, and many copies of it would take much memory.
         guard text.utf8.count <= 256 else { return [text] }
@@ -19,7 +19,7 @@ enum NameRange {
                 throw Invalid(description: "the range in \"\(text.escapingControls)\" descends: write the lower number first")
             }
             guard range.last - range.first < limit / names.count else {
-                throw Invalid(description: "\"\(text.escapingControls)\" stands for too many names: \(limit) more are allowed")
+                throw Invalid(description: "\"\(text.escapingControls)\" stands for too many names: there is room for \(limit)")
             }
             let numbers = (range.first...range.last).map {
                 String(repeating: "0", count: max(0, range.width - "\($0)".count)) + "\($0)"
@@ -27,6 +27,11 @@ enum NameRange {
             let prefix = rest[..<range.place.lowerBound]
             names = names.flatMap { name in numbers.map { name + prefix + $0 } }
             rest = rest[range.place.upperBound...]
+        }
+        // A name may have braces, but these would expect a node that does not exist, and none of those that were meant.
+        let braced = rest.drop { $0 != "{" }
+        if braced.contains("..") || braced.dropFirst().first?.isNumber == true && braced.contains(where: "-,".contains) {
+            throw Invalid(description: "\"\(text.escapingControls)\" has no valid range: write two numbers, as in web-{1..18}")
         }
         return names.map { $0 + rest }
     }

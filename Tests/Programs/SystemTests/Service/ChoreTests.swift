@@ -14,7 +14,7 @@ extension SystemTests {
         }
 
         @Test func `lose nothing to a program that locks the database`() async throws {
-            try await TestBed.run("receivers/chores", parts: ["locked"])
+            try await TestBed.run("receivers/chores", parts: ["locked", "locked_at_start"])
         }
 
         #if os(Linux)

@@ -1,4 +1,5 @@
 """The days after the first: the life of examples/site, copies of a state folder, and a state store that is lost for a while."""
+import contextlib
 import http.server
 import json
 import os
@@ -105,11 +106,13 @@ def example(run):
     assert "in use" in attempt(run, "restore", "site.backup", "--state=state")[1]
     site.kill()
     shutil.rmtree(run.folder / "state")
+    site.start()  # as a service manager would, before anyone restores the folder
+    stop(site)
     assert attempt(run, "restore", "site.backup", "--state=state")[0] == 0
     site.start()
     site.phi("forget", "--group=load")
     assert site.get("status")["epoch"] > epoch and "timeout=9h" in site.phi("tune")
-    assert states(site)["jobs/backup"] == "trusted" and "web/web-6" not in states(site)
+    assert states(site)["jobs/backup"] == "trusted" and "web/web-6" not in states(site) and states(site)["servers/postgres"] == "left"
     failed = ["web-2", "web-3", "web-4", "web-5"]
     site.up(*(f"web/{name}" for name in failed))
     site.end(*(f"web/{name}" for name in failed))
@@ -204,6 +207,20 @@ def locked(run):
     outage(run, lock, lambda: connections[0].close())
 
 
+def locked_at_start(run):
+    """a detector that had to start without its nodes asks for a restart, and does not report that all is well"""
+    site = Site(run)
+    assert get(site.address, "/beat/jobs/backup?every=1d")[0] == 200
+    stop(site)
+    with contextlib.closing(sqlite3.connect(run.folder / "state/phi.sqlite")) as connection:
+        connection.execute("BEGIN IMMEDIATE")
+        site.start()
+    until("the advice", lambda: "restart the detector to load them" in site.open(1)[0]["summary"])
+    stop(site)
+    site.start()
+    assert states(site) == {"jobs/backup": "trusted"}
+
+
 def full_disk(run):
     """the disk fills and is freed; a kill after that loses nothing"""
     disk = run.folder / "disk"
@@ -213,4 +230,4 @@ def full_disk(run):
     outage(run, lambda: subprocess.run(["cp", "/dev/zero", disk / "ballast"], capture_output=True, check=False), lambda: os.remove(disk / "ballast"))
 
 
-Run(__doc__).main(example, later_alerts, copies, locked, full_disk)
+Run(__doc__).main(example, later_alerts, copies, locked, locked_at_start, full_disk)
