@@ -114,7 +114,8 @@ let services: [Target] = [
     .module(
         .services, "PhiConfiguration",
         [
-            "CivilTime", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual", "PlainText",
+            "CivilTime", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual",
+            "PlainText",
             "Platform", "Probes", "Roles", "ZeroMQ", .yams,
         ]),
     .module(
@@ -183,7 +184,8 @@ let programs: [Target] = [
             "EventLoop", "Gossip", "GossipService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay",
             "Incidents", "LoadGenerator", "NetworkProfiles", "NodeCommands", "Notifications", "PhiAccrual", "PhiClient",
             "PhiConfiguration", "Planning", "PlainText", "Platform", "Prober", "Probes", "ReceivingService",
-            "Recordings", "Roles", "Simulation", "StateStore", "Traces", "ZeroMQ", .argumentParser, .logging, .serviceLifecycle,
+            "Recordings", "Roles", "Simulation", "StateStore", "Traces", "ZeroMQ", .argumentParser, .logging,
+            .serviceLifecycle,
             .unixSignals,
         ]),
     .program("phi", ["CommandSupport", "CWorkerPriority", "PhiCommands"]),

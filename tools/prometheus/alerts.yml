@@ -132,4 +132,4 @@ groups:
           summary: "The detector persists nothing"
           runbook_url: file:///usr/share/doc/phi/docs/how-to/runbook.md#phistatestorelost
           runbook: >-
-            Detection goes on, but a restart loses events. 'phi status' has the reason. Free or repair the disk, and restart the detector.
+            Detection goes on, but a restart loses events. 'phi status' has the reason. Free or repair the disk, and the detector recovers by itself.

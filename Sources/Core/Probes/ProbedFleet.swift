@@ -68,21 +68,29 @@ package struct ProbedFleet: Sendable {
     private mutating func removeOutdatedTargets(for new: ProbePlan, at now: Int64) {
         let configured = Dictionary(new.targets.map { ($0.identity, $0) }) { first, _ in first }
         var ignored: [ProberNote] = []
-        let discovered = new.discoveries.flatMap { (listed(by: $0, noting: &ignored) ?? []) + [$0.placeholder].compactMap(\.self) }
+        let discovered = new.discoveries.flatMap {
+            (listed(by: $0, noting: &ignored) ?? []) + [$0.placeholder].compactMap(\.self)
+        }
         let remaining = Set(configured.keys).union(discovered.map(\.identity))
         for case let node? in nodes {
             let identity = node.target.identity
+            if node.origin == .removed, !remaining.contains(identity) { continue }
             let isUnchanged =
                 node.origin == .configured
-                ? configured[identity] == node.target : new.discoveries == plan.discoveries && configured[identity] == nil
-            guard !isUnchanged || new.mode != plan.mode else { continue }
+                ? configured[identity] == node.target
+                : new.discoveries == plan.discoveries && configured[identity] == nil
+            guard !isUnchanged || new.mode != plan.mode || node.origin == .removed else { continue }
             // DNS may have dropped a target because it died. That failure counts as long as the name is probed.
             var keepsFailure = false
             if case .discovered(let index) = node.origin, node.listing != .listed, !node.rule.isSound {
                 keepsFailure = new.discoveries.contains { $0.query == plan.discoveries[index].query }
             }
-            if !remaining.contains(identity), !node.hasLeft, !keepsFailure { node.send(.leaving, at: now, into: &actions) }
-            remove(node.number)
+            if remaining.contains(identity) || keepsFailure {
+                remove(node.number)
+            } else {
+                nodes[node.number]?.origin = .removed
+                if !node.hasLeft { sayGoodbye(node.number, at: now) }
+            }
         }
     }
 
@@ -168,7 +176,8 @@ package struct ProbedFleet: Sendable {
 
     /// Ends what has an end: the time of a target that DNS no longer lists, and that of its goodbye.
     private mutating func retire(_ number: Int, at now: Int64) {
-        guard let node = nodes[number], case .discovered = node.origin else { return }
+        guard let node = nodes[number] else { return }
+        if case .placeholder = node.origin { return }
         switch node.listing {
         case .unlisted(let since, let isDraining) where now - since >= Self.timeUnlisted:
             if isDraining { return sayGoodbye(number, at: now) }

@@ -9,6 +9,8 @@ struct ProbedNode: Sendable {
         case discovered(Int)
         /// It stands for a name that lists no target, and each of its probes fails.
         case placeholder(ProbeDiscovery.Query)
+        /// A new plan lacks it. It is only kept to repeat its goodbye.
+        case removed
     }
     enum Listing: Hashable {
         case listed
@@ -32,7 +34,7 @@ struct ProbedNode: Sendable {
     let number: Int
     let target: ProbeTarget
     let key: NodeKey
-    let origin: Origin
+    var origin: Origin
     var listing = Listing.listed
     var attempt: Attempt?
     /// A turn that came during the present probe, or before the host's name was resolved. As in kubelet, its probe begins as soon as it can.

@@ -32,7 +32,10 @@ package struct Phi: AsyncParsableCommand {
                 ]),
             CommandGroup(
                 name: "Maintenance",
-                subcommands: [PauseCommand.self, ResumeCommand.self, TuneCommand.self, ForgetCommand.self, BackupCommand.self, RestoreCommand.self]),
+                subcommands: [
+                    PauseCommand.self, ResumeCommand.self, TuneCommand.self, ForgetCommand.self, BackupCommand.self,
+                    RestoreCommand.self,
+                ]),
             CommandGroup(name: "Security", subcommands: [KeygenCommand.self, KeyCommand.self]),
             CommandGroup(
                 name: "Evaluation",

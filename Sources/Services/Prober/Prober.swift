@@ -62,7 +62,8 @@ package final class Prober: Service {
         guard plan.targets.count <= limit else { throw TooManyTargets(count: plan.targets.count, limit: limit) }
         try plan.checkLabels()
         plans.put(plan)
-        logger.info("probes reloaded", metadata: ["targets": "\(plan.targets.count)", "names": "\(plan.discoveries.count)"])
+        logger.info(
+            "probes reloaded", metadata: ["targets": "\(plan.targets.count)", "names": "\(plan.discoveries.count)"])
         if plan.nameServers != nameServers {
             logger.warning("name_servers has a new value, which needs a restart: the old value stays in effect")
         }

@@ -42,7 +42,8 @@ struct ProberRun: ~Copyable {
 
     /// - Throws: `LabelsTooLong`, `CannotResolve`, or the system's refusal of a descriptor.
     init(
-        _ plan: ProbePlan, changes plans: Mailbox<ProbePlan>, maxTargets: Int, nodes: consuming NodeHeartbeats, until stop: WakeUp,
+        _ plan: ProbePlan, changes plans: Mailbox<ProbePlan>, maxTargets: Int, nodes: consuming NodeHeartbeats,
+        until stop: WakeUp,
         progress: SourceProgress, logger: Logger
     ) throws {
         let fleet = try ProbedFleet(plan, maxTargets: maxTargets, at: Self.now, civilOffset: WallClock.offset)

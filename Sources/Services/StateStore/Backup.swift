@@ -84,7 +84,8 @@ package enum Backup {
     /// Puts a backup into a state folder that no service uses. The next start there begins a new event log.
     ///
     /// The folder's state store is changed only after the whole backup has been checked.
-    package static func restore(_ backup: String, into path: String, at unixMilliseconds: UInt64) throws -> Restoration {
+    package static func restore(_ backup: String, into path: String, at unixMilliseconds: UInt64) throws -> Restoration
+    {
         guard let status = FileStatus(of: backup), access(backup, R_OK) == 0 else { throw BackupError(lastErrorText) }
         guard status.isRegular, let header = DatabaseHeader(backup) else { throw notBackup }
         try header.check(backup)
@@ -113,7 +114,8 @@ package enum Backup {
     /// Writes the database of a backup to a path.
     /// - Returns: The other files, by their names.
     private static func unpack(_ backup: String, to path: String) throws -> [String: [UInt8]] {
-        try FileManager.default.copyItem(atPath: URL(fileURLWithPath: backup).resolvingSymlinksInPath().path, toPath: path)
+        try FileManager.default.copyItem(
+            atPath: URL(fileURLWithPath: backup).resolvingSymlinksInPath().path, toPath: path)
         chmod(path, 0o600)
         do {
             let database = try DatabaseQueue(path: path)

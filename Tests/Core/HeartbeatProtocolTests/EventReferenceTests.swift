@@ -63,17 +63,20 @@ import Testing
                 .observed(.machineSuspended(.zero)), .observed(.clockStepped(.zero)),
                 .pausedRepeatedly(count: 1, .zero),
                 .restarted(count: 1), .unnamed(count: 1), .limitReached(.nodes, refused: 1), .socketReset("events"),
-                .feedBehind(.zero), .feedCaughtUp(.zero), .stateStoreLost(""), .stateStoreRecovered(.zero), .recordingStopped(""),
+                .feedBehind(.zero), .feedCaughtUp(.zero), .stateStoreLost(""), .stateStoreRecovered(.zero),
+                .recordingStopped(""),
                 .tuned(level: "suspect", scope: .everyone, .phi(8), effectivePolicy: policy),
                 .tuned(level: "suspect", scope: .everyone, nil, effectivePolicy: policy), .reloaded(""),
                 .holdReleased(group: nil), .duplicateAgent(node), .clusterJoined(""),
                 .clusterLost(""), .node(NodeNotice(.relabelled, node)), .node(NodeNotice(.forgotten, node)),
+                .node(NodeNotice(.runFailed(reason: ""), node)), .node(NodeNotice(.invalidJobOptions(""), node)),
             ] + AccessNotice.Code.allCases.map { .access(AccessNotice($0, "")) }
         for notice in notices {
             switch notice {  // A new case does not compile here: add it to the list above, too.
             case .started, .stopped, .observed, .pausedRepeatedly, .restarted, .unnamed, .limitReached, .socketReset,
                 .feedBehind, .access, .node, .clusterJoined, .clusterLost,
-                .feedCaughtUp, .stateStoreLost, .stateStoreRecovered, .recordingStopped, .tuned, .reloaded, .duplicateAgent, .holdReleased:
+                .feedCaughtUp, .stateStoreLost, .stateStoreRecovered, .recordingStopped, .tuned, .reloaded,
+                .duplicateAgent, .holdReleased:
                 break
             }
         }

@@ -29,7 +29,8 @@ struct `A prober with its detector` {
     private func node(_ name: String) throws -> NodeIdentity { try NodeIdentity(group: "g", name: name) }
 
     /// Servers 1 to 3 can be in the plan by their address, and 4 to 6 by a name each. Every second one is dead.
-    @Test(arguments: 0..<10 as Range<UInt64>) func `follows each new plan, and invents no recovery`(seed: UInt64) throws {
+    @Test(arguments: 0..<10 as Range<UInt64>) func `follows each new plan, and invents no recovery`(seed: UInt64) throws
+    {
         var random = SplitMix64(seed: seed)
         var world = try world()
         for number in 1...6 {
@@ -40,7 +41,8 @@ struct `A prober with its detector` {
         for _ in 0..<8 {
             let numbers = (1...6).filter { _ in Bool.random(using: &random) }
             world.plan = try self.world(
-                numbers.filter { $0 <= 3 }.map { "http://10.0.0.\($0):80" }, names: numbers.filter { $0 > 3 }.map { "name\($0)" }
+                numbers.filter { $0 <= 3 }.map { "http://10.0.0.\($0):80" },
+                names: numbers.filter { $0 > 3 }.map { "name\($0)" }
             ).plan
             for index in world.plan.targets.indices {
                 world.plan.targets[index].probe.period = .seconds(Int.random(in: 1...2, using: &random))

@@ -78,7 +78,9 @@ extension FuzzTarget {
     static let changingZone = CivilZone(name: "Changing") { ($0 / 8_640_000).isMultiple(of: 2) ? 3600 : 7200 }
 
     private static let berlin = try? CivilZone(named: "Europe/Berlin")
-    private static let cron = FuzzTarget("cron", maxSize: 100, texts: ["30 2 * * 0", "*/15 1-5,22 1,29 feb-nov/3 mon-5"]) {
+    private static let cron = FuzzTarget(
+        "cron", maxSize: 100, texts: ["30 2 * * 0", "*/15 1-5,22 1,29 feb-nov/3 mon-5"]
+    ) {
         text in
         let (schedule, now) = (try CronSchedule(parsing: text), 1_774_746_000 as Int64)
         let zone = try accepted(berlin)

@@ -138,7 +138,9 @@ extension FuzzTarget {
                 .ping
         else { return }
         let shared = SharedPing.pings(in: try WireJSON.encode([SharedPing(ping)]))
-        try require(shared.map(\.heartbeat) == [ping.heartbeat] && shared[0].options == ping.options, "a ping passes through etcd")
+        try require(
+            shared.map(\.heartbeat) == [ping.heartbeat] && shared[0].options == ping.options,
+            "a ping passes through etcd")
     }
 
     private static let event = FuzzTarget("event") {

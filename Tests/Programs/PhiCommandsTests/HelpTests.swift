@@ -16,7 +16,7 @@ import Testing
 
     @Test func `groups the commands by task, with the demo first`() {
         #expect(groups.first == ["demo"])
-        #expect(groups.contains(["pause", "resume", "tune", "forget"]))
+        #expect(groups.contains(["pause", "resume", "tune", "forget", "backup", "restore"]))
         #expect(help.contains("See 'phi help <subcommand>'"))
     }
 

@@ -37,7 +37,7 @@ import Testing
         Mistake("groups:\n  edge:\n    level: {}", #"phi.yaml:3: unknown key "level": did you mean "levels"?"#),
         Mistake(
             "groups: {edge: {state: s}}",
-            #"phi.yaml:1: unknown key "state": expected one of levels, expect, min_trusted, retention, join_within, interval, hold, on_close, trust_again_after"#
+            #"phi.yaml:1: unknown key "state": expected one of levels, expect, min_trusted, retention, join_within, interval, hold, on_close, trust_again_after, schedule, timezone, grace, max_duration"#
         ),
         Mistake(
             "groups:\n  edge-*:\n    retention: 1h",
@@ -46,7 +46,10 @@ import Testing
         Mistake(
             "groups: {edge: {hold: {share: 2}}}",
             "phi.yaml:1: hold.share must be a number above 0 and at most 1, found \"2\""),
-        Mistake("nodes: {a/b: {expect: []}}", #"phi.yaml:1: unknown key "expect": expected one of levels"#),
+        Mistake(
+            "nodes: {a/b: {expect: []}}",
+            #"phi.yaml:1: unknown key "expect": expected one of levels, every, schedule, timezone, grace, max_duration"#
+        ),
         Mistake(
             "state: a\nlog: json\nlog: logfmt\nstate: b",
             #"phi.yaml:2: keys that occur twice in one mapping: "log", "state""#),
@@ -94,7 +97,9 @@ import Testing
         ),
         Mistake(
             "nodes: [a/b]", "phi.yaml:1: nodes must be a mapping from nodes (group/name) to settings, found a list"),
-        Mistake("nodes: {a/b: phi=8}", #"phi.yaml:1: nodes.a/b must be a mapping with the key levels, found "phi=8""#),
+        Mistake(
+            "nodes: {a/b: phi=8}",
+            #"phi.yaml:1: nodes.a/b must be a mapping with keys such as levels and schedule, found "phi=8""#),
         Mistake(
             "limits: 5",
             #"phi.yaml:1: limits must be a mapping with the keys nodes, events, history, history_size, memory, new_nodes, connections, subscriptions, replies, groups, and node_metrics, found "5""#

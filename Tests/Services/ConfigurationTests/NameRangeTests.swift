@@ -12,7 +12,8 @@ import Testing
 
     @Test(arguments: [
         ("web-{3..1}", "descends"), ("{1..4000000000}", "too many names"), ("{1..2000}{1..2000}", "too many names"),
-        ("w{1-3}", "no valid range"), ("w{a..c}", "no valid range"), ("w{1..9..2}", "no valid range"), ("a/{1..2}", "separates group and node"),
+        ("w{1-3}", "no valid range"), ("w{a..c}", "no valid range"), ("w{1..9..2}", "no valid range"),
+        ("a/{1..2}", "separates group and node"),
     ]) func `is refused with the reason`(text: String, reason: String) {
         let problems = problems("groups: {web: {expect: ['\(text)']}}")
         #expect(problems.count == 1 && problems[0].contains(reason), "\(problems)")

@@ -31,7 +31,10 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/beat/a/b?every=1h30m/start", "a/b started|90m"), ("/beat/a/b?every=5+min?create=1", "a/b alive|5m"),
         ("/beat/a/b?label=t=u&every=1d/fail?create=1", "a/b failed|1d|no reason given|t=u"),
         ("/beat/a/b?schedule=*/5+*+*+*+*&tz=Europe/Berlin", "a/b alive|schedule: */5 * * * *|tz: Europe/Berlin"),
-        ("/beat/a/b?schedule=@daily&tz=Europe/Berlin/fail", "a/b failed|no reason given|schedule: @daily|tz: Europe/Berlin"),
+        (
+            "/beat/a/b?schedule=@daily&tz=Europe/Berlin/fail",
+            "a/b failed|no reason given|schedule: @daily|tz: Europe/Berlin"
+        ),
         ("/beat/a/b?schedule=@daily&tz=+01:00/0", "a/b alive|schedule: @daily|tz: +01:00"),
         ("/beat/a/b?schedule=*/5+*+*+*+*/start?create=1", "a/b started|schedule: */5 * * * *"),
         ("/beat/a/b?schedule=0+6+*+*+*/2", "a/b failed|exit status 2|schedule: 0 6 * * *"),
@@ -68,7 +71,8 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/api/push/S?status=down&msg=gr%FCn+%+1&msg=%C3%BC", "g/n", "g/n failed|grün % 1 ü"),
         ("/api/push/S?msg=42%&msg", "g/n", "g/n alive"),
         ("/api/push/S?status=up&status=%", "g/n", "g/n failed|no reason given"),
-        ("/ping/S?msg=100%&label=nightly", "g/n", "g/n alive"), ("/ping/S/backup?create=1/start", "g", "g/backup started"),
+        ("/ping/S?msg=100%&label=nightly", "g/n", "g/n alive"),
+        ("/ping/S/backup?create=1/start", "g", "g/backup started"),
         ("/ping/S/backup?create=1/fail", "g", "g/backup failed|no reason given"),
         ("/ping/S?rid=728b3763-ea80-4113-9fc0-f49b3adf226a/7?create=1", "g/n", "g/n failed|exit status 7"),
         ("/api/push/S?ping=-1", "g/n", "invalid ping: expected 0 to 100000000000 ms"),

@@ -22,7 +22,9 @@ private struct Log: PresentLog {
 
 @Suite struct `A state store that comes back` {
     /// Losses are short and long, so the service has all missed events in some cases, and only the present state in others.
-    @Test(arguments: 0..<12 as Range<UInt64>) func `has what one that never failed has, also after a kill`(seed: UInt64) throws {
+    @Test(arguments: 0..<12 as Range<UInt64>) func `has what one that never failed has, also after a kill`(seed: UInt64)
+        throws
+    {
         var random = SplitMix64(seed: seed)
         let (scratch, sound) = (Scratch(), Scratch())
         let (store, reference) = (try scratch.open().store, try sound.open().store)
@@ -36,7 +38,8 @@ private struct Log: PresentLog {
                 let event = StoredEvent.transition(UInt64(log.events.count + 1), of: name, to: verdict)
                 let key = NodeKey(of: node)
                 let changes: [StoreChange] = [
-                    .pause(StoredPause(key: key, node: node, until: Int64(log.events.count), reason: "")), .resumption(key),
+                    .pause(StoredPause(key: key, node: node, until: Int64(log.events.count), reason: "")),
+                    .resumption(key),
                     .forgetting(key), .tuning(level: "suspect", .node(node), .phi(Double(1 + log.events.count % 9))),
                     .tuning(level: "suspect", .node(node), nil), .formerLife(.random(in: 1..<100, using: &random)),
                 ]
@@ -62,7 +65,11 @@ private struct Log: PresentLog {
         try work(steps: 2)
         let (found, expected) = (try scratch.killed().open(at: 5000).found, try sound.killed().open(at: 5000).found)
         #expect(found.epoch == 1000 && found.warnings.isEmpty && found.state == expected.state)
-        #expect(found.events.count >= min(20, log.events.count) && found.events == expected.events.suffix(found.events.count))
-        #expect(found.tunings == expected.tunings && found.pauses == expected.pauses && found.formerLife == expected.formerLife)
+        #expect(
+            found.events.count >= min(20, log.events.count)
+                && found.events == expected.events.suffix(found.events.count))
+        #expect(
+            found.tunings == expected.tunings && found.pauses == expected.pauses
+                && found.formerLife == expected.formerLife)
     }
 }

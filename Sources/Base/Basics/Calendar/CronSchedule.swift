@@ -14,7 +14,9 @@ package struct CronSchedule: Hashable, Sendable, CustomStringConvertible {
     private static let secondsPerDay: Int64 = 86_400
     /// Every date recurs on every weekday within 40 years.
     private static let maxDaysBetweenStarts: Int64 = 40 * 366
-    private static let monthNames = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
+    private static let monthNames = [
+        "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
+    ]
     private static let weekdayNames = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"]
     private static let shorthands = [
         "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *", "@weekly": "0 0 * * 0",
@@ -30,13 +32,15 @@ package struct CronSchedule: Hashable, Sendable, CustomStringConvertible {
         let written = description.lowercased()
         let fields = (Self.shorthands[written] ?? written).split(separator: " ")
         guard fields.count == 5 else {
-            let reason = written.hasPrefix("@") ? "it names no regular time" : "it has \(counted(fields.count, "field"))"
+            let reason =
+                written.hasPrefix("@") ? "it names no regular time" : "it has \(counted(fields.count, "field"))"
             throw InvalidSchedule(text: text, reason: reason)
         }
         func bits(_ index: Int, _ range: ClosedRange<Int>, names: [String] = []) throws(InvalidSchedule) -> UInt64 {
             if let bits = Self.bits(of: fields[index], in: range, names: names) { return bits }
             let field = String(fields[index]).escapingControls
-            let choices = "a number from \(range.lowerBound) to \(range.upperBound), an ascending range, or a step like */2"
+            let choices =
+                "a number from \(range.lowerBound) to \(range.upperBound), an ascending range, or a step like */2"
             throw InvalidSchedule(text: text, reason: "\"\(field)\" is not \(choices)")
         }
         minutes = try bits(0, 0...59)

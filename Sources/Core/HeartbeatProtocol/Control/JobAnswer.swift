@@ -97,7 +97,8 @@ extension JobAnswer {
             sentences.append("A run began \(ago(started)), and may take \(limit.formattedDuration).")
         } else if let due {
             let left = seconds(until: due)
-            sentences.append(left > 0 ? "The next run is due in \(left.formattedDuration)." : "A run was due \(ago(due)).")
+            sentences.append(
+                left > 0 ? "The next run is due in \(left.formattedDuration)." : "A run was due \(ago(due)).")
         }
         return sentences + [advice].compactMap(\.self)
     }
@@ -116,6 +117,7 @@ extension JobStatus {
             return "its interval is not known yet, so a missed run is not found; state a schedule or an interval"
         }
         let learned = samples == 0 ? "a first guess" : "learned from \(counted(samples, "run"))"
-        return "\(timing), and may be \(Explanation.formatted(margin)) late (\(terms.grace == nil ? learned : "its grace"))"
+        return
+            "\(timing), and may be \(Explanation.formatted(margin)) late (\(terms.grace == nil ? learned : "its grace"))"
     }
 }

@@ -48,7 +48,8 @@ extension Explanation {
     static func of(_ finding: JobFinding, about node: String) -> String {
         switch finding {
         case .intervalChanged(let former, let interval):
-            return "\(node) now runs every \(formatted(interval)) instead of every \(formatted(former)), and is expected "
+            return
+                "\(node) now runs every \(formatted(interval)) instead of every \(formatted(former)), and is expected "
                 + "at that interval. If that is not intended, state its schedule or interval."
         case .restsRegularly(let recurrence): return "\(node) " + advice(for: recurrence)
         }
@@ -62,7 +63,8 @@ extension Explanation {
     /// A sentence without its subject.
     static func advice(for recurrence: RegularRests.Recurrence) -> String {
         let example = recurrence == .daily ? "0 9-17 * * *" : "0 6 * * 1-5"
-        return "misses its runs at the same time of every \(recurrence == .daily ? "day" : "week"). If it rests then, give it "
+        return
+            "misses its runs at the same time of every \(recurrence == .daily ? "day" : "week"). If it rests then, give it "
             + "its cron expression as a schedule, such as \"\(example)\", and these alarms will end."
     }
 }

@@ -110,7 +110,9 @@ extension Detector {
                 slot, change.level, to: max(due, now.nanoseconds, nodes.coldStates[slot].spared.countsFrom ?? .min))
             let isByClosing = change.level == 0 && isClosingDecisive(slot, at: now.nanoseconds)
             let isByReport = change.level == 0 && hasFailedJob(slot)
-            if due > now.nanoseconds, !isByClosing, !isByReport { nodes[slot].state.clearSuspicion(atLevel: change.level) }
+            if due > now.nanoseconds, !isByClosing, !isByReport {
+                nodes[slot].state.clearSuspicion(atLevel: change.level)
+            }
         }
         if before.isSuspectedAnywhere, !nodes[slot].state.isSuspectedAnywhere {
             nodes.coldStates[slot].delayed = nil

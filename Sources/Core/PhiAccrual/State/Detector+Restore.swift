@@ -113,7 +113,9 @@ extension Detector {
         var known = Array(verdicts.prefix(levelCount))
         // A new event log has no verdicts. Most nodes get theirs within seconds. But the next run of a job may be weeks away, and a
         // node that has said goodbye would be suspected.
-        if let state = stored?.node.state, nodes[slot].isJob || state.phase == .left, last == nil, known.allSatisfy({ $0 == nil }) {
+        if let state = stored?.node.state, nodes[slot].isJob || state.phase == .left, last == nil,
+            known.allSatisfy({ $0 == nil })
+        {
             known = (0..<levelCount).map(state.verdict(atLevel:))
         }
         nodes[slot].state = Self.state(

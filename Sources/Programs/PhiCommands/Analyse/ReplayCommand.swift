@@ -294,7 +294,9 @@ private struct ReplayOutput: ~Copyable {
             policy: detector.usesPolicy ? policy.description : nil, profile: profile, quality: quality,
             withoutConnections: withoutConnections,
             timing: command.timing ? .init(seconds: Double(time.nanoseconds) / 1e9, heartbeats: heartbeats) : nil)
-        if !jobs.isEmpty { run.jobRule = jobs.count == 1 ? jobs[0].rule : "each has a due time and a margin of its own" }
+        if !jobs.isEmpty {
+            run.jobRule = jobs.count == 1 ? jobs[0].rule : "each has a due time and a margin of its own"
+        }
         if report != nil {
             let page = ReplayPage(facts: run.rows, quality, digest)
             try report?.write(page.html)

@@ -73,7 +73,8 @@ struct HistoryCommand: ParsableCommand {
         if availability { return try printAvailability(of: request, from: &client) }
         let text = EventText(times: times.text())
         // The detector applies the rest of the selection.
-        let filter = EventFilter(nodes: try NodeSelection(groups: [], nodes: [], labels: label), kinds: Set(kind.joined()))
+        let filter = EventFilter(
+            nodes: try NodeSelection(groups: [], nodes: [], labels: label), kinds: Set(kind.joined()))
         var isMemoryOnly = false
         while true {
             let answer: HistoryAnswer<JSONValue> = try client.request(

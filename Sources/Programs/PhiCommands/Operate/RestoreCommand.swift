@@ -40,6 +40,7 @@ struct RestoreCommand: ParsableCommand {
         Console.print(
             restoration.hasKeptAlerts
                 ? "The folder still knew which alerts are open, so the detector will end each of them in time."
-                : "The detector does not know of alerts that opened after the backup. In PagerDuty, resolve them by hand.")
+                : "The detector does not know of alerts that opened after the backup. In PagerDuty, resolve them by hand."
+        )
     }
 }

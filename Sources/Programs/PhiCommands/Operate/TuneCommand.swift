@@ -36,7 +36,9 @@ struct TuneCommand: ParsableCommand {
     var whatIf: WhatIfRequest?
     @Option(help: "Set, remove, or evaluate the policy only for this group.", transform: Parsing.group)
     var group: PolicyScope?
-    @Option(help: "Set, remove, evaluate, or show policies only for this node, as group/name or as a unique name.", transform: NodeName.parse)
+    @Option(
+        help: "Set, remove, evaluate, or show policies only for this node, as group/name or as a unique name.",
+        transform: NodeName.parse)
     var node: NodeName?
     @OptionGroup var service: RequestOptions
 
@@ -102,7 +104,9 @@ struct TuneCommand: ParsableCommand {
         if let jobs = answer.jobs, let first = answer.levels.first {
             lines.append(row(first.name, "jobs", "a due time and a margin", "job", jobs.description))
         }
-        if let rule = answer.job { lines.append("The node is a job, and follows its own rule: \(rule).".escapingControls) }
+        if let rule = answer.job {
+            lines.append("The node is a job, and follows its own rule: \(rule).".escapingControls)
+        }
         return lines
     }
 

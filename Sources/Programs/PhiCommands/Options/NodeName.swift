@@ -24,17 +24,21 @@ enum NodeName: Hashable, Sendable {
         case .whole(let identity): return identity
         case .withoutGroup(let name):
             let found: [NodeIdentity]
-            do { found = try Self.nodes(named: name, at: service) } catch let error as ControlError where error.code == .forbidden {
+            do { found = try Self.nodes(named: name, at: service) } catch let error as ControlError
+                where error.code == .forbidden
+            {
                 throw ControlError(.forbidden, "this key may not look up the group of a node: write GROUP/\(name)")
             }
             if found.count == 1 { return found[0] }
             if found.isEmpty {
                 throw service.failure(
-                    "unknown node \(name): 'phi status' lists the watched nodes. If the detector no longer watches it, write GROUP/\(name)")
+                    "unknown node \(name): 'phi status' lists the watched nodes. If the detector no longer watches it, write GROUP/\(name)"
+                )
             }
             let listed = found.prefix(Self.maxListed).map(\.description).joined(separator: ", ")
             throw service.failure(
-                "several groups have a node \(name): write one of \(listed)\(found.count > Self.maxListed ? ", …" : "")")
+                "several groups have a node \(name): write one of \(listed)\(found.count > Self.maxListed ? ", …" : "")"
+            )
         }
     }
 

@@ -43,6 +43,8 @@ struct ReplayedJobOptions: ParsableArguments {
             ]
         }
         let advised = nodes.filter { $0.job?.rests != nil }.compactMap(\.identity)
-        return advised.prefix(10).map { "\("\($0)".escapingControls) rests regularly: add --schedule with its cron expression" }
+        return advised.prefix(10).map {
+            "\("\($0)".escapingControls) rests regularly: add --schedule with its cron expression"
+        }
     }
 }

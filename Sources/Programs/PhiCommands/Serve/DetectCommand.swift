@@ -68,7 +68,9 @@ struct DetectCommand: AsyncParsableCommand {
         }
         let probes = try targets.map { try Prober.local($0, logger: process.logger) }
         if let prober = probes?.prober, let path = effective.configuration.probe {
-            process.onReload = { [logger = process.logger] in try prober.change(to: ProbeFile.read(path), logger: logger) }
+            process.onReload = { [logger = process.logger] in
+                try prober.change(to: ProbeFile.read(path), logger: logger)
+            }
         }
         // What the prober says after the detector has ended is not heard.
         try await process.run(with: probes?.source, endingLast: probes?.prober)

@@ -97,7 +97,8 @@ extension PingURL.Dialect {
         guard self != .kuma else {
             return Response(json: Array((hasLostStore ? #"{"ok":true,"persisted":false}"# : #"{"ok":true}"#).utf8))
         }
-        let body = (isCreated ? "Created" : "OK") + (hasLostStore ? " (not persisted)" : "") + (self == .native ? "\n" : "")
+        let body =
+            (isCreated ? "Created" : "OK") + (hasLostStore ? " (not persisted)" : "") + (self == .native ? "\n" : "")
         // Some clients of Healthchecks take any other status for a failure.
         let status: HTTPResponse.Status = hasLostStore && self == .native ? .accepted : isCreated ? .created : .ok
         var response = Response(status, Self.text, ByteBuffer(string: body))

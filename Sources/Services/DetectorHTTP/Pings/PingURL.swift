@@ -96,14 +96,17 @@ struct PingURL: Sendable {
         let interval = try parameters.text("every").map { try JobOptions.time($0, "every").nanoseconds } ?? 0
         let options = try Self.options(in: &parameters)
         let labels = try labels(parameters.all("label").filter { dialect == .native || $0.contains("=") })
-        var (suffix, text) = (try suffix(rest), String(String(decoding: body, as: UTF8.self).trimmingPrefix("\u{FEFF}")))
+        var (suffix, text) = (
+            try suffix(rest), String(String(decoding: body, as: UTF8.self).trimmingPrefix("\u{FEFF}"))
+        )
         if dialect == .kuma {
             (suffix, text) = try push(&parameters)
         } else if let run = try parameters.text("rid"), run.wholeMatch(of: Self.uuid) == nil {
             throw ControlError(.malformed, "invalid uuid format")
         }
         if suffix == .success, agent?.hasPrefix("Alertmanager/") == true {
-            (suffix, text) = Self.isResolved(text) ? (.failure(status: nil), "the alert has ended in Alertmanager") : (.success, "")
+            (suffix, text) =
+                Self.isResolved(text) ? (.failure(status: nil), "the alert has ended in Alertmanager") : (.success, "")
         }
         var request = Request(asksToCreate: try parameters.text("create") == "1")
         if dialect == .native { try parameters.finish() }
@@ -146,7 +149,9 @@ struct PingURL: Sendable {
 
     private func suffix(_ rest: ArraySlice<Substring>) throws(ControlError) -> Suffix {
         let text = rest.joined(separator: "/")
-        guard dialect != .kuma || text.isEmpty else { throw ControlError(.unknownNode, "the path has more than a token") }
+        guard dialect != .kuma || text.isEmpty else {
+            throw ControlError(.unknownNode, "the path has more than a token")
+        }
         if let suffix = Suffix(text) { return suffix }
         throw ControlError(
             .malformed,

@@ -143,7 +143,9 @@ struct HeartbeatIntake: ~Copyable {
             let (heartbeat, announces) = try message.withUnsafeBytes {
                 (bytes) throws(MalformedHeartbeat) in try HeartbeatFrame.decode(bytes)
             }
-            if heartbeat.isPing, announces { return try readPing(heartbeat, from: index, hasKeys: hasKeys, for: &fleet) }
+            if heartbeat.isPing, announces {
+                return try readPing(heartbeat, from: index, hasKeys: hasKeys, for: &fleet)
+            }
             let announcement = announces ? try announcement(of: heartbeat.key) : nil
             if hasKeys, !isAuthorized(for: heartbeat.key, announced: announcement?.identity, in: &fleet) { return }
             heartbeats.append(heartbeat)

@@ -46,7 +46,8 @@ struct DetectorLoopStart: ModelVisitor {
         }
         let pauses = SelectionPauses(
             recovered.selectionPauses(civilOffset: clocks.civilOffset), windows: configuration.maintenance)
-        var fleet = WatchedFleet(detector, labels: labels, pauses: pauses, wallOffset: detectorConfiguration.wallOffset, at: now)
+        var fleet = WatchedFleet(
+            detector, labels: labels, pauses: pauses, wallOffset: detectorConfiguration.wallOffset, at: now)
         if !events.isEmpty { links.publisher.put(.events(fleet.labelled(events, at: now))) }
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
         let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)

@@ -28,7 +28,8 @@ final class BackupSource: Sendable {
         guard let id else { return try begin(with: writer) }
         return try current.withLock { current throws(ControlError) in
             guard current?.id == id else {
-                throw ControlError(.gone, "the detector no longer has this backup, perhaps because it restarted: begin again")
+                throw ControlError(
+                    .gone, "the detector no longer has this backup, perhaps because it restarted: begin again")
             }
             current?.lastUse = MonotonicClock.now
             guard let made = current?.file else { return BackupAnswer(copy: id) }
@@ -67,7 +68,9 @@ final class BackupSource: Sendable {
         return BackupAnswer(copy: id)
     }
 
-    private static func part(of file: FileHandle, copy id: Int64, from offset: Int) -> Result<BackupAnswer, ControlError> {
+    private static func part(of file: FileHandle, copy id: Int64, from offset: Int) -> Result<
+        BackupAnswer, ControlError
+    > {
         Result {
             let size = try file.seekToEnd()
             try file.seek(toOffset: min(size, UInt64(offset)))

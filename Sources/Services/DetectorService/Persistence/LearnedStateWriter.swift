@@ -26,7 +26,8 @@ struct LearnedStateWriter {
     /// After a loss of the state store, jobs cannot wait for the next pass: their runs are in no event, and do not come again.
     mutating func persistJobsAgain<Model>(of fleet: inout WatchedFleet<Model>) {
         let now = MonotonicClock.now
-        persist(jobs.prefix(Self.jobsAtOnce).compactMap { fleet.detector.persistedNode(of: $0, at: now) }, of: Model.self)
+        persist(
+            jobs.prefix(Self.jobsAtOnce).compactMap { fleet.detector.persistedNode(of: $0, at: now) }, of: Model.self)
         for key in jobs.dropFirst(Self.jobsAtOnce) { schedule.note(key) }
     }
 

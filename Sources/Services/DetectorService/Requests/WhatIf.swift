@@ -75,7 +75,8 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
         let jobs = judged.detector.statuses(from: 0, limit: .max, at: now).page.filter {
             nodes.contains($0.key) && $0.levels[level].effectivePolicy.origin.source == .job
         }
-        return WhatIfResult(quality: accumulator.report(), tally: accumulator.tally, longSilences: suspected, jobs: jobs)
+        return WhatIfResult(
+            quality: accumulator.report(), tally: accumulator.tally, longSilences: suspected, jobs: jobs)
     }
 }
 

@@ -7,7 +7,9 @@ extension ConfigurationKey {
         "groups",
         ValueCodec(
             parse: { builder, value, _ in builder.parseGroups(value) }, print: { text, _ in text.addGroups() },
-            isEqual: { $0.policies == $1.policies && $0.expected == $1.expected && $0.groups == $1.groups && $0.jobs == $1.jobs }
+            isEqual: {
+                $0.policies == $1.policies && $0.expected == $1.expected && $0.groups == $1.groups && $0.jobs == $1.jobs
+            }
         ).checking { builder, _, _ in
             builder.finishJobs()
             builder.finishExpected()

@@ -43,7 +43,9 @@ extension ConfigurationBuilder {
     mutating func finishJobs() {
         var table = JobTable()
         for (scope, settings) in jobSettings {
-            guard case .group(let name) = scope, let location = settings.written.values.first?.location else { continue }
+            guard case .group(let name) = scope, let location = settings.written.values.first?.location else {
+                continue
+            }
             refusePattern(name, at: location)
             table.groups[name] = settings.terms
         }

@@ -68,7 +68,10 @@ import Testing
         #expect(
             notices
                 == Set(Notice.Code.allCases).subtracting(
-                    [.nameCollision, .budgetInfeasible, .budgetFeasible, .flapping, .paused, .resumed]))
+                    [
+                        .nameCollision, .budgetInfeasible, .budgetFeasible, .flapping, .paused, .resumed,
+                        .intervalChanged, .scheduleAdvised,
+                    ]))
         #expect(
             heartbeatCounts
                 == Set(HeartbeatOutcome.allCases).subtracting([

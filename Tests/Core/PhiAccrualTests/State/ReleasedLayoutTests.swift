@@ -42,7 +42,8 @@ import Testing
     }
 
     @Test func `give a job its interval, its timeout, and its failure`() throws {
-        var reader = BinaryReader(try #require(GoldenEntry.all(in: "node.txt", of: "0.3.0").first { $0.name == "job" }).bytes)
+        var reader = BinaryReader(
+            try #require(GoldenEntry.all(in: "node.txt", of: "0.3.0").first { $0.name == "job" }).bytes)
         reader.layout = StateLayout.jobs
         var job: Job = try reader.state()
         job.place(since: 0x10000, hasSucceeded: true, postponement: 0)

@@ -63,7 +63,9 @@ import Testing
         job.configure(details.terms, at: 0x100)
         details.terms.grace = 0x200
         details.output = "o"
-        for time in [0x1100, 0x2200, 0x3200, 0x4400] as [Int64] { _ = job.succeed(details, at: time, isDisturbed: false) }
+        for time in [0x1100, 0x2200, 0x3200, 0x4400] as [Int64] {
+            _ = job.succeed(details, at: time, isDisturbed: false)
+        }
         details.reason = "r"
         job.fail(details, at: 0x5400)
         job.start(details, at: 0x5500)

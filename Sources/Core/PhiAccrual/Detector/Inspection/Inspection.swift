@@ -276,7 +276,8 @@ extension Detector {
         return NodeStatus.AtLevel(
             state: state, since: state == .paused ? pause?.began : state == .held ? heldSince : nil, verdict: verdict,
             effectivePolicy: decisivePolicy(slot, level),
-            deadline: node.state.phase == .new && !hasDeadlinesOfJob(slot) ? nil : deadline(ofSlot: slot, level: level), timeout: timeout,
+            deadline: node.state.phase == .new && !hasDeadlinesOfJob(slot) ? nil : deadline(ofSlot: slot, level: level),
+            timeout: timeout,
             provisionalBudget: isWatched ? provisionalBudget(slot, level) : nil)
     }
 

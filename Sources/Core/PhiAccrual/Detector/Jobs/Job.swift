@@ -127,7 +127,8 @@ package struct Job: Hashable, Sendable {
 
     private mutating func updateDeadlines() {
         if let due, let dueTimes {
-            let learned = lateness.limit(guess: dueTimes.firstMargin(after: due), minSlack: dueTimes.minSlack(after: due))
+            let learned = lateness.limit(
+                guess: dueTimes.firstMargin(after: due), minSlack: dueTimes.minSlack(after: due))
             margin = terms.grace ?? min(learned, dueTimes.maxMargin(after: due))
         }
         updateDeadlineOfRun()
@@ -137,7 +138,9 @@ package struct Job: Hashable, Sendable {
         guard let start = openRun?.firstStart else { return }
         var deadline = start.addingSaturated(maxDuration)
         // A grace is a promise of time after the due time, which an early start does not shorten.
-        if terms.maxDuration == nil, let grace = terms.grace, let due, start >= dueTimes?.earliestEnd(ofRunDueAt: due) ?? due {
+        if terms.maxDuration == nil, let grace = terms.grace, let due,
+            start >= dueTimes?.earliestEnd(ofRunDueAt: due) ?? due
+        {
             deadline = max(deadline, due.addingSaturated(grace))
         }
         openRun?.deadline = deadline
@@ -168,7 +171,8 @@ package struct Job: Hashable, Sendable {
     mutating func fail(_ details: PingDetails, at now: Int64) {
         let duration = endOpenRun(at: now)
         announce(details.terms, at: now)
-        log.append(JobRun(time: now, duration: duration, status: .failed, reason: details.reason, output: details.output))
+        log.append(
+            JobRun(time: now, duration: duration, status: .failed, reason: details.reason, output: details.output))
         hasFailed = true
     }
 

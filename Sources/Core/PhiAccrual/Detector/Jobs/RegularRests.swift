@@ -28,7 +28,9 @@ package struct RegularRests: Hashable, Sendable {
         }
         // Of many rests a day, some always fit.
         guard ends.count(where: { now.subtractingSaturated($0) < Recurrence.daily.period }) <= 3 else { return nil }
-        recurrence = Recurrence.allCases.first { interval < $0.period / 2 && hasEnded($0.period) && hasEnded(2 * $0.period) }
+        recurrence = Recurrence.allCases.first {
+            interval < $0.period / 2 && hasEnded($0.period) && hasEnded(2 * $0.period)
+        }
         return recurrence
     }
 }

@@ -34,7 +34,8 @@ struct RunLog: Hashable, Sendable {
         // The output of failed runs is kept longest.
         let oldestFirst = runs.indices.dropLast()
         var bytes = runs.reduce(0) { $0 + $1.output.utf8.count }
-        for index in oldestFirst.filter({ runs[$0].status != .failed }) + oldestFirst where bytes > Self.maxOutputBytes {
+        for index in oldestFirst.filter({ runs[$0].status != .failed }) + oldestFirst where bytes > Self.maxOutputBytes
+        {
             bytes -= runs[index].output.utf8.count
             runs[index].output = ""
         }

@@ -33,7 +33,8 @@ private let (minute, hour, day) = (60.0, RunningJob.hour, RunningJob.day)
         job.ping(at: day + 5 * hour)
         #expect(job.transitions.map(\.to) == [.trusted, .suspected, .trusted] && job.suspicions == [day + hour])
         let runs = try #require(job.status?.job?.runs)
-        #expect(runs.suffix(2).map(\.status) == [.unfinished, .succeeded] && runs.last?.duration?.seconds == 10 * minute)
+        #expect(
+            runs.suffix(2).map(\.status) == [.unfinished, .succeeded] && runs.last?.duration?.seconds == 10 * minute)
     }
 
     @Test func `has its grace as a limit, until the job is known to take longer`() throws {

@@ -47,7 +47,8 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
     func `with a burst of pings in each run is suspected at most once`(pings: Int, gap: Double) throws {
         var job = try RunningJob()
         for run in 0..<40 { for ping in 0..<pings { job.ping(at: Double(run) * day + Double(ping) * gap) } }
-        #expect(job.suspicions.count <= 1 && job.status?.job?.runs.last?.pings == UInt32(pings))
+        #expect(job.suspicions.count <= 1)
+        #expect(job.status?.job?.runs.last?.pings == (gap < 900 ? UInt32(pings) : 1))
         #expect(try #require(job.timeouts[0]) < 1.1 * day)
     }
 
@@ -60,12 +61,15 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         #expect((gaps - 3...gaps).contains(job.suspicions.count))
     }
 
-    @Test(arguments: 0..<20 as Range<UInt64>) func `that missed half of its runs from the start learns its real interval`(
+    @Test(arguments: 0..<20 as Range<UInt64>)
+    func `that missed half of its runs from the start learns its real interval`(
         seed: UInt64
     ) throws {
         var random = SplitMix64(seed: seed)
         var job = try RunningJob()
-        for run in 0..<200 where run < 8 ? run % 2 == 0 : Bool.random(using: &random) { job.ping(at: Double(run) * hour) }
+        for run in 0..<200 where run < 8 ? run % 2 == 0 : Bool.random(using: &random) {
+            job.ping(at: Double(run) * hour)
+        }
         #expect(job.status?.job?.interval?.seconds == hour)
     }
 
@@ -90,7 +94,9 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         }
     }
 
-    @Test(arguments: [2, 7, 1 / 24, 0.5] as [Double]) func `that changes its interval is followed, with a notice`(days: Double) throws {
+    @Test(arguments: [2, 7, 1 / 24, 0.5] as [Double]) func `that changes its interval is followed, with a notice`(
+        days: Double
+    ) throws {
         var job = try RunningJob()
         for run in 0..<30 { job.ping(at: Double(run) * day) }
         for run in 1...80 { job.ping(at: (29 + Double(run) * days) * day) }
@@ -105,7 +111,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
     ])
     func `that rests regularly is advised a schedule once`(cron: String, recurrence: RegularRests.Recurrence?) throws {
         let schedule = try CronSchedule(parsing: cron)
-        var job = try RunningJob()
+        var job = try RunningJob { $0.rules.all.retention = nil }
         var time = Int64(4 * day)
         while time < Int64(60 * day) {
             time = try #require(schedule.nextStart(after: time, in: .utc))

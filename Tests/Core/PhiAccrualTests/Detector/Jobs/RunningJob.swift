@@ -80,7 +80,9 @@ struct RunningJob {
         detector.restore(
             identity, key: Self.key, bytes: node.bytes,
             verdicts: keepsEvents ? before.status(of: Self.key, at: now)?.levels.map(\.verdict) ?? [] : [],
-            incarnation: 0, persistedArrival: node.lastArrival, isExpected: before.glances(from: 0, limit: 1, at: now).page[0].isExpected, soonest: now + .seconds(5), latest: now + .seconds(60),
+            incarnation: 0, persistedArrival: node.lastArrival,
+            isExpected: before.glances(from: 0, limit: 1, at: now).page[0].isExpected, soonest: now + .seconds(5),
+            latest: now + .seconds(60),
             at: now,
             into: &events)
         if let pause = before.status(of: Self.key, at: now)?.pause { detector.restore(pause, of: Self.key) }

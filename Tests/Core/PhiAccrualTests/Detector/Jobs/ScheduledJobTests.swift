@@ -67,7 +67,8 @@ private func terms(_ cron: String, grace: Double? = nil) throws -> JobTerms {
         #expect(job.suspicions.count == 1 && job.status?.job?.margin ?? .max <= margin)
     }
 
-    @Test(arguments: [false, true]) func `in the configuration is missed although it never ran`(isRestarted: Bool) throws
+    @Test(arguments: [false, true]) func `in the configuration is missed although it never ran`(isRestarted: Bool)
+        throws
     {
         let configured = try terms("0 6 * * *", grace: hour)
         var job = try RunningJob { $0.rules.jobs.groups["jobs"] = configured }
