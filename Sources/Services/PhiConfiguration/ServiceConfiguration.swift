@@ -29,8 +29,6 @@ package struct ServiceConfiguration: Hashable, Sendable {
     package var expected: [NodeIdentity] = []
     /// Planned absences that repeat.
     package var maintenance: [MaintenanceWindow] = []
-    /// The interval of nodes that announce none; nil if unknown.
-    package var interval: Duration?
     package var stated = StatedTimes()
     package var suspicion = Suspicion()
     /// What groups have instead of the settings above, by name.
@@ -54,10 +52,16 @@ package struct ServiceConfiguration: Hashable, Sendable {
 
     package var levels: [Level] { policies.levels }
 
-    /// Times whose defaults stretch with a node's interval; nil for the default.
+    /// Times that Phi otherwise derives from each node's heartbeats; nil for the default.
     package struct StatedTimes: Hashable, Sendable {
+        package var interval: Duration?
         package var joinWithin: Duration?
         package var retention: Duration?
+    }
+    /// The interval of nodes that announce none; nil if unknown.
+    package var interval: Duration? {
+        get { stated.interval }
+        set { stated.interval = newValue }
     }
     /// How long an expected node may take until its first heartbeat, without regard to its interval.
     package var joinWithin: Duration { stated.joinWithin ?? .seconds(60) }

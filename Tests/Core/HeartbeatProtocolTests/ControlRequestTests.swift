@@ -80,7 +80,10 @@ import Testing
                     nodes: NodeSelection(groups: ["lab"]), level: "suspect", cursor: -5))
         ),
         (#"{"do":"record","id":0,"on":false}"#, .detector(.record(false))),
-        (#"{"copy":7,"cursor":100,"do":"backup","id":0}"#, .backup(copy: 7, from: 100)),
+        (
+            #"{"cursor":100,"do":"backup","from":"1970-01-01T00:00:00.000000007Z","id":0}"#,
+            .backup(copy: Timestamp(unixNanoseconds: 7), from: 100)
+        ),
     ]
     @Test(arguments: requests) func `is encoded and decoded as expected`(text: String, request: ControlRequest) throws {
         #expect(String(decoding: try WireJSON.encode(ControlFrame(request)), as: UTF8.self) == text)

@@ -16,7 +16,7 @@ extension ControlFrame {
             (buckets, limit, outages) = (request.buckets, request.limit, request.outages)
         case .backup(let copy, let offset):
             self.init(id: id, do: .backup)
-            self.copy = copy
+            from = copy
             cursor = offset
         case .detector(let request): self.init(id: id, request)
         }

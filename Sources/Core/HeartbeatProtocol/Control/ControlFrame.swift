@@ -24,7 +24,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var limit: Int?
     /// The node concerned, as `group/name`.
     package var node: String?
-    /// `history`, `availability`: only from this instant on, and before the second one.
+    /// `history`, `availability`: only from this instant on, and before the second one. For `backup`, `from` names the copy.
     package var from: Timestamp?
     package var to: Timestamp?
     /// `history`, `pause`, `resume`, `forget`: the nodes whose names match this pattern.
@@ -57,12 +57,10 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var buckets: Int?
     /// `availability`: the number of last outages of each node.
     package var outages: Int?
-    /// `backup`: the copy to continue with.
-    package var copy: Int64?
 
     private enum CodingKeys: String, CodingKey {
         case id, since, epoch, prefix, cursor, limit, node, group, level, policy, unset, seconds, reason, on
-        case from, to, nodes, labels, state, fields, order, buckets, outages, copy
+        case from, to, nodes, labels, state, fields, order, buckets, outages
         case untilHeard = "until_heard"
         case action = "do"
     }
@@ -96,6 +94,5 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         order = try object.decodeIfPresent(String.self, forKey: .order)
         buckets = try object.decodeIfPresent(Int.self, forKey: .buckets)
         outages = try object.decodeIfPresent(Int.self, forKey: .outages)
-        copy = try object.decodeIfPresent(Int64.self, forKey: .copy)
     }
 }

@@ -9,8 +9,8 @@ package enum ControlRequest: Hashable, Sendable {
     /// The open incidents, and one page of those that ended.
     case pastIncidents(before: Int?, limit: Int)
     case availability(AvailabilityRequest)
-    /// Begins a backup if `copy` is nil. Otherwise, it asks for the bytes of that copy from an offset on.
-    case backup(copy: Int64?, from: Int)
+    /// Begins a backup if `copy` is nil. Otherwise, it asks for the bytes of the copy from that time, from an offset on.
+    case backup(copy: Timestamp?, from: Int)
     case detector(DetectorRequest)
 
     /// Maximum number of items per answer, so that a long answer never delays events.
@@ -191,7 +191,7 @@ extension ControlFrame.Action {
         case .pause: ["node", "nodes", "group", "labels", "seconds", "until_heard", "reason"]
         case .resume, .forget: ["node", "nodes", "group", "labels"]
         case .record: ["on"]
-        case .backup: ["copy", "cursor"]
+        case .backup: ["from", "cursor"]
         }
     }
 }
@@ -228,7 +228,7 @@ extension ControlFrame {
             guard cursor != nil || limit != nil else { return .incidents }
             return .pastIncidents(before: cursor, limit: min(boundedLimit, IncidentsAnswer.pageLimit))
         case .availability: return .availability(try AvailabilityRequest(self, of: try selection(labels: labels ?? [])))
-        case .backup: return .backup(copy: copy, from: max(0, cursor ?? 0))
+        case .backup: return .backup(copy: from, from: max(0, cursor ?? 0))
         case .explain: return .detector(.explain(try identity()))
         case .tune: return .detector(try tuning())
         case .whatIf:

@@ -44,14 +44,14 @@ package struct ForgetAnswer: Codable, Hashable, Sendable {
 
 /// Answer to `backup`.
 package struct BackupAnswer: Codable, Hashable, Sendable {
-    /// Identifies the copy in further requests.
-    package var copy: Int64
+    /// When the copy was begun. That identifies it in further requests.
+    package var from: Timestamp
     /// Of the whole copy, in bytes; nil while the detector is still making it.
     package var size: Int?
     /// Its bytes from the requested offset on, in Base64.
     package var data: String
-    package init(copy: Int64, size: Int? = nil, data: String = "") {
-        self.copy = copy
+    package init(from: Timestamp, size: Int? = nil, data: String = "") {
+        self.from = from
         self.size = size
         self.data = data
     }

@@ -134,17 +134,11 @@ extension NoticeMessage {
         case .tuned(let level, let scope, let policy, let effectivePolicy):
             kind = .tune
             code = policy == nil ? "unset" : "set"
-            explanation =
-                policy.map { "Policy of level \(level) for \(scope) set to \($0)." }
-                ?? "The policy that 'phi tune' had set for \(scope) at level \(level) is removed; "
-                + "\(effectivePolicy.policy) (\(effectivePolicy.origin)) applies now."
+            explanation = Self.explainTuning(of: level, for: scope, to: policy, leaving: effectivePolicy)
         case .holdReleased(let group):
             kind = .hold
             code = HoldChange.Phase.released.rawValue
-            let scope = group.map { "group \($0)" } ?? "all groups"
-            explanation =
-                "Suspicions in \(scope) are no longer held: the detector restarted, "
-                + "and all nodes get time to reconnect."
+            explanation = Self.explainReleaseAtRestart(of: group)
         case .duplicateAgent:
             code = Notice.Code.duplicateNode.rawValue
             explanation = "Another agent is up under the name of this one. Give each agent its own --node."
@@ -162,6 +156,20 @@ extension NoticeMessage {
             code = "reloaded"
             explanation = "Configuration reloaded: \(what)"
         }
+    }
+
+    /// - Parameter policy: Nil if the tuned policy was removed.
+    private static func explainTuning(
+        of level: String, for scope: PolicyScope, to policy: Policy?, leaving effective: PolicyTable.EffectivePolicy
+    ) -> String {
+        if let policy { return "Policy of level \(level) for \(scope) set to \(policy)." }
+        return "The policy that 'phi tune' had set for \(scope) at level \(level) is removed; "
+            + "\(effective.policy) (\(effective.origin)) applies now."
+    }
+
+    private static func explainReleaseAtRestart(of group: String?) -> String {
+        let scope = group.map { "group \($0)" } ?? "all groups"
+        return "Suspicions in \(scope) are no longer held: the detector restarted, and all nodes get time to reconnect."
     }
 
     private static func describe(_ finding: SelfObservation.Finding) -> (code: String, explanation: String) {

@@ -61,12 +61,12 @@ struct BackupCommand: ParsableCommand {
     /// - Returns: The size of the backup, in bytes.
     private func fetch(into descriptor: Int32) throws -> Int {
         var client = try service.makeClient()
-        var id: Int64?
+        var id: Timestamp?
         var offset = 0
         while true {
             let answer: BackupAnswer = try client.request(
                 ControlFrame(.backup(copy: id, from: offset)), within: service.timeout ?? .seconds(id == nil ? 3 : 30))
-            id = answer.copy
+            id = answer.from
             guard let size = answer.size else {
                 usleep(50_000)
                 continue

@@ -214,7 +214,7 @@ struct WatchCommand: AsyncParsableCommand {
         }
         let view = FeedView(
             filter: filter, text: text, hooks: hooks,
-            known: start == nil && known?.hasGap == false ? known?.cursor : nil, earlierEpoch: known?.cursor?.epoch
+            known: start == nil && known?.hasGap == false ? known?.cursor : nil, earlierEpoch: known?.cursor.epoch
         ) { error in
             first.note(error)
             report.finish()

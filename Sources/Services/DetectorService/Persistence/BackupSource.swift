@@ -8,7 +8,7 @@ import Synchronization
 /// Makes a backup of the state folder on another thread, and hands it out in parts. There is one at a time.
 final class BackupSource: Sendable {
     private struct Copy {
-        let id: Int64
+        let id: Timestamp
         /// Nil while it is being made.
         var file: Result<FileHandle, ControlError>?
         var lastUse = MonotonicClock.now
@@ -24,7 +24,7 @@ final class BackupSource: Sendable {
     private static let timeAbandoned: Duration = .seconds(3)
 
     /// - Parameter id: Nil begins a new copy.
-    func answer(copy id: Int64?, from offset: Int, of writer: StoreWriter?) throws(ControlError) -> BackupAnswer {
+    func answer(copy id: Timestamp?, from offset: Int, of writer: StoreWriter?) throws(ControlError) -> BackupAnswer {
         guard let id else { return try begin(with: writer) }
         return try current.withLock { current throws(ControlError) in
             guard current?.id == id else {
@@ -32,7 +32,7 @@ final class BackupSource: Sendable {
                     .gone, "the detector no longer has this backup, perhaps because it restarted: begin again")
             }
             current?.lastUse = MonotonicClock.now
-            guard let made = current?.file else { return BackupAnswer(copy: id) }
+            guard let made = current?.file else { return BackupAnswer(from: id) }
             let part = made.flatMap { Self.part(of: $0, copy: id, from: offset) }
             let answer = try? part.get()
             if offset >= (answer?.size ?? 0) - Self.partSize { current = nil }
@@ -53,7 +53,7 @@ final class BackupSource: Sendable {
         guard let store = writer.store, current.withLock({ $0 == nil }) else {
             throw ControlError(.busy, "another backup is being made: try again in a minute")
         }
-        let id = WallClock.now / 1_000_000
+        let id = Timestamp(unixNanoseconds: WallClock.now)
         current.withLock { $0 = Copy(id: id) }
         do throws(ControlError) {
             try thread.run {
@@ -65,17 +65,17 @@ final class BackupSource: Sendable {
             current.withLock { $0 = nil }
             throw error
         }
-        return BackupAnswer(copy: id)
+        return BackupAnswer(from: id)
     }
 
-    private static func part(of file: FileHandle, copy id: Int64, from offset: Int) -> Result<
+    private static func part(of file: FileHandle, copy id: Timestamp, from offset: Int) -> Result<
         BackupAnswer, ControlError
     > {
         Result {
             let size = try file.seekToEnd()
             try file.seek(toOffset: min(size, UInt64(offset)))
             let data = try file.read(upToCount: partSize) ?? Data()
-            return BackupAnswer(copy: id, size: Int(size), data: data.base64EncodedString())
+            return BackupAnswer(from: id, size: Int(size), data: data.base64EncodedString())
         }.mapError(refusal)
     }
 

@@ -50,7 +50,7 @@ extension ControlFrame {
     private static func wrong(_ key: String) -> String {
         switch key {
         case "since", "epoch": "\"\(key)\" must be a whole number of at least 0"
-        case "id", "cursor", "limit", "buckets", "outages", "copy": "\"\(key)\" must be a whole number"
+        case "id", "cursor", "limit", "buckets", "outages": "\"\(key)\" must be a whole number"
         case "seconds": "\"\(key)\" must be a number"
         case "unset", "on", "until_heard": "\"\(key)\" must be true or false"
         case "from", "to": "\"\(key)\" must be a time in UTC from 1678 to 2261, such as \"2026-01-31T23:59:59Z\""

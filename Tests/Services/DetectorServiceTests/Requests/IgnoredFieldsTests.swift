@@ -78,7 +78,7 @@ import ZeroMQ
             "from": #""2026-01-01T00:00:00Z""#, "to": #""2026-01-02T00:00:00Z""#, "nodes": #""db/*""#,
             "group": #""edge""#, "level": #""evict""#, "policy": #""phi=4""#, "unset": "true", "seconds": "7",
             "labels": #"["a"]"#, "until_heard": "true", "reason": #""why""#, "on": "false", "state": #""new""#,
-            "fields": #"["phi"]"#, "order": #""name""#, "buckets": "8", "outages": "9", "copy": "2",
+            "fields": #"["phi"]"#, "order": #""name""#, "buckets": "8", "outages": "9",
         ]
         #expect(values.count + 2 == Mirror(reflecting: ControlFrame(id: 0, action: "")).children.count)
         let needed = ["node": #""db/a""#, "seconds": "1", "level": #""suspect""#, "policy": #""phi=3""#, "on": "true"]
