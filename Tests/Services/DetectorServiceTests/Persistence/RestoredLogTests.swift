@@ -141,7 +141,7 @@ final class Folder {
     func killed() throws -> Folder {
         let copy = try Folder()
         for name in try FileManager.default.contentsOfDirectory(atPath: path)
-        where name != "lock" && !name.hasSuffix("-shm") {
+        where name != "lock" && name != "origin" && !name.hasSuffix("-shm") {
             try FileManager.default.copyItem(atPath: "\(path)/\(name)", toPath: "\(copy.path)/\(name)")
         }
         return copy
