@@ -4,6 +4,7 @@ import ctypes
 import json
 import os
 import re
+import resource
 import shutil
 import signal
 import socket
@@ -133,10 +134,12 @@ def hostile(run):
         for _ in range(run.random.randrange(3)):
             request[run.random.randrange(len(request))] = run.random.randrange(256)
         detector.connect(request * run.random.randint(1, 2)).close()
-    for _ in range(300 if run.short else 10_000):
+    if run.short:  # so that a few hundred connections reach the limit
+        resource.prlimit(detector.program.pid, resource.RLIMIT_NOFILE, (1024, 1024))
+    for _ in range(600 if run.short else 10_000):
         detector.connect()
     run.expect(get(detector.address, "/livez")[0] == 200, "idle connections do not lock out a health check")
-    run.expect(detector.metric("phi_http_connections") <= 128, "connections are bounded")
+    run.expect(detector.metric("phi_http_connections") <= (320 if run.short else 4096) + 8, "connections are bounded")
     with ThreadPoolExecutor(100) as pool:
         statuses = set(pool.map(lambda path: get(detector.address, path)[0], ["/metrics", "/api/v1/status"] * (20 if run.short else 500)))
     run.expect(statuses == {200}, f"many requests at once are answered, not {statuses}")

@@ -219,6 +219,8 @@ struct EventPublisher: ~Copyable {
         guard folded.admits(notice, at: now) else { return }
         var message = EventMessage(notice) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
         if message.amendsVerdicts { cluster?.add(&message) }
+        // The other notices have their own lines in the log.
+        if case .node = notice { unlogged.append(message) }
         incidents.add(message)
         try number(message)
     }

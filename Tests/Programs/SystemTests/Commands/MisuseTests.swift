@@ -36,7 +36,7 @@ extension SystemTests {
             Misuse("watch --exec true --jobs 0", says: "--jobs", "1 to 1000"),
             Misuse("watch --exec true --exec-timeout 0s", says: "0s", "above 0"),
             Misuse("explain", says: "<node>"),
-            Misuse("explain edge-1", says: "edge-1", "edge/edge-1"),
+            Misuse("explain a/b/c", says: "a/b/c", "edge/edge-1"),
             Misuse("pause edge/edge-1", says: "--for"),
             Misuse("pause edge/edge-1 --for 2", says: "\"2\"", "250ms"),
             Misuse("pause edge/edge-1 --for 400d", says: "366 days"),
