@@ -65,33 +65,45 @@ package struct ProbedFleet: Sendable {
         followListings(at: now)
     }
 
+    /// Leaves only the nodes that the new plan probes in the same way, and those that still have to repeat a goodbye.
+    ///
+    /// A node that the new plan probes in another way goes without a goodbye, because it is added again at once.
     private mutating func removeOutdatedTargets(for new: ProbePlan, at now: Int64) {
         let configured = Dictionary(new.targets.map { ($0.identity, $0) }) { first, _ in first }
-        var ignored: [ProberNote] = []
-        let discovered = new.discoveries.flatMap {
-            (listed(by: $0, noting: &ignored) ?? []) + [$0.placeholder].compactMap(\.self)
-        }
-        let remaining = Set(configured.keys).union(discovered.map(\.identity))
-        for case let node? in nodes {
-            let identity = node.target.identity
-            if node.origin == .removed, !remaining.contains(identity) { continue }
-            let isUnchanged =
-                node.origin == .configured
-                ? configured[identity] == node.target
-                : new.discoveries == plan.discoveries && configured[identity] == nil
-            guard !isUnchanged || new.mode != plan.mode || node.origin == .removed else { continue }
-            // DNS may have dropped a target because it died. That failure counts as long as the name is probed.
-            var keepsFailure = false
-            if case .discovered(let index) = node.origin, node.listing != .listed, !node.rule.isSound {
-                keepsFailure = new.discoveries.contains { $0.query == plan.discoveries[index].query }
-            }
-            if remaining.contains(identity) || keepsFailure {
+        let remaining = Set(configured.keys).union(discoveredNodes(of: new))
+        for case let node? in nodes where !isUnchanged(node, in: new, configuredAs: configured[node.target.identity]) {
+            if remaining.contains(node.target.identity) || keepsFailure(node, in: new) {
                 remove(node.number)
             } else {
                 nodes[node.number]?.origin = .removed
                 if !node.hasLeft { sayGoodbye(node.number, at: now) }
             }
         }
+    }
+
+    /// The nodes that the names of a plan stand for, as far as DNS has answered.
+    private func discoveredNodes(of plan: ProbePlan) -> [NodeIdentity] {
+        var ignored: [ProberNote] = []
+        let targets = plan.discoveries.flatMap { listed(by: $0, noting: &ignored) ?? [] }
+        return (targets + plan.discoveries.compactMap(\.placeholder)).map(\.identity)
+    }
+
+    /// - Parameter target: The target of the new plan that has the node's name, if there is one.
+    private func isUnchanged(_ node: ProbedNode, in new: ProbePlan, configuredAs target: ProbeTarget?) -> Bool {
+        guard new.mode == plan.mode else { return false }
+        switch node.origin {
+        case .configured: return target == node.target
+        case .discovered, .placeholder: return target == nil && new.discoveries == plan.discoveries
+        case .removed: return false
+        }
+    }
+
+    /// DNS may have dropped a failing target because it died. A goodbye would end that failure, although its name is still probed.
+    private func keepsFailure(_ node: ProbedNode, in new: ProbePlan) -> Bool {
+        guard case .discovered(let index) = node.origin, node.listing != .listed, !node.rule.isSound else {
+            return false
+        }
+        return new.discoveries.contains { $0.query == plan.discoveries[index].query }
     }
 
     package mutating func dequeueActions() -> [ProberAction] { exchange(&actions, with: []) }

@@ -30,6 +30,7 @@ package final class Prober: Service {
 
     /// Descriptors that are left to everything but probes.
     private static let reservedDescriptors = 256
+    private static var maxTargets: Int { openFileLimit - reservedDescriptors }
 
     /// Starts to probe.
     ///
@@ -37,8 +38,8 @@ package final class Prober: Service {
     /// - Throws: `TooManyTargets`, `LabelsTooLong`, `CannotResolve`, `NoEndpoint`, or `ZeroMQError` for an endpoint that cannot be used.
     package init(_ configuration: Configuration, in context: Context? = nil, logger: Logger) throws {
         guard !configuration.connect.isEmpty || !configuration.bind.isEmpty else { throw NoEndpoint() }
-        let (count, limit) = (configuration.plan.targets.count, openFileLimit - Self.reservedDescriptors)
-        guard count <= limit else { throw TooManyTargets(count: count, limit: limit) }
+        try Self.checkNumberOfTargets(in: configuration.plan)
+        let count = configuration.plan.targets.count
         // A target may have a heartbeat, a reason, and a report on their way.
         let queue = 1000 + 3 * (count + configuration.plan.discoveries.count * ProbeDiscovery.maxTargets)
         let sender = try HeartbeatSender(
@@ -50,7 +51,8 @@ package final class Prober: Service {
         nameServers = configuration.plan.nameServers
         self.logger = logger
         let run = try ProberRun(
-            configuration.plan, changes: plans, maxTargets: limit, nodes: NodeHeartbeats(sender), until: stopping,
+            configuration.plan, changes: plans, maxTargets: Self.maxTargets, nodes: NodeHeartbeats(sender),
+            until: stopping,
             progress: progress, logger: logger)
         thread = try ServiceThread(name: "phi-probe", owning: run, until: stopping) { try $0.run() }
     }
@@ -58,14 +60,19 @@ package final class Prober: Service {
     /// Probes the targets of another plan from now on.
     /// - Throws: `TooManyTargets` or `LabelsTooLong`; then nothing has changed.
     package func change(to plan: ProbePlan) throws {
-        let limit = openFileLimit - Self.reservedDescriptors
-        guard plan.targets.count <= limit else { throw TooManyTargets(count: plan.targets.count, limit: limit) }
+        try Self.checkNumberOfTargets(in: plan)
         try plan.checkLabels()
         plans.put(plan)
         logger.info(
             "probes reloaded", metadata: ["targets": "\(plan.targets.count)", "names": "\(plan.discoveries.count)"])
         if plan.nameServers != nameServers {
             logger.warning("name_servers has a new value, which needs a restart: the old value stays in effect")
+        }
+    }
+
+    private static func checkNumberOfTargets(in plan: ProbePlan) throws(TooManyTargets) {
+        guard plan.targets.count <= maxTargets else {
+            throw TooManyTargets(count: plan.targets.count, limit: maxTargets)
         }
     }
 

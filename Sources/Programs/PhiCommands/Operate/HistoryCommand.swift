@@ -40,12 +40,7 @@ struct HistoryCommand: ParsableCommand {
             "Only events of nodes with this label: 'zone=eu-1', or 'zone' with any value (repeatable; all must match).",
             valueName: "name=value"))
     var label: [String] = []
-    @Option(
-        help: ArgumentHelp(
-            "Only events of these kinds, separated by commas: transition, notice, hold, tune, incident (repeatable).",
-            valueName: "kinds"),
-        transform: Parsing.kinds)
-    var kind: [[EventMessage.Kind]] = []
+    @OptionGroup var kinds: KindOption
     @Flag(
         help: "Show the availability and outages of each node and group instead, by default at the level of incidents.")
     var availability = false
@@ -54,7 +49,9 @@ struct HistoryCommand: ParsableCommand {
 
     func validate() throws {
         _ = try request(at: .now)
-        if availability, !kind.isEmpty { throw ValidationError("--kind cannot be combined with --availability") }
+        if availability, !kinds.selected.isEmpty {
+            throw ValidationError("--kind cannot be combined with --availability")
+        }
     }
 
     func request(at now: Timestamp) throws -> HistoryRequest {
@@ -74,7 +71,7 @@ struct HistoryCommand: ParsableCommand {
         let text = EventText(times: times.text())
         // The detector applies the rest of the selection.
         let filter = EventFilter(
-            nodes: try NodeSelection(groups: [], nodes: [], labels: label), kinds: Set(kind.joined()))
+            nodes: try NodeSelection(groups: [], nodes: [], labels: label), kinds: kinds.selected)
         var isMemoryOnly = false
         while true {
             let answer: HistoryAnswer<JSONValue> = try client.request(

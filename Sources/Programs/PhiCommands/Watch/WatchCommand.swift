@@ -80,12 +80,7 @@ struct WatchCommand: AsyncParsableCommand {
     var fromState: [Verdict] = []
     @Option(help: ArgumentHelp("Only changes to this verdict, such as trusted (repeatable).", valueName: "state"))
     var to: [Verdict] = []
-    @Option(
-        help: ArgumentHelp(
-            "Only events of these kinds, separated by commas: transition, notice, hold, tune, incident (repeatable).",
-            valueName: "kinds"),
-        transform: Parsing.kinds)
-    var kind: [[EventMessage.Kind]] = []
+    @OptionGroup var kinds: KindOption
     @Option(
         help: ArgumentHelp(
             "Format: 'text', or 'json' with one object per line (default: text on a terminal, JSON in a pipe).",
@@ -188,7 +183,7 @@ struct WatchCommand: AsyncParsableCommand {
                         + "because the next version will match only this name")
             }
             return EventFilter(
-                levels: Set(level), nodes: nodes, kinds: Set(kind.joined()), from: Set(fromState), to: Set(to))
+                levels: Set(level), nodes: nodes, kinds: kinds.selected, from: Set(fromState), to: Set(to))
         }
     }
 

@@ -97,10 +97,14 @@ extension PingURL.Dialect {
         guard self != .kuma else {
             return Response(json: Array((hasLostStore ? #"{"ok":true,"persisted":false}"# : #"{"ok":true}"#).utf8))
         }
-        let body =
-            (isCreated ? "Created" : "OK") + (hasLostStore ? " (not persisted)" : "") + (self == .native ? "\n" : "")
-        // Some clients of Healthchecks take any other status for a failure.
-        let status: HTTPResponse.Status = hasLostStore && self == .native ? .accepted : isCreated ? .created : .ok
+        var status: HTTPResponse.Status = isCreated ? .created : .ok
+        var body = isCreated ? "Created" : "OK"
+        if hasLostStore {
+            body += " (not persisted)"
+            // Some clients of Healthchecks would take this status for a failure.
+            if self == .native { status = .accepted }
+        }
+        if self == .native { body += "\n" }
         var response = Response(status, Self.text, ByteBuffer(string: body))
         // Clients that heed it send the end of a longer output.
         if let name = Self.bodyLimit { response.headers[name] = "10000" }
