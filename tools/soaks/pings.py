@@ -66,6 +66,9 @@ def midnight(run: Run) -> None:
         start, answers = time.monotonic(), collections.Counter[str]()
         with contextlib.ExitStack() as stack:
             connections = [stack.enter_context(socket.create_connection((host, int(port)), timeout=60)) for _ in range(jobs)]
+            if run.short:
+                # So few connections may all get their requests before the server accepts one. It accepts them in order.
+                run.expect(get(detector.address, "/livez")[0] == 200, "a health check is answered meanwhile")
             for number, connection in enumerate(connections):
                 connection.sendall(f"GET /beat/jobs/{number}?every=1d HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
             for connection in connections:
