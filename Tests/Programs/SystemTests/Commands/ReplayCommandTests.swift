@@ -90,7 +90,9 @@ extension SystemTests {
                     "replay", Recordings.path(recording), "--json", "--deadlines", "deadlines.csv", "--events",
                     "events.json")
                 #expect(try await replay.exit() == 0, "\(replay.errors)")
-                #expect(replay.errors.allSatisfy { $0.hasPrefix("no arrivals from any node for ") })  // one has holes
+                // The LoRa recording has holes, and its heartbeats are as rare as the runs of a job.
+                let notes = ["no arrivals from any node for ", "the heartbeats are about "]
+                #expect(replay.errors.allSatisfy { notes.contains(where: $0.hasPrefix) }, "\(replay.errors)")
                 let report = try JSONDecoder().decode(Report.self, from: Data(replay.output.joined().utf8))
                 #expect(report.samples > 1000)
                 let rows = try Data(contentsOf: URL(fileURLWithPath: bed.path("deadlines.csv"))).count {
