@@ -10,8 +10,6 @@ package struct DetectorTurn: Sendable {
         /// An input for the detector.
         case apply(DetectorInput)
         case report(SelfObservation.Finding, at: Instant)
-        /// Deadlines no longer wait for heartbeats that have lain in the system's queues for a second. Live nodes may be suspected.
-        case warnOfUnreadHeartbeats(at: Instant)
     }
     /// How a turn ends.
     package struct Ending: Hashable, Sendable {
@@ -156,7 +154,6 @@ package struct DetectorTurn: Sendable {
             switch conclusion {
             case .ignoreSilence(let start, let end): enqueue(.apply(.ignoredSilence(from: start, to: end)))
             case .report(let finding, let now): enqueue(.report(finding, at: now))
-            case .warnOfUnreadHeartbeats(let now): enqueue(.warnOfUnreadHeartbeats(at: now))
             }
         }
         conclusions.removeAll(keepingCapacity: true)

@@ -18,8 +18,8 @@ struct Overload {
     /// Notes that the loop was paused until now. The pause does not count as a time in which it kept up.
     mutating func notePause(until now: Instant) { present?.last = now }
 
-    /// - Parameter time: How long the sockets have not been drained completely.
-    mutating func change(incompleteFor time: Duration, at now: Instant) -> Change? {
+    /// - Parameter time: How long the loop has been behind.
+    mutating func change(behindFor time: Duration, at now: Instant) -> Change? {
         if time > Self.minBacklog {
             defer { present = (present?.since ?? now - time, now) }
             return present == nil ? .begins : nil

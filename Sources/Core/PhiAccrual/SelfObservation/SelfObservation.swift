@@ -12,8 +12,6 @@ package struct SelfObservation: Sendable {
         /// No node could be heard in this time: postpone open deadlines, and learn no gap that reaches into it.
         case ignoreSilence(from: Instant, to: Instant)
         case report(Finding, at: Instant)
-        /// Deadlines no longer wait for heartbeats that have lain in the system's queues for a second. Live nodes may be suspected.
-        case warnOfUnreadHeartbeats(at: Instant)
     }
     package enum Finding: Hashable, Sendable {
         /// The detector was stopped or starved for this long.
@@ -45,8 +43,8 @@ package struct SelfObservation: Sendable {
     /// How long nodes may take to reconnect: publishers wait up to 2 s between attempts, plus a random time of up to 2 s.
     package static let reconnectionTime: Duration = .seconds(5)
 
-    /// Since when the sockets have not been drained completely; nil while they are.
-    private var incompleteSince: Instant?
+    /// Since when the sockets have not been drained completely, or heartbeats wait too long in the system's queues; nil if neither.
+    private var backlogSince: Instant?
     /// Until when no deadline is handled, because the loop itself was late.
     private var recoversUntil: Instant?
     /// When the last long pause ended, or an overload began to count as one, and until when silence is ignored because of it.
@@ -163,16 +161,17 @@ package struct SelfObservation: Sendable {
         into conclusions: inout [Conclusion]
     ) {
         if isComplete {
-            if !systemQueues.note(unread, at: start) { conclusions.append(.warnOfUnreadHeartbeats(at: start)) }
+            systemQueues.note(unread, at: start)
             uncertainty.emptied(at: receivedUntil)
         }
-        incompleteSince = isComplete ? nil : incompleteSince ?? start
-        switch overload.change(incompleteFor: start - (incompleteSince ?? start), at: start) {
+        let behindSince = isComplete ? systemQueues.behindSince : start
+        backlogSince = behindSince.map { min($0, backlogSince ?? $0) }
+        switch overload.change(behindFor: start - (backlogSince ?? start), at: start) {
         case .begins: conclusions.append(.report(.overloaded, at: start))
         case .ends(let time): conclusions.append(.report(.caughtUp(time), at: start))
         case nil: break
         }
-        if let since = incompleteSince { ignoreBacklog(since: since, at: start, into: &conclusions) }
+        if let since = backlogSince { ignoreBacklog(since: since, at: start, into: &conclusions) }
     }
 
     /// The instant until which everything that arrived is received. It is the start of the last turn that emptied the sockets,
@@ -181,7 +180,7 @@ package struct SelfObservation: Sendable {
 
     /// Whether heartbeats wait in the sockets, or have waited in the system's queues for more than a moment.
     package func hasBacklog(at now: Instant) -> Bool {
-        incompleteSince != nil || now - (systemQueues.waitingSince ?? now) > Self.toleratedLateness
+        backlogSince != nil || now - (systemQueues.waitingSince ?? now) > Self.toleratedLateness
     }
 
     /// Whether the turn that began at `start` may handle the deadlines up to `receivedUntil`. Ask only if it emptied the sockets.
@@ -190,6 +189,7 @@ package struct SelfObservation: Sendable {
     package mutating func mayAdvance(since start: Instant, nextDeadline: Instant?, at now: @autoclosure () -> Instant)
         -> Bool
     {
+        guard backlogSince == nil else { return false }
         if let end = recoversUntil {
             if start < end { return false }
             (recoversUntil, lastPause) = (nil, nil)
@@ -208,7 +208,7 @@ package struct SelfObservation: Sendable {
     /// closing, or not have received yet what the node sent before it.
     package func listening(at now: Instant) -> Listening {
         if overload.isPresent { return .overloaded }
-        if incompleteSince != nil { return .catchingUp }
+        if backlogSince != nil { return .catchingUp }
         return recoversUntil == nil && now >= nodesConnectUntil ? .yes : .recovering
     }
 
@@ -226,9 +226,9 @@ package struct SelfObservation: Sendable {
         let recovered = end + Self.recoveryTime
         recoversUntil = recovered
         guard time > Self.recoveryTime else { return }
-        incompleteSince = nil  // a pause is no overload
+        backlogSince = nil  // a pause is no overload
         overload.notePause(until: end)
-        systemQueues.notePause(time, until: end)
+        systemQueues.notePause(until: end)
         lastPause = (end, recovered)
         ignoreSilence(from: start, to: recovered, into: &conclusions)
         conclusions.append(.report(.paused(time), at: end))

@@ -16,12 +16,23 @@ package struct UnreadBytes: Hashable, Sendable {
 /// sockets report “nothing more” while megabytes wait. The queues of a busy connection are hardly ever empty, so this does not wait
 /// for that. It notes where they end at one instant, and waits until they were read that far.
 struct SystemQueues {
-    /// A peer that keeps its queue full must not keep other nodes from being suspected.
-    private static let maxWait: Duration = .seconds(1)
+    /// Bytes that wait longer show that the detector does not keep up. Its full queues then hold up the senders, which delay or drop
+    /// heartbeats where the detector cannot see it. A shorter wait is usual on a busy machine.
+    private static let toleratedWait: Duration = .milliseconds(100)
 
-    /// What had arrived until this instant was read, or is waited for no longer.
+    /// Where the queues ended at one instant.
+    private struct Mark {
+        var at: Instant
+        var unread: [UnreadBytes]
+        /// The same instant, or the end of a later pause of the detector.
+        var readableSince: Instant
+    }
+
+    /// What had arrived until this instant was read.
     private(set) var readUntil: Instant
-    private var mark: (at: Instant, unread: [UnreadBytes], expiry: Instant)?
+    /// Since when bytes wait for longer than is tolerated; nil if the detector keeps up.
+    private(set) var behindSince: Instant?
+    private var mark: Mark?
 
     init(at now: Instant) { readUntil = now }
 
@@ -29,27 +40,30 @@ struct SystemQueues {
     var waitingSince: Instant? { mark?.at }
 
     /// - Parameter unread: What waited at `now`. A connection that is left out has nothing, or is closed.
-    /// - Returns: False if it stopped waiting for bytes that are still unread.
-    mutating func note(_ unread: [UnreadBytes], at now: Instant) -> Bool {
+    mutating func note(_ unread: [UnreadBytes], at now: Instant) {
         guard !unread.isEmpty else {
-            (readUntil, mark) = (now, nil)
-            return true
+            self = SystemQueues(at: now)
+            return
         }
         // Another connection that has the number by now has other positions.
         func isUnread(_ marked: UnreadBytes) -> Bool {
             unread.contains { $0.connection == marked.connection && $0.positions.overlaps(marked.positions) }
         }
-        let wasRead = mark?.unread.contains(where: isUnread) != true
         if let mark {
-            guard wasRead || now >= mark.expiry else { return true }
+            let isLate = now - mark.readableSince > Self.toleratedWait
+            if mark.unread.contains(where: isUnread) {
+                if isLate, behindSince == nil { behindSince = mark.readableSince }
+                return
+            }
+            if !isLate { behindSince = nil }
             readUntil = mark.at
         }
-        mark = (now, unread, expiry: now + Self.maxWait)
-        return wasRead
+        mark = Mark(at: now, unread: unread, readableSince: now)
     }
 
-    /// Nothing could be read for this long, which must not count as waiting.
-    mutating func notePause(_ time: Duration, until end: Instant) {
-        if let expiry = mark?.expiry { mark?.expiry = min(expiry + time, end + Self.maxWait) }
+    /// Nothing could be read until this instant, which must not count as waiting.
+    mutating func notePause(until end: Instant) {
+        mark?.readableSince = end
+        behindSince = nil
     }
 }

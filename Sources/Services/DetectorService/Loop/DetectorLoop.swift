@@ -161,7 +161,6 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 fleet.followCivilTime(offset: links.clocks.civilOffset, at: now)  // the finding may be that it jumped
                 log.log(finding, at: now)
                 links.publisher.put(.notice(.observed(finding), at: now))
-            case .warnOfUnreadHeartbeats(let now): log.warnOfUnreadHeartbeats(at: now)
             }
         }
     }

@@ -44,16 +44,6 @@ struct LoopLog {
         }
     }
 
-    mutating func warnOfUnreadHeartbeats(at now: Instant) {
-        findingLog.count("unread", at: now) { [logger] count in
-            logger.warning(
-                "heartbeats of a large connection have been unread for a second; its nodes may be suspected although they are alive",
-                metadata: [
-                    "count": "\(count)", "advice": "give the detector more processor time, or use more shards",
-                ])
-        }
-    }
-
     /// A maximum timeout can be compared with the interval once a node is trusted.
     mutating func warnOfShortMaximum<Model>(_ transition: Transition, in fleet: borrowing WatchedFleet<Model>) {
         guard transition.to == .trusted, transition.from == .learning, transition.effectivePolicy.origin.source != .job,

@@ -53,28 +53,19 @@ import Testing
         #expect(observation.timestampUncertainty == 99_000_000)
     }
 
-    @Test mutating func `is at most some seconds behind, however much a peer sends, also if it often wakes late`() {
-        for now in 0..<10_000 as Range<UInt64> where now % 300 >= 20 {
-            if now % 300 == 20 {
-                let due = Self.at(now - 20)
-                observation.polled(from: due, to: Self.at(now), wakeUp: due, into: &conclusions)
-            }
-            #expect(Self.at(now) - turn(at: now, [7: now..<now + 1_000_000]) < .milliseconds(2200))
+    @Test mutating func `is overloaded while the queues stay 300 ms behind, and ignores that time`() {
+        for now in 0..<6000 as Range<UInt64> {
+            #expect(turn(at: now, [7: now..<now + 300]) == Self.at(0))
         }
-        #expect(conclusions.count == 9, "one for each second in which it waited in vain")
-        #expect(conclusions.allSatisfy { if case .warnOfUnreadHeartbeats = $0 { true } else { false } })
-    }
+        #expect(conclusions.first == .report(.overloaded, at: Self.at(1001)))
+        #expect(observation.listening(at: Self.at(6000)) == .overloaded)
+        var ignoredUntil = Self.at(1001)
+        for case .ignoreSilence(let start, let end) in conclusions where start == ignoredUntil { ignoredUntil = end }
+        #expect(ignoredUntil > Self.at(6000))
 
-    @Test mutating func `is at most some seconds behind if it is paused more than once a second`() {
-        for now in 0..<20_000 as Range<UInt64> where now % 800 >= 150 {
-            if now % 800 == 150 {
-                let due = Self.at(now - 150)
-                observation.polled(from: due, to: Self.at(now), wakeUp: due, into: &conclusions)
-            }
-            guard Self.at(now) - turn(at: now, [7: now..<now + 1_000_000]) > .seconds(3) else { continue }
-            Issue.record("no deadline was handled in the three seconds before \(now) ms")
-            return
-        }
+        for now in 6000..<17_000 as Range<UInt64> { turn(at: now, [7: now + 300..<now + 310]) }
+        #expect(handledUntil > Self.at(16_950))
+        #expect(observation.listening(at: Self.at(17_000)) == .yes)
     }
 
     @Test mutating func `ignores the silence of nodes whose unread heartbeats are lost with their connection`() {
@@ -101,16 +92,9 @@ import Testing
             let awake = (30..<50).contains(due % 100) ? due / 100 * 100 + 50 : due
             observation.polled(from: Self.at(now), to: Self.at(awake), wakeUp: wakeUp, into: &conclusions)
             now = awake
-            turn(at: now, [7: now..<now + 1_000_000])
+            turn(at: now, [7: now..<now + 50])
         }
         #expect(handledUntil > Self.at(7000))
-    }
-
-    @Test mutating func `waits no longer because another thread was late`() {
-        observation.heardThrough(Self.at(0), at: Self.at(20_000), into: &conclusions)
-        turn(at: 20_000, [7: 0..<100])
-        observation.heardThrough(Self.at(20_001), at: Self.at(20_001), into: &conclusions)
-        #expect(turn(at: 21_001, [7: 0..<100]) == Self.at(20_000))
     }
 
     @Test mutating func `does not count the time between two bursts as uncertainty`() {
@@ -130,9 +114,10 @@ import Testing
         turn(at: 5, [7: 0..<100])
         observation.polled(from: Self.at(5), to: Self.at(5000), wakeUp: Self.at(6), into: &conclusions)
         turn(at: 5000, [7: 0..<200])
-        #expect(turn(at: 5200, [7: 50..<300]) == Self.at(0))
-        #expect(turn(at: 5201, [7: 200..<300]) == Self.at(5))
-        #expect(turn(at: 5202, [7: 300..<400]) == Self.at(5201))
+        #expect(turn(at: 5090, [7: 50..<300]) == Self.at(0))
+        #expect(observation.listening(at: Self.at(5090)) == .recovering)
+        #expect(turn(at: 5101, [7: 200..<300]) == Self.at(5))
+        #expect(turn(at: 5102, [7: 300..<400]) == Self.at(5101))
     }
 
     @Test mutating func `sleeps although a deadline has passed, and does not count that as reading`() {

@@ -13,11 +13,12 @@ import ZeroMQ
 @Suite struct `A service with a large connection whose bytes stay unread` {
     private final class Flag: Sendable { let isSet = Atomic(false) }
 
-    @Test func `suspects a silent node, but a second after its deadline at the earliest`() throws {
+    @Test func `is overloaded, and suspects a silent node only after it has read them`() throws {
         let asked = Flag()
+        let isStuck = Flag()
         let unread = SystemQueueReader { _ in
             asked.isSet.store(true, ordering: .relaxed)
-            return 0..<1
+            return isStuck.isSet.load(ordering: .relaxed) ? 0..<1 : nil
         }
         let stage = try Stage(queueReader: unread) { $0.limits.newNodes = nil }
         defer { stage.service.stop() }
@@ -38,9 +39,19 @@ import ZeroMQ
         var audience = try stage.audience(from: .snapshot)
         let publisher = try stage.publisher("edge-1")
         while try audience.next(of: "edge-1").to != .trusted {}
+        isStuck.isSet.store(true, ordering: .relaxed)
         publisher.stop()
-        var suspicion = try audience.next(of: "edge-1")
-        while suspicion.to != .suspected { suspicion = try audience.next(of: "edge-1") }
-        #expect(WallClock.now - suspicion.place.at.unixNanoseconds > 990_000_000)
+        var isOverloaded = false
+        while !isOverloaded {
+            guard case .event(let event, _) = try #require(try audience.subscriber.next(timeout: testTimeout)) else {
+                continue
+            }
+            switch event {
+            case .notice(let notice): isOverloaded = notice.code == "overloaded"
+            case .transition(let transition): #expect(transition.to != .suspected)
+            }
+        }
+        isStuck.isSet.store(false, ordering: .relaxed)
+        while try audience.next(of: "edge-1").to != .suspected {}
     }
 }
