@@ -39,6 +39,13 @@ extension SystemTests.Soaks {
         .enabled(if: FileManager.default.fileExists(atPath: "/usr/bin/wrk"), "needs wrk: run tools/setup --all-tests"))
     func `missed runs are found in a flood of pings`() async throws { try await runScript(of: .pings) }
 
+    @Test(
+        Soak.weight.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython),
+        .enabled(
+            if: ["/usr/bin/strace", "/usr/bin/cc"].allSatisfy(FileManager.default.fileExists),
+            "needs strace and gcc: run tools/setup --all-tests"))
+    func `a node and a heartbeat cost no more than they did`() async throws { try await runScript(of: .weight) }
+
     @Test(Soak.quorum.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `a quorum finds each death and each restart once`() async throws { try await runScript(of: .quorum) }
 

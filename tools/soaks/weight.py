@@ -1,0 +1,190 @@
+"""What a detector costs, as far as that can be counted without a clock, and whether its memory and its files level off."""
+import contextlib
+import http.client
+import http.server
+import json
+import struct
+import sys
+import threading
+import time
+from collections.abc import Iterable
+from pathlib import Path
+from typing import NamedTuple
+
+import zmq
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from live import ROOT, Run, call, require, until
+from secured import ask, heartbeat
+from served import Detector
+
+# Each limit is about a tenth above what a test build needs. If a change needs more, say in its commit message what that pays for.
+MAX_BYTES_PER_NODE = 2000
+MAX_ALLOCATIONS_PER_HEARTBEAT = 0.05
+MAX_CALLS_PER_BATCHED_HEARTBEAT = 0.05
+MAX_CALLS_PER_LONE_HEARTBEAT = 20
+
+GOODBYE = 1
+NAMES_PER_WEEK = 7 * 86_400 // 3
+
+
+class Sender:
+    """A connection that drops no heartbeat."""
+
+    def __init__(self, run: Run, endpoint: str) -> None:
+        self.socket = run.enter_context(zmq.Context.instance().socket(zmq.XPUB))
+        self.socket.linger, self.socket.sndhwm, self.socket.rcvtimeo = 0, 0, 60_000
+        self.socket.connect(endpoint)
+        self.socket.recv()
+
+    def send(self, frames: Iterable[bytes]) -> None:
+        for frame in frames:
+            self.socket.send(frame)
+
+
+class Heap(NamedTuple):
+    allocations: int
+    bytes: int
+
+
+class CountedDetector:
+    """A detector whose allocations and system calls are counted. Its nodes announce an interval of an hour, so none is suspected."""
+
+    def __init__(self, run: Run, is_traced: bool = False) -> None:
+        self.run, self.counts, self.calls = run, run.folder / "heap", run.folder / "calls"
+        self.counts.write_bytes(bytes(16))
+        call("cc", "-O2", "-shared", "-fPIC", "-o", run.folder / "counter.so", ROOT / "tools/lib/heap_counter.c")
+        tracer = [require("/usr/bin/strace", "strace"), "--daemonize", "--follow-forks", "-qq", "--output", self.calls] if is_traced else []
+        variables = [f"LD_PRELOAD={run.folder}/counter.so", f"HEAP_COUNTS={self.counts}", "PHI_LIMITS={new_nodes: off, events: 100}"]
+        self.program = run.start(*tracer, "env", *variables, run.phi, "detect", "--http=off", *run.endpoints("counted"))
+        self.at = self.program.ready()
+        self.sender = Sender(run, self.at["heartbeats"])
+        self.control = run.enter_context(zmq.Context.instance().socket(zmq.DEALER))
+        self.control.linger, self.control.rcvtimeo = 0, 120_000
+        self.control.connect(self.at["control"])
+        self.sent = 0
+
+    def heap(self) -> Heap:
+        return Heap(*struct.unpack("qq", self.counts.read_bytes()))
+
+    def system_calls(self) -> int:
+        return sum(b" resumed>" not in line for line in self.calls.read_bytes().splitlines())
+
+    def receive(self, frames: list[bytes]) -> None:
+        """Returns when the detector has applied them, and has published what follows from them."""
+        self.sender.send(frames)
+        self.sent += len(frames)
+        pause = 0.05
+        while self.received() < self.sent:
+            time.sleep(pause)
+            pause *= 1.5  # a slow machine must not add many requests to the counts
+
+    def received(self) -> int:
+        return int(ask(self.control, "status")["ok"]["heartbeats"].get("fresh", 0))
+
+    def add_nodes(self, numbers: range) -> None:
+        for sequence in range(3):
+            self.receive([heartbeat(f"web/node-{number}", sequence) for number in numbers])
+
+
+def compact(nodes: int, sequences: range) -> list[bytes]:
+    return [heartbeat(f"web/node-{number}", sequence, labels=None) for sequence in sequences for number in range(nodes)]
+
+
+def memory(run: Run) -> None:
+    """the bytes that each further node holds"""
+    detector = CountedDetector(run)
+    # Tables double their size, so the numbers of nodes lie a factor of two apart.
+    nodes = 3000
+    detector.add_nodes(range(nodes))
+    time.sleep(6)  # the thread that computes availability takes its events every five seconds
+    before = detector.heap().bytes
+    detector.add_nodes(range(nodes, 2 * nodes))
+    time.sleep(6)
+    until(f"at most {MAX_BYTES_PER_NODE} bytes per node", lambda: detector.heap().bytes - before <= MAX_BYTES_PER_NODE * nodes, seconds=60)
+    print(f"  {(detector.heap().bytes - before) / nodes:.0f} bytes per node")
+
+
+def allocations(run: Run) -> None:
+    """allocations for the heartbeats of known nodes"""
+    detector = CountedDetector(run)
+    detector.add_nodes(range(1000))
+    detector.receive(compact(1000, range(3, 20)))
+    frames, before = compact(1000, range(20, 220)), detector.heap().allocations
+    detector.receive(frames)
+    each = (detector.heap().allocations - before) / len(frames)
+    print(f"  {each:.3f} per heartbeat")
+    run.expect(each <= MAX_ALLOCATIONS_PER_HEARTBEAT, f"at most {MAX_ALLOCATIONS_PER_HEARTBEAT} allocations per heartbeat")
+
+
+def system_calls(run: Run) -> None:
+    """system calls of all threads, for heartbeats that arrive together and for ones that arrive alone"""
+    detector = CountedDetector(run, is_traced=True)
+    detector.add_nodes(range(1000))
+    frames, before = compact(1000, range(3, 103)), detector.system_calls()
+    detector.receive(frames)
+    batched = (detector.system_calls() - before) / len(frames)
+
+    frames, before = compact(1000, range(103, 104)), detector.system_calls()
+    for frame in frames:
+        detector.sender.send([frame])
+        time.sleep(0.003)  # on a slow machine some arrive together, which only lowers the count
+    detector.sent += len(frames)
+    detector.receive([])
+    alone = (detector.system_calls() - before) / len(frames)
+    print(f"  {batched:.3f} per heartbeat in batches, {alone:.1f} alone")
+    run.expect(batched <= MAX_CALLS_PER_BATCHED_HEARTBEAT, f"at most {MAX_CALLS_PER_BATCHED_HEARTBEAT} per heartbeat in batches")
+    run.expect(alone <= MAX_CALLS_PER_LONE_HEARTBEAT, f"at most {MAX_CALLS_PER_LONE_HEARTBEAT} per heartbeat that arrives alone")
+
+
+class Webhook(http.server.BaseHTTPRequestHandler):
+    calls = 0
+
+    def do_POST(self) -> None:
+        self.rfile.read(int(self.headers["Content-Length"]))
+        Webhook.calls += 1
+        self.send_response(204)
+        self.end_headers()
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+def churn(run: Run) -> None:
+    """as many new names as four weeks have if a node is replaced every three seconds, with failing racks and pings"""
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Webhook)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    run.callback(server.shutdown)
+    (run.folder / "phi.yaml").write_text(json.dumps({
+        "state": "state", "retention": "2s", "hold": "off", "incidents": {"after": "200ms"},
+        "limits": {"new_nodes": "off", "history_size": "50MB"},
+        "notify": [{"webhook": f"http://127.0.0.1:{server.server_port}/"}]}))
+    detector = Detector(run, "--config=phi.yaml")
+    detector.swarm(200)
+    sender = Sender(run, detector.at["heartbeats"])
+    jobs = run.enter_context(contextlib.closing(http.client.HTTPConnection(detector.address, timeout=60)))
+    rack_size, racks, steps = 200, 4 * NAMES_PER_WEEK // 200, 8
+    sizes: list[tuple[float, float]] = []
+    for rack in range(1, racks + 1):
+        # The nodes of every fourth rack die, and come back after a while. All end with a goodbye.
+        labels = json.dumps({"rack": f"r{rack}"}).encode()
+        names = [f"fleet-{rack % 7}/node-{rack}-{number}" for number in range(rack_size)]
+        dies = rack % 4 == 0
+        for sequence in range(3):
+            sender.send(heartbeat(name, sequence, interval=0.05 if dies else 3600, labels=labels) for name in names)
+        if not dies:
+            sender.send(heartbeat(name, 3, flags=GOODBYE, interval=0.05, labels=labels) for name in names)
+        for number in range(10):
+            jobs.request("POST", f"/beat/jobs/job-{run.random.randrange(100)}/{number // 9}?every=1d", "output " * 100)
+            jobs.getresponse().read()
+        until("the detector to keep up", lambda: detector.get("status")["nodes"] < 20_000, detector.program)
+        if rack % (racks // steps) == 0:
+            disk = sum(file.stat().st_size for file in (run.folder / "state").iterdir()) / 1e6
+            sizes.append((detector.program.megabytes("Anonymous"), disk))
+            print(f"  {rack * rack_size} names, {Webhook.calls} alerts: {sizes[-1][0]:.0f} MB of memory, {disk:.0f} MB on disk")
+    for what, values in zip(("memory", "disk space"), zip(*sizes, strict=True), strict=True):
+        run.expect(max(values[-2:]) < 1.1 * max(values[:-2]), f"{what} levels off")
+
+
+run = Run(__doc__)
+run.main(memory, allocations, system_calls, *[] if run.short else [churn])
