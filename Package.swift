@@ -17,14 +17,18 @@ enum Area: String {
 #if os(Linux)
     let pkgConfigOfZeroMQ: String? = nil
     let pkgConfigOfSodium: String? = nil
+    let pkgConfigOfYAML: String? = nil
 #else
     let pkgConfigOfZeroMQ: String? = "libzmq"
     let pkgConfigOfSodium: String? = "libsodium"
+    let pkgConfigOfYAML: String? = "yaml-0.1"
 #endif
 
 let base: [Target] = [
     .cLibrary("CZeroMQ", pkgConfig: pkgConfigOfZeroMQ, [.apt(["libzmq3-dev"]), .brew(["zeromq"])]),
     .cLibrary("CSodium", pkgConfig: pkgConfigOfSodium, [.apt(["libsodium-dev"]), .brew(["libsodium"])]),
+    .cLibrary("CSQLite", [.apt(["libsqlite3-dev"])]),
+    .cLibrary("CYaml", pkgConfig: pkgConfigOfYAML, [.apt(["libyaml-dev"]), .brew(["libyaml"])]),
     .cLibrary("CZlib", [.apt(["zlib1g-dev"])]),
     .cLibrary("CCurl", [.apt(["libcurl4-openssl-dev"]), .brew(["curl"])]),
     .cLibrary("CAres", [.apt(["libc-ares-dev"]), .brew(["c-ares"])]),
@@ -70,7 +74,7 @@ let clients: [Target] = [
     .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle]),
     .module(
         .clients, "EventHooks",
-        ["ChildProcesses", "DurableFiles", "HeartbeatProtocol", "PhiAccrual", "PhiClient"]),
+        ["ChildProcesses", "DurableFiles", "HeartbeatProtocol", "PhiAccrual", "PhiClient", "Platform"]),
     .module(
         .clients, "Notifications",
         [
@@ -114,15 +118,15 @@ let services: [Target] = [
     .module(
         .services, "PhiConfiguration",
         [
-            "CivilTime", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual",
+            "CivilTime", "CYaml", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual",
             "PlainText",
-            "Platform", "Probes", "Roles", "ZeroMQ", .yams,
+            "Platform", "PlatformFoundation", "Probes", "Roles", "ZeroMQ",
         ]),
     .module(
         .services, "StateStore",
         [
-            "BinaryCoding", "CZlib", "DurableFiles", "HeartbeatProtocol", "PhiAccrual", "Platform", .deque, .grdb,
-            .sqlite,
+            "BinaryCoding", "CSQLite", "CZlib", "DurableFiles", "HeartbeatProtocol", "PhiAccrual", "Platform",
+            "PlatformFoundation", .deque,
         ]),
     .module(
         .services, "DetectorService",
@@ -183,7 +187,8 @@ let programs: [Target] = [
             "DetectorCluster", "DetectorHTTP", "DetectorService", "DurableFiles", "Evaluation", "EventHooks",
             "EventLoop", "Gossip", "GossipService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay",
             "Incidents", "LoadGenerator", "NetworkProfiles", "NodeCommands", "Notifications", "PhiAccrual", "PhiClient",
-            "PhiConfiguration", "Planning", "PlainText", "Platform", "Prober", "Probes", "ReceivingService",
+            "PhiConfiguration", "Planning", "PlainText", "Platform", "PlatformFoundation", "Prober", "Probes",
+            "ReceivingService",
             "Recordings", "Roles", "Simulation", "StateStore", "Traces", "ZeroMQ", .argumentParser, .logging,
             .serviceLifecycle,
             .unixSignals,
@@ -281,7 +286,7 @@ let tests: [Target] = [
     .tests(.services, "RolesTests", ["HeartbeatProtocol", "PhiAccrual", "Roles", "ZeroMQ"]),
     .tests(
         .services, "StateStoreTests",
-        ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "StateStore", "TestSupport", .grdb],
+        ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "StateStore", "TestSupport"],
         exclude: ["Golden"]),
     .tests(
         .programs, "FuzzTests",
@@ -323,14 +328,12 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.2.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-        .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
         // Without traits: its support of swift-configuration and of the whole Foundation is not used.
         .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: []),
         // Their types are part of Hummingbird's interface.
         .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0", traits: []),
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
         .package(url: "https://github.com/apple/swift-nio-extras", from: "1.34.1"),
-        .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     ],
     targets: base + core + clients + analysis + services + programs + tests,
@@ -410,8 +413,6 @@ extension [SwiftSetting] {
 extension Target.Dependency {
     static var argumentParser: Self { .product(name: "ArgumentParser", package: "swift-argument-parser") }
     static var deque: Self { .product(name: "DequeModule", package: "swift-collections") }
-    static var grdb: Self { .product(name: "GRDB", package: "GRDB.swift") }
-    static var sqlite: Self { .product(name: "GRDBSQLite", package: "GRDB.swift") }
     static var heap: Self { .product(name: "HeapModule", package: "swift-collections") }
     static var httpTypes: Self { .product(name: "HTTPTypes", package: "swift-http-types") }
     static var hummingbird: Self { .product(name: "HummingbirdCore", package: "hummingbird") }
@@ -421,5 +422,4 @@ extension Target.Dependency {
     static var nioPosix: Self { .product(name: "NIOPosix", package: "swift-nio") }
     static var serviceLifecycle: Self { .product(name: "ServiceLifecycle", package: "swift-service-lifecycle") }
     static var unixSignals: Self { .product(name: "UnixSignals", package: "swift-service-lifecycle") }
-    static var yams: Self { .product(name: "Yams", package: "Yams") }
 }

@@ -24,7 +24,7 @@ ALSO_COVERED = {"Basics", "HeartbeatFormat", "PhiClient", "Platform"}
 # Without the assertions of a debug build, an unsafe buffer is read beyond its end unnoticed.
 COVERED = ["-O", "-Xllvm", "-sil-disable-pass=eager-specializer", "-assert-config", "Debug",
            "-sanitize=fuzzer", "-sanitize-coverage=edge,inline-8bit-counters,trace-cmp"]
-USED_PACKAGES = r"/(CRandomFill|DequeModule|HeapModule|InternalCollectionsUtilities|ContainersPreview|GRDB|Yams)\.build/"
+USED_PACKAGES = r"/(CRandomFill|DequeModule|HeapModule|InternalCollectionsUtilities|ContainersPreview)\.build/"
 # Of these modules, only the files with parsers are compiled, and those that they need.
 PARTS = {
     "DetectorCluster": "ClusterBallot ClusterEvent ClusterKeys ClusterValues ClusterView EtcdAnswer EtcdError SeenTokens SharedPing Transaction",
@@ -98,9 +98,8 @@ def build() -> Path:
         return digests[name]
 
     compiled(TABLE)
-    # The debug build of libyaml would take most of the time of its targets.
-    yaml, coverage = DEBUG.resolve().parent.parent / "checkouts/Yams/Sources/CYaml", Path(__file__).with_name("fuzz_coverage.c")
-    run("compiling C", "clang", "-O2", "-w", "-fPIC", "-r", "-I", yaml / "include", "-o", out / "C.o", coverage, *yaml.glob("src/*.c"))
+    coverage = Path(__file__).with_name("fuzz_coverage.c")
+    run("compiling C", "clang", "-O2", "-w", "-fPIC", "-c", "-o", out / "C.o", coverage)
     wrapped = re.findall(r"^\w+ __wrap_(\w+)", coverage.read_text(), re.MULTILINE)
     wrapped += [f"__sanitizer_cov_trace_{name}" for name in re.findall(r"^FOR_SOME_INPUTS\((\w+)", coverage.read_text(), re.MULTILINE)]
     others = [path for path in shlex.split(linked.read_text()) if re.search(USED_PACKAGES, path)]

@@ -12,12 +12,15 @@ import shutil
 import subprocess
 import sys
 import zipfile
+import zoneinfo
 from collections.abc import Mapping
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PYTHON = ROOT / ".venv/bin/python"
 LIBRARIES = "libexec/phi-detector"
+# Where the program looks for time zones if the system has none.
+ZONES = "share/phi-detector/zoneinfo"
 # Those that the program needs, of the libraries that every manylinux system has (PEP 600).
 OF_EVERY_SYSTEM = re.compile(r"(ld-linux.*|lib(c|m|dl|pthread|rt|resolv|gcc_s|stdc\+\+|z))\.so")
 
@@ -70,6 +73,13 @@ def library_licences(libraries: Mapping[str, Path]) -> dict[str, bytes]:
     return {"README.txt": "".join([head, *rows]).encode(), **texts}
 
 
+def time_zones() -> dict[str, bytes]:
+    """The files of this machine's time zone database, which is in the public domain."""
+    database = Path("/usr/share/zoneinfo")
+    names = sorted(name for name in zoneinfo.available_timezones() if name != "localtime" and (database / name).is_file())
+    return {f"{ZONES}/{name}": (database / name).read_bytes() for name in names}
+
+
 def write(wheel: Path, files: Mapping[str, bytes], is_compressed: bool) -> None:
     """Adds the list of all files. The same files give the same bytes."""
     def row(path: str) -> str:
@@ -116,7 +126,7 @@ def build_with_program(pure: Path, program: Path, licences: str, toolchain: Path
     with zipfile.ZipFile(pure) as archive:
         files = {path: archive.read(path) for path in archive.namelist() if not path.endswith("/")}
     files[f"{data}/scripts/phi"] = copy.read_bytes()
-    files |= {f"{data}/data/{path}": content for path, content in bundled.items()}
+    files |= {f"{data}/data/{path}": content for path, content in (bundled | time_zones()).items()}
     files |= {f"{information}/licenses/{path}": text for path, text in texts.items()}
     files[f"{information}/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: tools/package\nRoot-Is-Purelib: false\nTag: {tag}\n".encode()
     # The expression of the pure wheel would claim that everything here has Phi's licence.

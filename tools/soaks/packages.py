@@ -25,7 +25,7 @@ from debian_root import DebianRoot
 from live import ROOT, Notifications, Run, call, free_port, get, require, until
 from packaged.certificates import check_certificates
 from packaged.image import check_image
-from packaged.wheel import Installation, check_contents, check_demo, check_process, check_removal
+from packaged.wheel import Installation, check_contents, check_demo, check_process, check_removal, check_time_zones
 
 SERVICES = ["phi-relay", "phi-probe", "phi-watch"]
 
@@ -161,8 +161,10 @@ def inspect(run, machine):
     dead = dead_links(machine.root)
     run.expect(not dead, f"every link in the packages leads somewhere: {dead}")
     licences = (machine.root / "usr/share/doc/phi/copyright").read_text()
-    run.expect(all(f"\n{name}\n" in licences for name in ("GRDB.swift", "Yams", "hummingbird", "swift-nio")), "licences are included")
+    run.expect(all(f"\n{name}\n" in licences for name in ("hummingbird", "swift-nio")), "licences are included")
     every_key = re.sub(r"^( *)#(?=\w)", r"\1", (machine.root / "etc/phi/phi.yaml").read_text(), flags=re.MULTILINE)
+    (machine.root / "packages/zone.yaml").write_text("maintenance: [{group: db, cron: '0 3 * * 0', for: 1h, timezone: Europe/Berlin}]")
+    call(*machine.command("/usr/bin/phi", "detect", "--check-config", "--config=/packages/zone.yaml"))
     (machine.root / "packages/all.yaml").write_text(re.sub(r"\S*/var/lib/phi", machine.local("/var/lib/phi"), every_key))
     call(*machine.command("/usr/bin/phi", "detect", "--check-config", "--config=/packages/all.yaml"))
 
@@ -275,6 +277,7 @@ def wheel(run: Run) -> None:
         check_demo(installation, file)
         check_process(installation)
         check_certificates(installation)
+        check_time_zones(installation)
         check_removal(installation)
 
 

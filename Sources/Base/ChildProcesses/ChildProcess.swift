@@ -1,10 +1,12 @@
 import Dispatch
 import Platform
+import Synchronization
 
-/// A child process that shares our standard streams.
+/// A child process that shares our standard streams, unless it is given others.
 package final class ChildProcess: Sendable {
     package let processIdentifier: Int32
     private let ended = DispatchGroup()
+    private let status = Mutex<ExitStatus?>(nil)
 
     /// Path of this program.
     package static var ownProgram: String {
@@ -16,13 +18,23 @@ package final class ChildProcess: Sendable {
         }
     }
 
-    /// - Parameter input: Its standard input, in place of that of this process.
-    package init(_ path: String, _ arguments: [String], input: Int32? = nil) throws(CannotRun) {
-        let process = try startGroupLeader([path] + arguments, input: input)
+    /// - Parameters:
+    ///   - environment: Variables in addition to those of this process.
+    ///   - hidden: Variables of this process that it does not get.
+    ///   - input: Its standard input, in place of that of this process.
+    ///   - output: Takes its standard output and its standard error, in place of those of this process.
+    package init(
+        _ path: String, _ arguments: [String], adding environment: [String: String] = [:],
+        hiding hidden: Set<String> = [],
+        input: Int32? = nil, output: Int32? = nil
+    ) throws(CannotRun) {
+        let process = try startGroupLeader(
+            [path] + arguments, adding: environment, hiding: hidden, input: input, output: output)
         processIdentifier = process
         ended.enter()
-        let (thread, code) = SystemThread.start(name: "phi-child") { [ended] in
-            _ = ChildTable.reap(process)
+        let (thread, code) = SystemThread.start(name: "phi-child") { [self] in
+            let end = ChildTable.reap(process)
+            status.withLock { $0 = end }
             ended.leave()
         }
         guard let thread else {
@@ -33,6 +45,9 @@ package final class ChildProcess: Sendable {
         }
         thread.detach()
     }
+
+    /// How the process has ended; nil while it runs.
+    package var exitStatus: ExitStatus? { status.withLock { $0 } }
 
     /// Sends SIGTERM if the process is still running.
     package func terminate() { signal(SIGTERM) }
@@ -54,5 +69,5 @@ package final class ChildProcess: Sendable {
     }
 
     /// Blocks the thread until the process has ended.
-    func waitForEnd() { ended.wait() }
+    package func waitForEnd() { ended.wait() }
 }

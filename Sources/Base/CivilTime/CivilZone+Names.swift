@@ -1,4 +1,3 @@
-internal import Foundation
 import Platform
 
 // The zones that the machine knows.
@@ -11,9 +10,11 @@ extension CivilZone {
         } else if let offset = Self.offset(named: name) {
             self.init(name: name) { _ in offset }
         } else if let zone = Self.region(named: name) {
-            self.init(name: zone.identifier) {
-                Int64(zone.secondsFromGMT(for: Date(timeIntervalSince1970: Double($0))))
-            }
+            self = zone
+        } else if name.contains("/"), ZoneDatabase.folder == nil {
+            throw InvalidTimeOption(
+                "cannot use the time zone \(name.debugDescription), because this machine has no time zone database: install tzdata"
+            )
         } else {
             throw InvalidTimeOption(
                 "unknown time zone \(name.debugDescription): write, for example, Europe/Berlin, UTC, local, or +01:00")
@@ -29,13 +30,8 @@ extension CivilZone {
     }
 
     /// Abbreviations name no region: `CST` stands for three, and `EST` would have no summer time.
-    private static func region(named name: String) -> TimeZone? {
-        name.contains("/") ? TimeZone(identifier: regions[name.lowercased()] ?? name) : nil
-    }
-
-    /// By their names in lower case.
-    private static let regions: [String: String] = TimeZone.knownTimeZoneIdentifiers.reduce(into: [:]) {
-        $0[$1.lowercased()] = $1
+    private static func region(named name: String) -> CivilZone? {
+        name.contains("/") ? ZoneDatabase.zone(named: name) : nil
     }
 
     /// That of the C library, which follows `TZ`.

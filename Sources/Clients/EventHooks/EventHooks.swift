@@ -1,7 +1,8 @@
 import ChildProcesses
-import Foundation
+import Dispatch
 import HeartbeatProtocol
 import PhiClient
+import Platform
 import Synchronization
 
 /// Runs a command for each event: sequentially for the same node, in parallel for different nodes.
@@ -212,10 +213,16 @@ package final class EventHooks: Sendable {
         }
         for (subject, run, attempt) in beginning {
             // Waiting for a process blocks a thread, and the threads of Swift's pool must not block.
-            Thread.detachNewThread { [self] in
+            let work: @Sendable () -> Void = { [self] in
                 perform(run, attempt: attempt, of: subject)
                 startReady()
                 running.leave()
+            }
+            if let thread = SystemThread.start(name: "phi-hook", work).thread {
+                thread.detach()
+            } else {
+                // The system is at its limit on threads. A late command is better than a lost one.
+                DispatchQueue.global().async(execute: work)
             }
         }
     }

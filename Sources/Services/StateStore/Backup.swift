@@ -1,7 +1,6 @@
 import DurableFiles
-import Foundation
-import GRDB
 import Platform
+import PlatformFoundation
 
 /// Why a backup cannot be made or restored.
 package struct BackupError: Error, CustomStringConvertible {
@@ -36,7 +35,7 @@ package enum Backup {
     /// Copies a state store that is in use. The service goes on writing meanwhile.
     ///
     /// - Returns: The copy. It has no name, so its space is free again when it is closed.
-    package static func make(of store: StateStore) throws -> FileHandle {
+    package static func make(of store: StateStore) throws -> ReadableFile {
         try store.checkpointAll()
         let folder = store.folder.path
         let path = folder + "/backup.new"
@@ -45,27 +44,24 @@ package enum Backup {
         try checkRoom(in: folder, for: store.size + spareRoom)
         let id = DurableFile(path: folder + "/id", layout: .text)
         if try id.read() == nil { try id.write(Array("\(UUID())\n".utf8)) }
-        var readOnly = Configuration()
-        readOnly.readonly = true
-        readOnly.busyMode = .timeout(2)
-        let copy = try copy(DatabaseQueue(path: store.folder.database, configuration: readOnly), to: path)
+        let copy = try copy(store.folder.database, to: path)
         try copy.write { database in
-            try database.execute(sql: "DROP TABLE IF EXISTS \(table); CREATE TABLE \(table) (name TEXT, contents BLOB)")
+            try database.execute("DROP TABLE IF EXISTS \(table); CREATE TABLE \(table) (name TEXT, contents BLOB)")
             for (name, layout) in alertFiles {
                 guard let contents = try DurableFile(path: "\(folder)/\(name)", layout: layout).read() else { continue }
-                try database.execute(sql: "INSERT INTO \(table) VALUES (?, ?)", arguments: [name, Data(contents)])
+                try database.run("INSERT INTO \(table) VALUES (?, ?)", [.text(name), .bytes(contents)])
             }
         }
-        try copy.close()
-        return try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
+        copy.close()
+        guard let file = ReadableFile(path: path) else { throw BackupError("cannot read \(path): \(lastErrorText)") }
+        return file
     }
 
     /// The copy has no write-ahead log, so it is one file.
-    private static func copy(_ source: DatabaseQueue, to path: String) throws -> DatabaseQueue {
-        let copy = try DatabaseQueue(path: path)
-        try source.backup(to: copy)
-        try source.close()
-        try copy.writeWithoutTransaction { _ = try String.fetchOne($0, sql: "PRAGMA journal_mode = DELETE") }
+    private static func copy(_ source: String, to path: String) throws -> Database {
+        let copy = try Database(path: path)
+        try copy.copy(from: Database(path: source, isReadOnly: true))
+        try copy.execute("PRAGMA journal_mode = DELETE")
         return copy
     }
 
@@ -118,22 +114,24 @@ package enum Backup {
             atPath: URL(fileURLWithPath: backup).resolvingSymlinksInPath().path, toPath: path)
         chmod(path, 0o600)
         do {
-            let database = try DatabaseQueue(path: path)
-            defer { try? database.close() }
+            let database = try Database(path: path)
+            defer { database.close() }
             return try database.write { database in
-                let verdict = try String.fetchOne(database, sql: "PRAGMA integrity_check(1)")
+                let verdict = try database.text(of: "PRAGMA integrity_check(1)")
                 guard verdict == "ok" else { throw BackupError("it is damaged: \(verdict ?? "")") }
-                guard try database.tableExists(table) else { throw notBackup }
+                let tables = try database.integer(
+                    of: "SELECT count(*) FROM sqlite_master WHERE name = ?", [.text(table)])
+                guard tables == 1 else { throw notBackup }
                 var files: [String: [UInt8]] = [:]
                 for (name, _) in alertFiles {
                     let query = "SELECT contents FROM \(table) WHERE name = ?"
-                    files[name] = try Data.fetchOne(database, sql: query, arguments: [name]).map(Array.init)
+                    files[name] = try database.value(of: query, [.text(name)]) { Array($0.content(at: 0)) }
                 }
-                try database.execute(sql: "DROP TABLE \(table)")
+                try database.execute("DROP TABLE \(table)")
                 return files
             }
         } catch let error as DatabaseError where StoreDamage.explains(error) {
-            throw BackupError("it is damaged or incomplete: \(error.message ?? "\(error)")")
+            throw BackupError("it is damaged or incomplete: \(error.message)")
         }
     }
 }

@@ -1,4 +1,3 @@
-import GRDB
 import HeartbeatProtocol
 import PhiAccrual
 
@@ -115,8 +114,10 @@ extension Database {
     }
 
     private func lastOfHistory() throws -> (id: Int64, bytes: Int64) {
-        let last = try Row.fetchOne(self, sql: "SELECT id, bytes FROM history ORDER BY id DESC LIMIT 1")
-        return (last?["id"] ?? 0, last?["bytes"] ?? 0)
+        let last = try value(of: "SELECT id, bytes FROM history ORDER BY id DESC LIMIT 1") {
+            (id: $0.integer(at: 0), bytes: $0.integer(at: 1))
+        }
+        return last ?? (0, 0)
     }
 
     private func firstHeartbeats(at second: Int64, group: String?) throws -> HistoryEntry? {
@@ -127,13 +128,13 @@ extension Database {
     }
 
     private func trimHistory(before instant: Int64, below bytes: Int64, rows: Int) throws {
-        guard let first = try Row.fetchOne(self, sql: "SELECT id, at, bytes FROM history ORDER BY id LIMIT 1") else {
-            return
+        let first = try value(of: "SELECT id, at, bytes FROM history ORDER BY id LIMIT 1") {
+            (id: $0.integer(at: 0), at: $0.integer(at: 1), bytes: $0.integer(at: 2))
         }
-        let (id, at, size): (Int64, Int64, Int64) = (first["id"], first["at"], first["bytes"])
-        guard at < instant || size <= bytes else { return }
-        try cachedStatement(sql: "DELETE FROM history WHERE id < ? AND (at < ? OR bytes <= ?)")
-            .execute(arguments: [id + Int64(rows), instant, bytes])
+        guard let first, first.at < instant || first.bytes <= bytes else { return }
+        try run(
+            "DELETE FROM history WHERE id < ? AND (at < ? OR bytes <= ?)",
+            [.integer(first.id.addingSaturated(Int64(rows))), .integer(instant), .integer(bytes)])
     }
 
     /// - Parameter limit: Number of entries that are read.
@@ -177,8 +178,8 @@ extension StateStore {
         try perform { file in
             try file.read { database in
                 // By ids, so that a page of damaged rows is not taken for the end.
-                let next = try database.cachedStatement(sql: "SELECT min(id) FROM history WHERE id > ?")
-                guard let first = try Int64.fetchOne(next, arguments: [id]) else { return }
+                let next = try database.integer(of: "SELECT min(id) FROM history WHERE id > ?", [.integer(id)])
+                guard let first = next else { return }
                 let last = first.addingSaturated(Int64(limit - 1))
                 let sql = "SELECT * FROM history WHERE id BETWEEN ? AND ? ORDER BY id"
                 page = (try database.select(sql, [.number(first), .number(last)]), last)

@@ -1,4 +1,3 @@
-import GRDB
 import HeartbeatProtocol
 import PhiAccrual
 
@@ -10,8 +9,7 @@ extension StoreDatabase {
         _ records: ArraySlice<JournalRecord>, deletingEventsBefore first: UInt64? = nil, keeping history: HistoryBounds
     ) throws {
         guard let last = records.last else { return }
-        let rows = records.reduce(1) { $0 + $1.events.count + $1.changes.count }
-        try write(rows: rows) { database in
+        try write { database in
             var tables = EventTables(database)
             for record in records {
                 for event in record.events { try tables.append(event) }
@@ -51,10 +49,10 @@ extension Database {
         return mark?.applied ?? 0
     }
     func firstSequence() throws -> UInt64 {
-        UInt64(clamping: try Int64.fetchOne(self, sql: "SELECT min(sequence) FROM events") ?? 1)
+        UInt64(clamping: try integer(of: "SELECT min(sequence) FROM events") ?? 1)
     }
     func lastSequence() throws -> UInt64 {
-        UInt64(clamping: try Int64.fetchOne(self, sql: "SELECT max(sequence) FROM events") ?? 0)
+        UInt64(clamping: try integer(of: "SELECT max(sequence) FROM events") ?? 0)
     }
 }
 

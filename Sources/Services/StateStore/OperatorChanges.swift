@@ -1,4 +1,3 @@
-import GRDB
 import PhiAccrual
 
 /// A policy set while the service ran. It names its level, because the levels may differ after a restart.
@@ -85,8 +84,7 @@ extension Database {
         case .pause(let pause): try put(pause, into: "pauses")
         case .resumption(let key): try delete(key, from: "pauses")
         case .selectionPause(let pause): try put(pause, into: "selection_pauses")
-        case .selectionPauseEnd(let id):
-            try cachedStatement(sql: "DELETE FROM selection_pauses WHERE id = ?").execute(arguments: [id])
+        case .selectionPauseEnd(let id): try run("DELETE FROM selection_pauses WHERE id = ?", [.integer(id)])
         case .forgetting(let key): for table in ["learned", "pauses", "lives"] { try delete(key, from: table) }
         case .life(let life): try put(life, into: "lives")
         case .formerLife(let life):

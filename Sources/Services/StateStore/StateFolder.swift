@@ -1,7 +1,7 @@
 import BinaryCoding
 import DurableFiles
-import Foundation
 import Platform
+import PlatformFoundation
 
 /// Which file a path leads to.
 struct FileIdentity: Hashable {

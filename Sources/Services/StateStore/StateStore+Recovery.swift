@@ -77,7 +77,7 @@ private struct StoreRecovery {
         try file.writeDurably { [header] database in
             if isNew {
                 try database.moveEventsToHistory(before: .max, within: history)
-                try database.execute(sql: "DELETE FROM state")
+                try database.execute("DELETE FROM state")
             }
             try database.put(header, into: "meta")
         }

@@ -1,4 +1,3 @@
-import GRDB
 import HeartbeatProtocol
 
 // How a state store that was lost comes back while the service runs.
@@ -19,7 +18,7 @@ extension StateStore {
         try database.withLock { (file) throws(StoreError) in
             guard folder.isInPlace(identity) else { throw .replaced(file: folder.database) }
             // After a fault of the disk, a connection may be in a transaction that cannot be rolled back.
-            try? file.take()?.close()
+            file.take()?.close()
             do {
                 let opened = try StoreDatabase(folder.database, needsCheck: false)
                 let journal = try EventJournal(folder.journal, in: folder.path)
@@ -39,7 +38,7 @@ extension StateStore {
         // If the service ends before `resume`, the next start must begin a new log.
         folder.markIncomplete()
         var hasNodes = false
-        try perform { hasNodes = try $0.read { try Row.fetchOne($0, sql: "SELECT 1 FROM learned LIMIT 1") != nil } }
+        try perform { hasNodes = try $0.read { try $0.integer(of: "SELECT 1 FROM learned LIMIT 1") != nil } }
         guard !hasNodes, found.tunings.isEmpty, found.selectionPauses.isEmpty else {
             throw .notLoaded(file: folder.database)
         }
@@ -47,7 +46,7 @@ extension StateStore {
 
     /// A disk with a few free blocks would be full again at once, and each such round would be an alert.
     private static func tryRoom(in database: Database) throws {
-        try database.execute(sql: "CREATE TABLE room AS SELECT randomblob(250000); DROP TABLE room")
+        try database.execute("CREATE TABLE room AS SELECT randomblob(250000); DROP TABLE room")
     }
 
     /// Writes all that the state store has missed, all or nothing. Afterwards, it works again, and the next start continues the log.
@@ -80,7 +79,7 @@ extension StateStore {
             return
         }
         try database.moveEventsToHistory(before: .max, within: historyBounds)
-        try database.execute(sql: "DELETE FROM state")
+        try database.execute("DELETE FROM state")
         let (events, state) = log.contents
         for event in state { try tables.putIntoState(event) }
         for event in events { try tables.append(event) }

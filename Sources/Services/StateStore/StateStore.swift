@@ -1,4 +1,3 @@
-import GRDB
 import HeartbeatProtocol
 import PhiAccrual
 import Synchronization
@@ -166,7 +165,7 @@ package final class StateStore: Sendable {
                 header.isClean = true
                 try database.put(header, into: "meta")
             }
-            try file.close()
+            file.close()
         }
         OriginFile(in: folder.path).renew()
         database.withLock { $0 = nil }
@@ -196,16 +195,16 @@ extension StoreDatabase {
     fileprivate func store(_ page: StoredPage) throws {
         switch page {
         case .nodes(let nodes):
-            try write(rows: nodes.count) { database in
+            try write { database in
                 // Ascending order of keys is cheapest.
                 var learned = RowWriter(database, table: "learned")
                 for node in nodes.sorted(by: { $0.key.rawValue < $1.key.rawValue }) { try learned.put(node.row) }
             }
         case .holding: break
-        case .group(let group): try write(rows: 1) { try $0.put(group, into: "group_learned") }
+        case .group(let group): try write { try $0.put(group, into: "group_learned") }
         case .formerGroup(let name):
-            try write(rows: 1) {
-                try $0.execute(sql: #"DELETE FROM group_learned WHERE "group" = ?"#, arguments: [name])
+            try write {
+                try $0.run(#"DELETE FROM group_learned WHERE "group" = ?"#, [.text(name)])
             }
         }
     }

@@ -1,8 +1,10 @@
-import Foundation
-import GRDB
+import CSQLite
+import Dispatch
+import Platform
 import Synchronization
 
-/// The open SQLite database: one connection for the thread that writes, another for concurrent checkpoints.
+/// The open SQLite database: one connection for the thread that writes, another for concurrent checkpoints. Only one
+/// thread at a time may use it.
 ///
 /// Commits go to SQLite's write-ahead log and do not wait for the disk (`synchronous=NORMAL`). The kernel has them when
 /// a commit returns, so the end of this process loses none; a machine stop may lose the last ones.
@@ -13,111 +15,91 @@ final class StoreDatabase: Sendable {
     /// Pages written to the write-ahead log before they are moved to the file. Each checkpoint costs one commit a write
     /// to the disk itself.
     private static let pagesPerCheckpoint = 4000
-    /// Pages that one row touches. For an event: the last page of `events` and one page of `state`.
-    private static let pagesPerRow = 2
 
     /// In bytes. It holds the index of `state` for 100,000 nodes, which each event changes at another place.
     private static let cacheSize = 16 << 20
 
-    private let database: DatabaseQueue
+    private let database: Database
     private let checkpoints: CheckpointThread
-    /// Written since the last checkpoint.
-    private let pages = Atomic(0)
+    /// The length of the write-ahead log when the last checkpoint began, in pages.
+    private let checkpointedPages = Atomic(0)
 
     /// - Parameter needsCheck: Whether to check the database whatever its size.
     /// - Throws: `StoreDamage`, `StoreError.tooNew`, `StoreError.foreign`, or an SQLite error.
     init(_ path: String, needsCheck: Bool) throws {
         // Before SQLite opens the file, which changes it.
         try DatabaseHeader(path)?.check(path)
-        database = try DatabaseQueue(path: path, configuration: Self.configuration)
-        checkpoints = CheckpointThread(try DatabaseQueue(path: path, configuration: Self.configuration))
-        let size = (try? FileManager.default.attributesOfItem(atPath: path)[.size] as? Int) ?? 0
-        if needsCheck || size <= Self.maxCheckedSize { try check() }
-        guard try !database.read(Schema.migrator.hasBeenSuperseded) else { throw StoreError.tooNew(file: path) }
-        try Schema.migrator.migrate(database)
+        database = try Self.connect(to: path)
+        checkpoints = CheckpointThread(try Self.connect(to: path))
+        if needsCheck || FileStatus(of: path)?.size ?? 0 <= Self.maxCheckedSize { try check() }
+        try Schema.migrate(database, at: path)
         try database.write { database in
-            let version = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
+            let version = try database.integer(of: "PRAGMA user_version") ?? 0
             // It may be only in the write-ahead log so far.
             guard version <= DatabaseHeader.version else { throw StoreError.tooNew(file: path) }
             guard version < DatabaseHeader.version else { return }
             try database.execute(
-                sql: """
-                    PRAGMA application_id = \(DatabaseHeader.application);
-                    PRAGMA user_version = \(DatabaseHeader.version);
-                    """)
+                """
+                PRAGMA application_id = \(DatabaseHeader.application);
+                PRAGMA user_version = \(DatabaseHeader.version);
+                """)
         }
     }
 
-    private static let configuration: Configuration = {
-        var configuration = Configuration()
-        configuration.foreignKeysEnabled = false
-        configuration.busyMode = .timeout(2)  // seconds, if another program reads the file
-        // Without this, a transaction that cannot be rolled back on a failing disk ends the process.
-        configuration.allowsUnsafeTransactions = true
-        configuration.prepareDatabase { database in
-            guard try String.fetchOne(database, sql: "PRAGMA journal_mode = WAL") == "wal" else {
-                throw DatabaseError(
-                    resultCode: .SQLITE_IOERR, message: "the file system does not support a write-ahead log")
-            }
-            try database.execute(
-                sql: """
-                    PRAGMA synchronous = NORMAL;
-                    PRAGMA wal_autocheckpoint = 0;
-                    PRAGMA journal_size_limit = 100000000;
-                    PRAGMA cache_size = -\(cacheSize >> 10);
-                    """)
+    private static func connect(to path: String) throws -> Database {
+        let database = try Database(path: path)
+        guard try database.text(of: "PRAGMA journal_mode = WAL") == "wal" else {
+            throw DatabaseError(code: SQLITE_IOERR, message: "the file system does not support a write-ahead log")
         }
-        return configuration
-    }()
+        try database.execute(
+            """
+            PRAGMA synchronous = NORMAL;
+            PRAGMA journal_size_limit = 20000000;
+            PRAGMA cache_size = -\(cacheSize >> 10);
+            """)
+        database.takeOverCheckpoints()
+        return database
+    }
 
     private func check() throws {
-        let verdict = try database.read { try String.fetchOne($0, sql: "PRAGMA quick_check(1)") }
+        let verdict = try database.text(of: "PRAGMA quick_check(1)")
         if verdict != "ok" { throw StoreDamage(verdict ?? "the integrity check gave no result") }
         // The check filled the cache with pages of which few are needed again.
-        try database.read { try $0.execute(sql: "PRAGMA shrink_memory") }
+        try database.execute("PRAGMA shrink_memory")
     }
 
     func read<Result>(_ body: (Database) throws -> Result) throws -> Result { try database.read(body) }
 
     /// Runs `body` in one transaction, all or nothing.
-    ///
-    /// - Parameter rows: Number of rows that `body` changes; it decides when the next checkpoint starts.
-    func write(rows: Int, _ body: (Database) throws -> Void) throws {
+    func write(_ body: (Database) throws -> Void) throws {
         if let failure = checkpoints.failure { throw failure }
-        try database.writeWithoutTransaction { database in
-            try database.inTransaction(.immediate) {
-                try body(database)
-                return .commit
-            }
-        }
+        try database.write(body)
         // SQLite reuses the log from its start only after a checkpoint has moved all of it. A concurrent checkpoint
         // never does while commits do not pause. It has moved most by then, so this costs two waits for the disk.
-        if checkpoints.consumeLongLogFlag() { try database.writeWithoutTransaction { _ = try $0.checkpointIfFree() } }
-        let written = pages.wrappingAdd((rows + 1) * Self.pagesPerRow, ordering: .relaxed).newValue
-        if written >= Self.pagesPerCheckpoint { checkpoint() }
+        if checkpoints.consumeLongLogFlag() { _ = try database.checkpointIfFree() }
+        // A shorter log has been reused from its start.
+        if database.logPages < checkpointedPages.load(ordering: .relaxed) {
+            checkpointedPages.store(0, ordering: .relaxed)
+        }
+        if database.logPages - checkpointedPages.load(ordering: .relaxed) >= Self.pagesPerCheckpoint { checkpoint() }
     }
 
     /// Runs `body` in one transaction that survives a machine stop, and waits for the disk.
     func writeDurably(_ body: (Database) throws -> Void) throws {
-        try database.writeWithoutTransaction { database in
-            try database.execute(sql: "PRAGMA synchronous = FULL")
-            try database.inTransaction(.immediate) {
-                try body(database)
-                return .commit
-            }
-            try database.execute(sql: "PRAGMA synchronous = NORMAL")
-        }
+        try database.execute("PRAGMA synchronous = FULL")
+        try database.write(body)
+        try database.execute("PRAGMA synchronous = NORMAL")
     }
 
     /// Starts a checkpoint in the background: what was committed reaches the disk soon.
     func checkpoint() {
-        pages.store(0, ordering: .relaxed)
+        checkpointedPages.store(database.logPages, ordering: .relaxed)
         checkpoints.begin()
     }
 
-    func close() throws {
-        try checkpoints.close()
-        try database.close()
+    func close() {
+        checkpoints.close()
+        database.close()
     }
 }
 
@@ -132,8 +114,7 @@ struct DatabaseHeader {
 
     /// Nil if there is no file, or if it is no SQLite database.
     init?(_ path: String) {
-        guard let file = FileHandle(forReadingAtPath: path), let head = try? file.read(upToCount: 100),
-            head.count == 100,
+        guard let head = ReadableFile(path: path)?.bytes(upTo: 100), head.count == 100,
             head.starts(with: Array("SQLite format 3\0".utf8))
         else { return nil }
         func number(at start: Int) -> UInt32 { head[start..<start + 4].reduce(0) { $0 << 8 | UInt32($1) } }
@@ -157,10 +138,12 @@ private final class CheckpointThread: Sendable {
         var longLogFlag = false
         var failure: DatabaseError?
     }
-    private let connection: DatabaseQueue
+    /// Used only on `queue`.
+    private let connection: Database
+    private let queue = DispatchQueue(label: "phi.checkpoints")
     private let progress = Mutex(Progress())
 
-    init(_ connection: DatabaseQueue) { self.connection = connection }
+    init(_ connection: Database) { self.connection = connection }
 
     /// Why the last checkpoint failed; nil if it did not. Without checkpoints, the write-ahead log would grow without
     /// bound.
@@ -180,23 +163,14 @@ private final class CheckpointThread: Sendable {
             return !progress.isRunning
         }
         guard isFirst else { return }
-        connection.asyncWriteWithoutTransaction { [self] database in
+        queue.async { [self] in
             var after = Progress()
-            do { after.longLogFlag = try database.checkpointIfFree() > Self.longLog } catch {
-                after.failure = error as? DatabaseError
+            do throws(DatabaseError) { after.longLogFlag = try connection.checkpointIfFree() > Self.longLog } catch {
+                after.failure = error
             }
             progress.withLock { [after] in $0 = after }
         }
     }
 
-    func close() throws { try connection.close() }
-}
-
-extension Database {
-    /// Moves pages without waiting for other connections. Does nothing if another checkpoint is running.
-    ///
-    /// - Returns: Number of pages in the write-ahead log; 0 if another checkpoint is running.
-    fileprivate func checkpointIfFree() throws -> Int {
-        do { return try checkpoint(.passive).walFrameCount } catch DatabaseError.SQLITE_BUSY { return 0 }
-    }
+    func close() { queue.sync { connection.close() } }
 }

@@ -1,6 +1,6 @@
-import Foundation
-import GRDB
+import CSQLite
 import PhiAccrual
+import Platform
 
 /// Why a service cannot persist its state, at its start or later.
 package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -71,13 +71,13 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
             return
         }
         self =
-            switch (error as? DatabaseError)?.resultCode {
-            case .SQLITE_CANTOPEN where Self.isDiskFull(at: folder): .cannotOpen(file, in: folder, ENOSPC)
-            case .SQLITE_READONLY, .SQLITE_CANTOPEN, .SQLITE_PERM, .SQLITE_AUTH:
+            switch (error as? DatabaseError)?.code {
+            case SQLITE_CANTOPEN where Self.isDiskFull(at: folder): .cannotOpen(file, in: folder, ENOSPC)
+            case SQLITE_READONLY, SQLITE_CANTOPEN, SQLITE_PERM, SQLITE_AUTH:
                 .unusable(folder: folder, reason: "cannot open \(file) for writing")
-            case .SQLITE_FULL: .lost(file: file, reason: "the disk is full")
-            case .SQLITE_BUSY, .SQLITE_LOCKED: .lost(file: file, reason: "another program has locked it")
-            case .SQLITE_IOERR: .lost(file: file, reason: "the disk failed or is full (\(error))")
+            case SQLITE_FULL: .lost(file: file, reason: "the disk is full")
+            case SQLITE_BUSY, SQLITE_LOCKED: .lost(file: file, reason: "another program has locked it")
+            case SQLITE_IOERR: .lost(file: file, reason: "the disk failed or is full (\(error))")
             default: .lost(file: file, reason: "it may be damaged, which only a restart mends (\(error))")
             }
     }
@@ -91,10 +91,10 @@ struct StoreDamage: Error, CustomStringConvertible {
     /// Whether the file itself is damaged, as opposed to a fault of the disk, another program, or permissions.
     static func explains(_ error: any Error) -> Bool {
         guard let error = error as? DatabaseError else { return !(error is StoreError) }
-        let elsewhere: [ResultCode] = [
-            .SQLITE_FULL, .SQLITE_IOERR, .SQLITE_BUSY, .SQLITE_LOCKED, .SQLITE_READONLY, .SQLITE_CANTOPEN, .SQLITE_PERM,
-            .SQLITE_AUTH, .SQLITE_NOMEM, .SQLITE_INTERRUPT, .SQLITE_PROTOCOL, .SQLITE_NOLFS,
+        let elsewhere = [
+            SQLITE_FULL, SQLITE_IOERR, SQLITE_BUSY, SQLITE_LOCKED, SQLITE_READONLY, SQLITE_CANTOPEN, SQLITE_PERM,
+            SQLITE_AUTH, SQLITE_NOMEM, SQLITE_INTERRUPT, SQLITE_PROTOCOL, SQLITE_NOLFS,
         ]
-        return !elsewhere.contains(error.resultCode)
+        return !elsewhere.contains(error.code)
     }
 }

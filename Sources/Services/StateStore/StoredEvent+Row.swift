@@ -1,4 +1,3 @@
-import GRDB
 import HeartbeatProtocol
 import PhiAccrual
 

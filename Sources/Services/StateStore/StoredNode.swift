@@ -1,4 +1,3 @@
-import GRDB
 import PhiAccrual
 
 /// The learned state of one node.

@@ -1,5 +1,4 @@
-import GRDB
-import GRDBSQLite
+import CSQLite
 import PhiAccrual
 
 /// A value stored as one row of a table.
@@ -44,42 +43,36 @@ extension StoredRow {
 
 /// Reads the values of a statement's present row in the order in which they were written, after verifying its checksum.
 struct RowReader {
-    private let statement: SQLiteStatement
+    private let row: Row
     private var unread: Range<Int32>
 
-    fileprivate init(_ statement: SQLiteStatement) throws(StoreDamage) {
-        self.statement = statement
-        unread = 0..<max(0, sqlite3_column_count(statement) - 1)
+    fileprivate init(_ row: Row) throws(StoreDamage) {
+        self.row = row
+        unread = 0..<max(0, row.columnCount - 1)
         var checksum = RowChecksum()
         for column in unread {
-            switch sqlite3_column_type(statement, column) {
-            case SQLITE_INTEGER: checksum.add(sqlite3_column_int64(statement, column))
-            case SQLITE_TEXT: checksum.add(content(of: column), as: .text)
-            case SQLITE_BLOB: checksum.add(content(of: column), as: .bytes)
+            switch row.type(at: column) {
+            case SQLITE_INTEGER: checksum.add(row.integer(at: column))
+            case SQLITE_TEXT: checksum.add(row.content(at: column), as: .text)
+            case SQLITE_BLOB: checksum.add(row.content(at: column), as: .bytes)
             default: throw StoreDamage("a row has a value of a wrong kind")
             }
         }
-        guard sqlite3_column_type(statement, unread.upperBound) == SQLITE_INTEGER,
-            sqlite3_column_int64(statement, unread.upperBound) == checksum.value
+        guard row.type(at: unread.upperBound) == SQLITE_INTEGER,
+            row.integer(at: unread.upperBound) == checksum.value
         else { throw StoreDamage("a row has a wrong checksum") }
-    }
-
-    /// Valid until the next row.
-    private func content(of column: Int32) -> UnsafeRawBufferPointer {
-        let start = sqlite3_column_blob(statement, column)
-        return UnsafeRawBufferPointer(
-            start: start, count: start == nil ? 0 : Int(sqlite3_column_bytes(statement, column)))
     }
 
     private mutating func nextColumn(of type: Int32) throws(StoreDamage) -> Int32 {
         guard let column = unread.popFirst() else { throw StoreDamage("a row has too few columns") }
-        guard sqlite3_column_type(statement, column) == type else {
+        guard row.type(at: column) == type else {
             throw StoreDamage("a row has a value of a wrong kind")
         }
         return column
     }
     mutating func integer<Value: FixedWidthInteger>(_ type: Value.Type = Value.self) throws(StoreDamage) -> Value {
-        guard let value = Value(exactly: sqlite3_column_int64(statement, try nextColumn(of: SQLITE_INTEGER))) else {
+        let column = try nextColumn(of: SQLITE_INTEGER)
+        guard let value = Value(exactly: row.integer(at: column)) else {
             throw StoreDamage("a row has an invalid number")
         }
         return value
@@ -89,7 +82,7 @@ struct RowReader {
     }
     mutating func text() throws(StoreDamage) -> String {
         let column = try nextColumn(of: SQLITE_TEXT)
-        return String(decoding: content(of: column), as: UTF8.self)
+        return row.text(at: column)
     }
     /// A name; nil if the column contains `noName`.
     mutating func name() throws(StoreDamage) -> String? {
@@ -103,7 +96,7 @@ struct RowReader {
     }
     mutating func bytes() throws(StoreDamage) -> [UInt8] {
         let column = try nextColumn(of: SQLITE_BLOB)
-        return Array(content(of: column))
+        return Array(row.content(at: column))
     }
 }
 
@@ -123,7 +116,7 @@ struct RowWriter {
         if statement == nil {
             let marks = String(repeating: "?,", count: row.count - 1) + "?"
             let verb = end.isEmpty ? "REPLACE" : "INSERT"
-            statement = try database.cachedStatement(sql: "\(verb) INTO \(table) VALUES (\(marks)) \(end)")
+            statement = try database.statement("\(verb) INTO \(table) VALUES (\(marks)) \(end)")
         }
         try statement?.run(row)
     }
@@ -140,22 +133,22 @@ extension Database {
     func forEach<Value: StoredRow>(
         _ type: Value.Type = Value.self, of table: String, orderedBy order: String, _ body: (Value?) throws -> Void
     ) throws {
-        try makeStatement(sql: "SELECT * FROM \(table) ORDER BY \(order)").run([]) { try body(Value(reading: $0)) }
+        try run("SELECT * FROM \(table) ORDER BY \(order)") { try body(Value(reading: $0)) }
     }
 
     /// The rows of a query for all columns of a table, without damaged ones.
     func select<Value: StoredRow>(_ sql: String, _ parameters: [StoredValue]) throws -> [Value] {
         var values: [Value] = []
-        try cachedStatement(sql: sql).run(parameters) { if let value = Value(reading: $0) { values.append(value) } }
+        try run(sql, parameters) { if let value = Value(reading: $0) { values.append(value) } }
         return values
     }
 }
 
 extension StoredRow {
     /// Nil if the row is damaged.
-    fileprivate init?(reading statement: SQLiteStatement) {
+    fileprivate init?(reading row: Row) {
         do throws(StoreDamage) {
-            var reader = try RowReader(statement)
+            var reader = try RowReader(row)
             try self.init(from: &reader)
         } catch {
             return nil

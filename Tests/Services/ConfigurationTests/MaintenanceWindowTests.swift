@@ -1,4 +1,3 @@
-import Foundation
 import HeartbeatProtocol
 import Testing
 
@@ -9,7 +8,7 @@ import Testing
     private func window(_ schedule: String, _ duration: Duration = .seconds(3600), in zone: String = "UTC") throws
         -> MaintenanceWindow
     {
-        let timeZone: TimeZone = try #require(TimeZone(identifier: zone))
+        let timeZone = try WindowZone(named: zone)
         return MaintenanceWindow(
             nodes: NodeSelection(groups: ["db"]), schedule: try CronSchedule(parsing: schedule), duration: duration,
             timeZone: timeZone)
@@ -39,6 +38,14 @@ import Testing
         #expect(try window(schedule, in: "Europe/Berlin").nextStart(after: instant(now)) == instant(start))
     }
 
+    @Test(arguments: [
+        ("CET", "01:00"), ("JST", "18:00"), ("Japan", "18:00"), ("EST", "08:00"), ("PST", "10:00"), ("GMT", "03:00"),
+        ("GMT+2", "01:00"), ("UTC+0530", "21:30"), ("Etc/GMT+5", "08:00"),
+    ]) func `takes the names of zones that earlier releases took`(zone: String, start: String) throws {
+        let next = try window("0 3 * * *", in: zone).nextStart(after: instant("2026-07-01T00:00:00Z"))
+        #expect(try next == instant("2026-07-01T\(start):00Z"))
+    }
+
     @Test func `ends after its duration, and has begun for a detector that starts inside it`() throws {
         let window = try window("0 23 * * *", .seconds(2 * 3600))
         #expect(try window.end(at: instant("2026-12-18T22:59:59Z")) == nil)
@@ -58,7 +65,7 @@ import Testing
             """
         let effective = try read(text)
         #expect(effective.configuration.maintenance.count == 2)
-        #expect(effective.configuration.maintenance[0].timeZone?.identifier == "Europe/Berlin")
+        #expect(effective.configuration.maintenance[0].timeZone?.name == "Europe/Berlin")
         let again = try read(effective.yaml.joined(separator: "\n"))
         #expect(again.configuration.maintenance == effective.configuration.maintenance)
     }
@@ -79,7 +86,7 @@ import Testing
         ("{group: db}", "maintenance must be a list of windows"),
         ("[{cron: '0 3 * * 0', for: 1h}]", "needs cron, for, and group, node, or label"),
         ("[{group: db, cron: '0 3 * * 0'}]", "needs cron, for, and group, node, or label"),
-        ("[{group: db, cron: '0 3 * * 0', for: 1h, timezone: Mars/Base}]", "a time zone such as Europe/Berlin"),
+        ("[{group: db, cron: '0 3 * * 0', for: 1h, timezone: Mars/Base}]", #"unknown time zone "Mars/Base""#),
         ("[{group: db, cron: '0 3 * * 0', for: 900d}]", "at most 366d"),
         ("[{group: db, cron: '0 3 * * 0', fro: 1h}]", #"did you mean "for"?"#), ("[db]", "a mapping with the keys"),
     ]) func `is refused with what it needs`(value: String, reason: String) throws {

@@ -1,5 +1,4 @@
 import Foundation
-import GRDB
 import HeartbeatProtocol
 import PhiAccrual
 import Testing
@@ -72,7 +71,7 @@ import Testing
         let scratch = try prepared()
         var row = Changed(columns: Self.events[199].columns)
         row.columns[1] = .name(level)
-        try DatabaseQueue(path: scratch.database).write { try $0.put(row, into: "events") }
+        try Database(path: scratch.database).write { try $0.put(row, into: "events") }
         #expect(try scratch.open(at: 5000).found.events.count == kept)
     }
 

@@ -61,9 +61,9 @@ import Testing
             // The last number is the checksum of all others, and of the JSON.
             #expect(
                 try scratch.rows(of: table) == [
-                    #"1 "suspect" "g" "ünï’" 7 "suspected" 1000000001 Data(14 bytes) 3297531214"#,
-                    #"2 "-" "-" "-" 0 "-" 5 Data(2 bytes) 1613310560"#,
-                    #"3 "-" "g" "n1" 0 "-" 5 Data(2 bytes) 2737403268"#,
+                    #"1 suspect g ünï’ 7 suspected 1000000001 {"sequence":1} 3297531214"#,
+                    "2 - - - 0 - 5 {} 1613310560",
+                    "3 - g n1 0 - 5 {} 2737403268",
                 ])
         }
     }

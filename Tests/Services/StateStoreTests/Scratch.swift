@@ -1,5 +1,4 @@
 import Foundation
-import GRDB
 import HeartbeatProtocol
 import PhiAccrual
 import StateStore
@@ -39,17 +38,15 @@ final class Scratch {
     }
 
     /// Changes the database from outside the state store.
-    func execute(_ sql: String) throws { try DatabaseQueue(path: database).write { try $0.execute(sql: sql) } }
+    func execute(_ sql: String) throws { try Database(path: database).write { try $0.execute(sql) } }
     /// The rows of a table, in order of sequence, each as one line.
     func rows(of table: String) throws -> [String] {
-        try DatabaseQueue(path: database).read { database in
-            try Row.fetchAll(database, sql: "SELECT * FROM \(table) ORDER BY sequence").map { row in
-                row.databaseValues.map { "\($0)" }.joined(separator: " ")
-            }
-        }
+        var rows: [String] = []
+        try Database(path: database).run("SELECT * FROM \(table) ORDER BY sequence") { rows.append($0.line) }
+        return rows
     }
     func count(_ table: String) throws -> Int {
-        try DatabaseQueue(path: database).read { try Int.fetchOne($0, sql: "SELECT count(*) FROM \(table)") ?? 0 }
+        Int(try Database(path: database).integer(of: "SELECT count(*) FROM \(table)") ?? 0)
     }
 
     /// Changes the bytes of the database file.
@@ -127,4 +124,8 @@ extension StateStore {
             try storeNextPage()
         }
     }
+}
+
+extension Row {
+    var line: String { (0..<columnCount).map(text(at:)).joined(separator: " ") }
 }

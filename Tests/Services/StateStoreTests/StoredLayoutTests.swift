@@ -1,5 +1,4 @@
 import Foundation
-import GRDB
 import HeartbeatProtocol
 import PhiAccrual
 import TestSupport
@@ -69,20 +68,19 @@ import Testing
         try store.close()
 
         var golden = GoldenBytes("database.txt")
-        try DatabaseQueue(path: scratch.database).read { database in
-            let tables = try Row.fetchAll(database, sql: "SELECT name, sql FROM sqlite_master ORDER BY name")
-            for table in tables {
-                let name: String = table["name"]
-                golden.add("schema of \(name)", (table["sql"] as String?) ?? "")
-                guard !name.hasPrefix("sqlite_"), name != "history_by_time" else { continue }
-                let columns = try database.columns(in: name).map { "quote(\"\($0.name)\")" }
-                let rows = try Row.fetchAll(
-                    database, sql: "SELECT \(columns.joined(separator: ",")) FROM \(name)")
-                for (number, row) in rows.enumerated() {
-                    golden.add(
-                        "row \(number) of \(name)",
-                        row.databaseValues.map { String.fromDatabaseValue($0) ?? "" }.joined(separator: " "))
-                }
+        let database = try Database(path: scratch.database)
+        try database.run("SELECT name, sql FROM sqlite_master ORDER BY name") { table in
+            let name = table.text(at: 0)
+            golden.add("schema of \(name)", table.text(at: 1))
+            guard !name.hasPrefix("sqlite_"), name != "history_by_time" else { return }
+            var columns: [String] = []
+            try database.run("SELECT name FROM pragma_table_info(?)", [.text(name)]) {
+                columns.append("quote(\"\($0.text(at: 0))\")")
+            }
+            var number = 0
+            try database.run("SELECT \(columns.joined(separator: ",")) FROM \(name)") { row in
+                golden.add("row \(number) of \(name)", row.line)
+                number += 1
             }
         }
         try golden.check()

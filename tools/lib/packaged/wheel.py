@@ -66,7 +66,7 @@ def check_contents(run: Run, pure: Path, wheel: Path) -> None:
         information = next(name for name in names if name.endswith(".dist-info/METADATA")).removesuffix("METADATA")
         listed = email.message_from_bytes(large.read(f"{information}METADATA")).get_all("License-File", [])
         texts = {name: large.read(f"{information}licenses/{name}").decode(errors="replace") for name in listed}
-    run.expect(all(f"\n{name}\n" in texts["program.txt"] for name in ("Phi", "Swift", "GRDB.swift", "swift-nio")), "the program has its licences")
+    run.expect(all(f"\n{name}\n" in texts["program.txt"] for name in ("Phi", "Swift", "swift-nio")), "the program has its licences")
     rows = dict(re.findall(r"^(lib\S+) +(\S+) +\S+=\S+$", texts["libraries/README.txt"], re.MULTILINE))
     libraries = [name.rpartition("/")[2] for name in names if "/libexec/" in name]
     for library in libraries:
@@ -130,7 +130,17 @@ def check_process(installation: Installation) -> None:
     run.expect(detector.wait() == 0, "SIGTERM stops the detector with status 0")
 
 
+def check_time_zones(installation: Installation) -> None:
+    """The wheel brings the time zones along, for a system without tzdata."""
+    if installation.system:
+        shutil.rmtree(installation.system.folder / "usr/share/zoneinfo", ignore_errors=True)
+    file = installation.folder / "zone.yaml"
+    file.write_text("maintenance: [{group: db, cron: '0 3 * * 0', for: 1h, timezone: Europe/Berlin}]")
+    call(*installation.command(installation.phi, "detect", "--check-config", f"--config={file}"))
+    installation.run.expect((installation.environment / "share/phi-detector/zoneinfo/Europe/Berlin").exists(), "the wheel has time zones")
+
+
 def check_removal(installation: Installation) -> None:
     installation.pip("uninstall", "--yes", "phi-detector")
-    left = [path for pattern in ("bin/phi", "libexec/*", "lib/*/*/phi_detector*") for path in installation.environment.glob(pattern)]
+    left = [path for pattern in ("bin/phi", "libexec/*", "share/phi-detector/zoneinfo/*/*", "lib/*/*/phi_detector*") for path in installation.environment.glob(pattern)]
     installation.run.expect(not left, f"pip uninstall removes everything: {left}")

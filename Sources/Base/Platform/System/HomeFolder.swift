@@ -8,8 +8,13 @@ extension String {
     }
 }
 
+/// The name of the user of this process; nil if the system has none for it.
+package var userName: String? { field(\.pw_name, of: nil) }
+
+private func homeFolder(of user: String?) -> String? { field(\.pw_dir, of: user) }
+
 /// - Parameter user: Nil: the user of this process.
-private func homeFolder(of user: String?) -> String? {
+private func field(_ field: KeyPath<passwd, UnsafeMutablePointer<CChar>?>, of user: String?) -> String? {
     var entry = passwd()
     var found: UnsafeMutablePointer<passwd>?
     return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 16_384) { buffer in
@@ -19,6 +24,6 @@ private func homeFolder(of user: String?) -> String? {
         } else {
             getpwuid_r(getuid(), &entry, start, buffer.count, &found)
         }
-        return found == nil ? nil : String(cString: entry.pw_dir)
+        return found == nil ? nil : entry[keyPath: field].map { String(cString: $0) }
     }
 }

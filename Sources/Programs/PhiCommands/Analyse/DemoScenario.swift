@@ -2,10 +2,11 @@ import ChildProcesses
 import CommandSupport
 import DetectorService
 import EventLoop
-import Foundation
 import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import Platform
+import PlatformFoundation
 import Synchronization
 import ZeroMQ
 

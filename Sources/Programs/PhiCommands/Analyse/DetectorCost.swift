@@ -1,6 +1,5 @@
 import ChildProcesses
 import DetectorService
-import Foundation
 import Gossip
 import GossipService
 import HeartbeatProtocol
@@ -9,6 +8,7 @@ import PhiAccrual
 import PhiConfiguration
 import Planning
 import Platform
+import PlatformFoundation
 
 /// Measures the processor time of running detectors for `phi plan`, over loopback and for a few seconds each.
 ///
@@ -56,8 +56,8 @@ struct DetectorCost {
             "--for", "\(Self.warmUp + Self.duration + 1)s",
         ])
         let cores = Self.cores()
-        swarm.waitUntilExit()
-        guard swarm.terminationStatus == 0 else { throw NoLoad(command: "swarm") }
+        swarm.waitForEnd()
+        guard swarm.exitStatus?.code == 0 else { throw NoLoad(command: "swarm") }
         return Plan.Cost(
             cores: cores * rate / sent, source: senders == nodes && sent == rate ? .measured : .extrapolated)
     }
@@ -90,28 +90,22 @@ struct DetectorCost {
         let others = try Self.start(["supervise", "--parent", "\(getpid())", script])
         defer {
             kill(others.processIdentifier, SIGTERM)
-            others.waitUntilExit()
+            others.waitForEnd()
         }
         sleep(UInt32(count / 2))  // until each agent has connected to all others
         let cores = Self.cores()
-        guard others.isRunning else { throw NoLoad(command: "gossip") }
+        guard others.exitStatus == nil else { throw NoLoad(command: "gossip") }
         return Plan.Cost(cores: cores, source: count == agents ? .measured : .extrapolated)
     }
 
     /// Runs this program, without the user's settings for a real detector.
-    private static func start(_ arguments: [String]) throws -> Process {
-        let (process, program) = (Process(), try ChildProcess.ownProgram)
-        (process.executableURL, process.arguments) = (URL(fileURLWithPath: program), arguments)
-        process.environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("PHI_") }.merging([
-            "PROGRAM": program
-        ]) { $1 }
-        (process.standardOutput, process.standardError) = (FileHandle.nullDevice, FileHandle.nullDevice)
-        process.terminationHandler = { ChildTable.remove($0.processIdentifier) }
-        _ = try ChildTable.add {
-            try process.run()
-            return process.processIdentifier
-        }
-        return process
+    private static func start(_ arguments: [String]) throws -> ChildProcess {
+        let program = try ChildProcess.ownProgram
+        let settings = ProcessInfo.processInfo.environment.keys.filter { $0.hasPrefix("PHI_") }
+        let nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC)
+        defer { close(nowhere) }
+        return try ChildProcess(
+            program, arguments, adding: ["PROGRAM": program], hiding: Set(settings), output: nowhere)
     }
 
     /// Processor time per second of this process, after a warm-up.

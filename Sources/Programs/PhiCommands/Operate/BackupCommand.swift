@@ -1,10 +1,10 @@
 import ArgumentParser
 import CommandSupport
-import Foundation
 import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import Platform
+import PlatformFoundation
 
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

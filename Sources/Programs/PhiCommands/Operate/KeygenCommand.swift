@@ -1,9 +1,9 @@
 import ArgumentParser
 import CommandSupport
-import Foundation
 import PhiAccrual
 import PhiConfiguration
 import Platform
+import PlatformFoundation
 import Roles
 import ZeroMQ
 
@@ -69,7 +69,7 @@ struct KeygenCommand: ParsableCommand {
                 "\"\(name.escapingControls)\" is no node or group: write, for example, jobs/backup or jobs, without blanks, commas, or wildcards"
             )
         }
-        let given = secret == "-" ? (readLine() ?? "").trimmingCharacters(in: .whitespacesAndNewlines) : secret
+        let given = secret == "-" ? (readLine() ?? "").trimmedSetting : secret
         // Some clients accept only a UUID for a single check.
         let text =
             given ?? (target.node == nil ? String(BearerToken().text.suffix(32)) : UUID().uuidString.lowercased())

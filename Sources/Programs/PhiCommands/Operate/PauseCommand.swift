@@ -1,10 +1,10 @@
 import ArgumentParser
 import CivilTime
 import CommandSupport
-import Foundation
 import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import Platform
 
 struct PauseCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -39,7 +39,7 @@ struct PauseCommand: ParsableCommand {
         help: ArgumentHelp(
             "Your name, for the reason (default: your user name). With --key, the detector names the key instead.",
             valueName: "name"))
-    var by = NSUserName()
+    var by = userName ?? ""
     @Flag(help: "List the paused nodes.")
     var list = false
     @OptionGroup var times: TimeOptions

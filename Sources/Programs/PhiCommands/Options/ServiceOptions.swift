@@ -1,11 +1,11 @@
 import ArgumentParser
 import CommandSupport
 import Comparison
-import Foundation
 import NetworkProfiles
 import PhiAccrual
 import PhiConfiguration
 import Platform
+import PlatformFoundation
 
 /// The settings of `phi detect`. Options override the environment, and both override the configuration file.
 ///

@@ -1,7 +1,8 @@
 import EventLoop
-import Foundation
 import HeartbeatProtocol
 import PhiAccrual
+import Platform
+import PlatformFoundation
 import StateStore
 import Synchronization
 
@@ -10,7 +11,7 @@ final class BackupSource: Sendable {
     private struct Copy {
         let id: Timestamp
         /// Nil while it is being made.
-        var file: Result<FileHandle, ControlError>?
+        var file: Result<ReadableFile, ControlError>?
         var lastUse = MonotonicClock.now
     }
     private let current = Mutex<Copy?>(nil)
@@ -68,15 +69,13 @@ final class BackupSource: Sendable {
         return BackupAnswer(from: id)
     }
 
-    private static func part(of file: FileHandle, copy id: Timestamp, from offset: Int) -> Result<
+    private static func part(of file: ReadableFile, copy id: Timestamp, from offset: Int) -> Result<
         BackupAnswer, ControlError
     > {
-        Result {
-            let size = try file.seekToEnd()
-            try file.seek(toOffset: min(size, UInt64(offset)))
-            let data = try file.read(upToCount: partSize) ?? Data()
-            return BackupAnswer(from: id, size: Int(size), data: data.base64EncodedString())
-        }.mapError(refusal)
+        guard let bytes = file.bytes(at: offset, upTo: partSize) else {
+            return .failure(ControlError(.refused, "cannot read the backup: \(lastErrorText)"))
+        }
+        return .success(BackupAnswer(from: id, size: file.size, data: Data(bytes).base64EncodedString()))
     }
 
     private static func refusal(_ error: any Error) -> ControlError {

@@ -1,4 +1,3 @@
-import Foundation
 import HeartbeatProtocol
 import PhiAccrual
 
@@ -33,7 +32,7 @@ extension ConfigurationBuilder {
     /// Nil if the item was reported as invalid.
     private mutating func window(in item: RawValue) -> MaintenanceWindow? {
         var nodes = NodeSelection()
-        var (schedule, duration, timeZone): (CronSchedule?, Duration?, TimeZone?) = (nil, nil, nil)
+        var (schedule, duration, timeZone): (CronSchedule?, Duration?, WindowZone?) = (nil, nil, nil)
         let before = problems.count
         entries(
             of: item, "each item of maintenance",
@@ -48,11 +47,7 @@ extension ConfigurationBuilder {
                 case "label": nodes.labels = [try LabelPattern(text)]
                 case "cron": schedule = try CronSchedule(parsing: text)
                 case "for": duration = try Duration(parsing: text)
-                default:
-                    timeZone = TimeZone(identifier: text)
-                    if timeZone == nil {
-                        builder.report(value, "maintenance.timezone", expected: "a time zone such as Europe/Berlin")
-                    }
+                default: timeZone = try WindowZone(named: text)
                 }
             } catch let error as ControlError { builder.report(value.location, error.message) } catch {
                 builder.report(value.location, "\(error)")
@@ -80,7 +75,7 @@ extension ConfigurationText {
                 let values: [(String, String?)] = [
                     ("group", nodes.groups.first), ("node", nodes.patterns.first?.description),
                     ("label", nodes.labels.first?.description), ("cron", window.schedule.description),
-                    ("for", window.duration.notation), ("timezone", window.timeZone?.identifier),
+                    ("for", window.duration.notation), ("timezone", window.timeZone?.name),
                 ]
                 return values.compactMap { key, value in value.map { (key, $0) } }
             })

@@ -1,6 +1,6 @@
-import Foundation
 import HeartbeatProtocol
 import PhiAccrual
+import PlatformFoundation
 
 // The schedules and limits of jobs, for groups and single nodes.
 

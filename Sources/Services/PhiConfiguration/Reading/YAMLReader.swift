@@ -1,11 +1,11 @@
 internal import CYaml
 import PhiAccrual
-import Yams  // the product that has CYaml
+import Platform
 
 /// Builds values from the events of libyaml. Scalars stay text: a number is parsed only where a number is expected.
 ///
-/// With aliases, a few lines can stand for any number of values. The composer of Yams hides them, and hashes keys that consist of
-/// them before it returns. Here an alias counts as all that it stands for, so time and memory are bounded.
+/// With aliases, a few lines can stand for any number of values. An alias counts as all that it stands for, so time and memory are
+/// bounded.
 struct YAMLReader: ~Copyable {
     enum Dialect {
         /// No anchors and aliases, and each key once.

@@ -1,5 +1,4 @@
 import CivilTime
-import Foundation
 import HeartbeatProtocol
 
 /// A planned absence of nodes that repeats.
@@ -8,18 +7,13 @@ package struct MaintenanceWindow: Hashable, Sendable {
     package let schedule: CronSchedule
     package let duration: Duration
     /// The zone of the schedule; nil for that of the machine.
-    package let timeZone: TimeZone?
+    package let timeZone: WindowZone?
 
-    package init(nodes: NodeSelection, schedule: CronSchedule, duration: Duration, timeZone: TimeZone? = nil) {
+    package init(nodes: NodeSelection, schedule: CronSchedule, duration: Duration, timeZone: WindowZone? = nil) {
         (self.nodes, self.schedule, self.duration, self.timeZone) = (nodes, schedule, duration, timeZone)
     }
 
-    private var zone: CivilZone {
-        guard let timeZone else { return .local }
-        return CivilZone(name: timeZone.identifier) {
-            Int64(timeZone.secondsFromGMT(for: Date(timeIntervalSince1970: Double($0))))
-        }
-    }
+    private var zone: CivilZone { timeZone?.zone ?? .local }
 
     /// The end of the window that contains an instant; nil if none does. Both are in Unix nanoseconds.
     package func end(at now: Int64) -> Int64? {
