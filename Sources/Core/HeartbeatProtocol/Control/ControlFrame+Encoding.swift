@@ -42,11 +42,11 @@ extension ControlFrame {
         case .policies(let node): self.init(id: id, do: .tune, about: node.map { .node($0) } ?? .everyone)
         case .tune(let tuning):
             self.init(id: id, do: .tune, about: tuning.scope)
-            (level, policy) = (tuning.level, tuning.policy?.description)
-            if tuning.policy == nil { unset = true }
+            (level, policy) = (tuning.level, tuning.edit?.description)
+            if tuning.edit == nil { unset = true }
         case .whatIf(let question):
             self.init(id: id, do: .whatIf, about: question.scope)
-            (level, policy) = (question.level, question.policy.description)
+            (level, policy) = (question.level, question.edit.description)
         case .pause(let pause):
             self.init(id: id, do: .pause, to: pause.target)
             if pause.endsWhenHeard { untilHeard = true }

@@ -86,23 +86,29 @@ package struct TuneRequest: Hashable, Sendable {
     /// Name of the level. Only the service knows whether it exists.
     package var level: String
     /// Nil removes the policy that was set.
-    package var policy: Policy?
+    package var edit: PolicyEdit?
     package var scope: PolicyScope
 
+    package init(level: String, edit: PolicyEdit?, scope: PolicyScope) {
+        (self.level, self.edit, self.scope) = (level, edit, scope)
+    }
     package init(level: String, policy: Policy?, scope: PolicyScope) {
-        (self.level, self.policy, self.scope) = (level, policy, scope)
+        self.init(level: level, edit: policy.map(PolicyEdit.whole), scope: scope)
     }
 }
 
 /// A policy to try on recent arrivals.
 package struct WhatIfRequest: Hashable, Sendable {
-    package var policy: Policy
+    package var edit: PolicyEdit
     /// Name of the level whose policy is the comparison; nil for the first level.
     package var level: String?
     package var scope: PolicyScope
 
+    package init(edit: PolicyEdit, level: String? = nil, scope: PolicyScope = .everyone) {
+        (self.edit, self.level, self.scope) = (edit, level, scope)
+    }
     package init(policy: Policy, level: String? = nil, scope: PolicyScope = .everyone) {
-        (self.policy, self.level, self.scope) = (policy, level, scope)
+        self.init(edit: .whole(policy), level: level, scope: scope)
     }
 }
 
@@ -232,8 +238,9 @@ extension ControlFrame {
         case .explain: return .detector(.explain(try identity()))
         case .tune: return .detector(try tuning())
         case .whatIf:
-            guard let policy = try parsedPolicy() else { throw missing("policy", "\"policy\": \"mistakes=1/7d\"") }
-            return .detector(.whatIf(WhatIfRequest(policy: policy, level: level, scope: try scope())))
+            guard let policy else { throw missing("policy", "\"policy\": \"mistakes=1/7d\"") }
+            return .detector(
+                .whatIf(WhatIfRequest(edit: try PolicyEdit(parsing: policy), level: level, scope: try scope())))
         case .pause:
             guard let seconds else { throw missing("seconds", "\"seconds\": 7200") }
             // `PauseRequest` rejects NaN and infinity as impossible durations.
@@ -294,14 +301,14 @@ extension ControlFrame {
             guard group == nil, policy == nil, !isTakenBack else { throw missing("level", "\"level\": \"suspect\"") }
             return .policies(of: node == nil ? nil : try identity())
         }
-        let policy = try parsedPolicy()
-        guard (policy == nil) == isTakenBack else {
+        let edit = try policy.map(PolicyEdit.init(parsing:))
+        guard (edit == nil) == isTakenBack else {
             throw ControlError(
                 .malformed,
                 "invalid tune request: send either \"policy\": \"mistakes=1/7d\" to set a policy, or \"unset\": true to remove it"
             )
         }
-        return .tune(TuneRequest(level: level, policy: policy, scope: try scope()))
+        return .tune(TuneRequest(level: level, edit: edit, scope: try scope()))
     }
 
     private func identity() throws(ControlError) -> NodeIdentity {
@@ -321,13 +328,6 @@ extension ControlFrame {
             throw ControlError(
                 .malformed,
                 "invalid scope: send \"group\" or \"node\", not both; without them, the request is about all nodes")
-        }
-    }
-
-    private func parsedPolicy() throws(ControlError) -> Policy? {
-        guard let policy else { return nil }
-        do throws(InvalidPolicy) { return try Policy(parsing: policy) } catch {
-            throw ControlError(.invalidPolicy, error.description)
         }
     }
 

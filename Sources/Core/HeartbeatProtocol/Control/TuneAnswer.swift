@@ -253,6 +253,20 @@ extension TuneAnswer {
 extension WhatIfAnswer {
     private static let minHeartbeatsPerNode = 100
 
+    /// What the proposed policy would change, in one sentence.
+    private var summary: String {
+        let mistakes = counted(after.mistakes, "false suspicion")
+        let comparison = after.mistakes == before.mistakes ? ", as now" : " instead of \(before.mistakes)"
+        let start = "The last \(seconds.formattedDuration) would have had \(mistakes)\(comparison)"
+        guard let old = before.medianDetectionSeconds, let new = after.medianDetectionSeconds else {
+            return "\(start)."
+        }
+        // Smaller differences come from rounding.
+        guard abs(new - old) > old / 100 else { return "\(start), and a crash would be found as soon as now." }
+        let difference = "\(abs(new - old).formattedDuration) \(new > old ? "later" : "sooner")"
+        return "\(start), and a crash would typically be found \(difference): after \(new.formattedDuration)."
+    }
+
     package var sentences: [String] {
         func detection(_ outcome: Outcome) -> String {
             guard let median = outcome.medianDetectionSeconds, let p90 = outcome.p90DetectionSeconds else {
@@ -268,8 +282,7 @@ extension WhatIfAnswer {
                 + "\(counted(outcome.heartbeats, "heartbeat")), \(detection(outcome))"
         }
         var lines = [
-            "Level \(level), heartbeats of the \(counted(nodes, "node")) that would change, in the last \(seconds.formattedDuration), "
-                + "replayed:",
+            summary, "Level \(level), for the \(counted(nodes, "node")) that would change:",
             line("current policy ", before), line("proposed policy", after),
         ]
         for (name, outcome) in [("current", before), ("proposed", after)] {

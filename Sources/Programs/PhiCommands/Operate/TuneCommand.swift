@@ -9,28 +9,32 @@ struct TuneCommand: ParsableCommand {
         commandName: "tune",
         abstract: "Show or change policies while the detector runs.",
         discussion: """
-            Without a setting, the command shows the policy of each level, its scope, its origin, and the timeouts \
-            that it gives. A setting applies at once and overrides the configuration for the same nodes. Node settings \
-            override group settings, which override global ones. --what-if changes nothing: the detector replays its \
-            recent arrivals under the effective policy and under the proposed one, and names the \
-            nodes with the most false suspicions.
+            Without a setting, the command shows the policy of each level, and the timeouts that it gives.
+
+            timeout=5s sets a fixed timeout. after=7s sets only the minimum timeout of the present policy, and \
+            within=5s only the maximum. A setting applies at once to the first level, unless it begins with the name of \
+            another. It overrides the configuration for the same nodes. A setting for a node overrides that for its \
+            group, which overrides that for all nodes.
+
+            --what-if changes nothing. The detector replays its recent heartbeats, and says how many false suspicions \
+            the setting would have caused, and how much sooner or later it would find a crash.
 
             Examples:
-            phi tune
-            phi tune suspect=mistakes=1/7d,within=5s --group edge
+            phi tune --what-if after=7s --group edge
+            phi tune after=7s --group edge
+            phi tune evict=timeout=1m
+            phi tune suspect=mistakes=1/7d,within=5s
             phi tune --unset suspect --group edge
-            phi tune --what-if suspect=mistakes=1/1h
             """)
 
-    @Argument(help: "LEVEL=POLICY: a policy to set, such as suspect=mistakes=1/7d.", transform: Parsing.setting)
-    var setting: Level?
+    @Argument(help: "[LEVEL=]POLICY: what to set, such as after=7s or evict=timeout=1m.", transform: Parsing.proposal)
+    var setting: WhatIfRequest?
     @Option(help: ArgumentHelp("Remove the policy that 'phi tune' set at this level.", valueName: "level"))
     var unset: String?
     @Option(
         help: ArgumentHelp(
             """
-            Evaluate a policy without applying it, such as mistakes=1/1h (for the first level) or \
-            evict=mistakes=1/30d.
+            Evaluate a setting without applying it, such as after=7s or evict=timeout=1m.
             """, valueName: "policy"),
         transform: Parsing.proposal)
     var whatIf: WhatIfRequest?
@@ -55,7 +59,7 @@ struct TuneCommand: ParsableCommand {
             throw ValidationError("--group and --node cannot be combined: use one of them")
         }
         guard group == nil || setting != nil || unset != nil || whatIf != nil else {
-            throw ValidationError("--group needs a setting such as suspect=mistakes=1/7d, --unset, or --what-if")
+            throw ValidationError("--group needs a setting such as after=7s, --unset, or --what-if")
         }
     }
 
@@ -63,7 +67,7 @@ struct TuneCommand: ParsableCommand {
         let node = try node?.identity(at: service)
         let scope = node.map { .node($0) } ?? group ?? .everyone
         if let setting {
-            try tune(setting.name, setting.policy, for: scope)
+            try tune(try setting.level ?? firstLevel(), setting.edit, for: scope)
         } else if let unset {
             try tune(unset, nil, for: scope)
         } else if var whatIf {
@@ -76,8 +80,13 @@ struct TuneCommand: ParsableCommand {
         }
     }
 
-    private func tune(_ level: String, _ policy: Policy?, for scope: PolicyScope) throws {
-        let request = TuneRequest(level: level, policy: policy, scope: scope)
+    private func firstLevel() throws -> String {
+        var client = try service.makeClient()
+        return try client.status(within: service.timeout ?? .seconds(3)).levels.first?.name ?? ""
+    }
+
+    private func tune(_ level: String, _ edit: PolicyEdit?, for scope: PolicyScope) throws {
+        let request = TuneRequest(level: level, edit: edit, scope: scope)
         try service.answer(.tune(request), defaultTimeout: Self.tuneTimeout) { (answer: TuneAnswer) in
             [answer.sentence]
         }
@@ -121,20 +130,14 @@ struct TuneCommand: ParsableCommand {
 }
 
 extension Parsing {
-    /// Parses a policy to set, with its level.
-    static func setting(_ text: String) throws -> Level {
-        guard text.contains("="), try proposal(text).level == nil else { return try level(text) }
-        throw ValidationError("the policy has no level: write, for example, 'suspect=\(text)'")
-    }
-
-    /// Parses a policy to try, with an optional level: `mistakes=1/1h` or `evict=mistakes=1/30d`.
+    /// Parses a setting, with an optional level: `after=7s` or `evict=mistakes=1/30d`.
     static func proposal(_ text: String) throws -> WhatIfRequest {
-        if let policy = try? Policy(parsing: text) { return WhatIfRequest(policy: policy) }
-        // Only a level puts a second '=' before the first comma. The error message is about what the text was meant to be.
-        guard text.prefix(while: { $0 != "," }).count(where: { $0 == "=" }) > 1 else {
-            return WhatIfRequest(policy: try policy(text))
+        func edit(_ text: Substring) throws -> PolicyEdit {
+            do { return try PolicyEdit(parsing: String(text)) } catch { throw ValidationError(error.message) }
         }
-        let level = try level(text)
-        return WhatIfRequest(policy: level.policy, level: level.name)
+        // Only a level puts a second '=' before the first comma.
+        let hasLevel = text.prefix { $0 != "," }.count { $0 == "=" } > 1
+        guard hasLevel, let equals = text.firstIndex(of: "=") else { return WhatIfRequest(edit: try edit(text[...])) }
+        return WhatIfRequest(edit: try edit(text[equals...].dropFirst()), level: text[..<equals].trimmedSetting)
     }
 }

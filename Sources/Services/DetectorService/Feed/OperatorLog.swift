@@ -56,7 +56,7 @@ struct OperatorLog {
         var metadata: Logger.Metadata = ["request": "\(ControlFrame(.detector(request)).action)"]
         switch request {
         case .tune(let tuning):
-            metadata["policy"] = tuning.policy.map { "\($0)" }
+            metadata["policy"] = tuning.edit.map { "\($0)" }
             metadata["suspicion_level"] = "\(tuning.level)"
             metadata["scope"] = "\(tuning.scope)"
         case .pause(let pause):

@@ -8,7 +8,7 @@ extension WatchedFleet {
     func policies(after request: TuneRequest) throws(ControlError) -> (policies: PolicyTable, level: Int) {
         var policies = detector.policies
         let level = try level(named: request.level, in: policies)
-        if request.policy != nil {
+        if request.edit != nil {
             try check(request.scope)
         } else if !policies.entries.contains(where: {
             $0.level == level && $0.origin == Origin(.tune, for: request.scope)
@@ -17,7 +17,8 @@ extension WatchedFleet {
                 .refused,
                 "nothing to remove: 'phi tune' has set no policy of level \(request.level) for \(request.scope)")
         }
-        policies.set(request.policy, level: level, from: Origin(.tune, for: request.scope))
+        let present = policies.effectivePolicy(within: request.scope, level: level).policy
+        policies.set(try request.edit?.applied(to: present), level: level, from: Origin(.tune, for: request.scope))
         try check(policies)
         if let contradiction = policies.contradiction(within: request.scope) {
             throw ControlError(.invalidPolicy, contradiction)
@@ -31,7 +32,8 @@ extension WatchedFleet {
         let level =
             try request.level.map { name throws(ControlError) in try self.level(named: name, in: policies) } ?? 0
         try check(request.scope)
-        policies.set(request.policy, level: level, from: Origin(.tune, for: request.scope))
+        let present = policies.effectivePolicy(within: request.scope, level: level).policy
+        policies.set(try request.edit.applied(to: present), level: level, from: Origin(.tune, for: request.scope))
         try check(policies)
         return (policies, level)
     }

@@ -42,7 +42,7 @@ extension DetectorRequest {
         switch self {
         case .tune(let tuning):
             (
-                tuning.policy.map { "set level \(tuning.level) for \(tuning.scope) to \($0)" }
+                tuning.edit.map { "set level \(tuning.level) for \(tuning.scope) to \($0)" }
                     ?? "remove the tuned policy of level \(tuning.level) for \(tuning.scope)", tuning.scope
             )
         case .pause(let pause):

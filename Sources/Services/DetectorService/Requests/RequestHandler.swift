@@ -170,10 +170,11 @@ struct RequestHandler {
     ) throws(ControlError) {
         let (proposed, level) = try fleet.policies(after: request)
         guard let recent = fleet.recorded.recent else {
+            let policy = proposed.effectivePolicy(within: request.scope, level: level).policy
             throw ControlError(
                 .refused,
                 "cannot answer what-if: the detector watches too many nodes to keep their recent heartbeats; "
-                    + "record them with --record DIR, and use 'phi replay DIR --policy \(request.policy)'")
+                    + "record them with --record DIR, and use 'phi replay DIR --policy \(policy)'")
         }
         let question = WhatIf(
             recent: recent, request: request, level: level, policies: fleet.detector.policies, proposed: proposed,
@@ -188,10 +189,11 @@ struct RequestHandler {
     ) throws(ControlError) {
         let (policies, level) = try fleet.policies(after: request)
         let effectivePolicy = policies.effectivePolicy(within: request.scope, level: level)
+        let tuned = request.edit == nil ? nil : effectivePolicy.policy
         // Before the events that follow from it.
         links.publisher.put(
             .numbered(
-                .tuned(level: request.level, request.scope, request.policy, effectivePolicy: effectivePolicy, at: now)))
+                .tuned(level: request.level, request.scope, tuned, effectivePolicy: effectivePolicy, at: now)))
         fleet.apply(.policies(policies, isGradual: true, at: now))
         longRequests.append(PolicySurvey(.tuned(effectivePolicy, level: level), policies, to: sink))
     }

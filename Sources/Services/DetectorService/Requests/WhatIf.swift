@@ -22,7 +22,8 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
         let after = evaluate(nodes, under: proposed, longSilences: before.longSilences)
         var answer = WhatIfAnswer(
             level: policies.levels[level].name, before: before.outcome(of: effectivePolicy.policy),
-            after: after.outcome(of: request.policy), closingMistakes: before.quality.closingMistakes,
+            after: after.outcome(of: proposed.effectivePolicy(within: request.scope, level: level).policy),
+            closingMistakes: before.quality.closingMistakes,
             seconds: (now - recent.beginning.at).nanoseconds.seconds, nodes: before.quality.nodes)
         if !before.jobs.isEmpty { answer.jobs = before.jobs.count }
         if case .node = request.scope, let job = before.jobs.first {

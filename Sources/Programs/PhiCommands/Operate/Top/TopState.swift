@@ -121,7 +121,7 @@ struct TopState: Sendable {
             return nil
         case .whatIf(let node):
             answer = ["Replaying the recent heartbeats."]
-            return .send(.whatIf(WhatIfRequest(policy: try Policy(parsing: text), scope: .node(node))))
+            return .send(.whatIf(WhatIfRequest(edit: try PolicyEdit(parsing: text), scope: .node(node))))
         case .pause(let node):
             return .send(.pause(try PauseRequest(node, for: Parsing.duration(text), reason: "from phi top")))
         }
