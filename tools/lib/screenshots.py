@@ -46,9 +46,8 @@ def pictures(run):
     page.wait_for_selector("#rows .bar .suspected")
     take("fleet", "#bar-legend")
     page.goto(f"http://{detector.address}/#node?name=db/db-2")
-    page.wait_for_selector("#charts svg")
     page.wait_for_selector("#outages a")
-    take("node", "#charts figure >> nth=0")
+    take("node", "#details")
     run.expect(not page.errors, page.errors)
 
 

@@ -25,7 +25,7 @@ extension Policy {
 
 extension Int64 {
     /// Rounded to two digits.
-    fileprivate var roughly: Int64 {
+    var roughly: Int64 {
         var (number, unit) = (self, Int64(1))
         while number >= 100 { (number, unit) = ((number + 5) / 10, unit * 10) }
         return number * unit

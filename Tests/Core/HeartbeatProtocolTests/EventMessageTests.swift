@@ -43,8 +43,8 @@ import Testing
         #expect(
             try json(suspicion()) == """
                 {"at":"2026-01-01T00:01:00.000000005Z","budget_in_force":null,"cause":null,"discarded":null,"disconnected_seconds":null,"epoch":1767225600000,"expected_seconds":1,\
-                "explanation":"No heartbeat for 1.56 s, expected after 1 s. Missing by sequence number so far: 3 heartbeats. \
-                Timeout 1.56 s exceeded: phi=8 (default), estimated from 1000 gaps.",\
+                "explanation":"No heartbeat for 1.56 s; it usually sends one every second. \
+                Lost since the node started: 3 heartbeats.",\
                 "from":"trusted","group":"edge","hold":null,"incarnation":1767000000,"kind":"transition","labels":{},"level":"suspect",\
                 "life":2,"missing":3,"node":"edge-1","own_late_seconds":0.000125,"peers":null,"phi":8.25,"prev":7,\
                 "published_late_seconds":0,"samples":1000,\
@@ -75,7 +75,7 @@ import Testing
                 ownLate: 0, samples: 9))
         let message = TransitionMessage(transition, level: level.name, at: Self.place)
         #expect(message.threshold.origin == "option")
-        #expect(message.explanation.contains("Timeout 2 s exceeded: phi=5 (option)"))
+        #expect(!message.explanation.contains("phi="))
     }
     @Test func `has null for unknown values`() throws {
         #expect(
@@ -108,7 +108,7 @@ import Testing
         #expect(
             json.contains(
                 #""hold":{"began":"2026-01-01T00:00:55.000000005Z","held_seconds":5,"reason":"group-silent"}"#))
-        #expect(message.explanation.hasPrefix("No valid heartbeat for 12 s, expected after 1 s."))
+        #expect(message.explanation.hasPrefix("No valid heartbeat for 12 s; it usually sends one every second."))
         #expect(
             message.explanation.contains(
                 "Discarded since its last accepted heartbeat: 3 heartbeats, from an earlier run of the node."))

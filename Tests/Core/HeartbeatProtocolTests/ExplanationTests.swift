@@ -27,17 +27,17 @@ import Testing
         (.new, .trusted, "Heartbeats arrive in order."),
         (
             .new, .suspected,
-            "No heartbeat for 12 s, expected after 1 s. Timeout 2 s exceeded: phi=8 (default), estimated from 50 gaps."
+            "No heartbeat for 12 s; it usually sends one every second. Its timeout is 2 s."
         ),
         (.new, .left, "The node said goodbye."),
         (.learning, .trusted, "Heartbeats arrive in order."),
         (
             .learning, .suspected,
-            "No heartbeat for 12 s, expected after 1 s. Timeout 2 s exceeded: phi=8 (default), estimated from 50 gaps."
+            "No heartbeat for 12 s; it usually sends one every second. Its timeout is 2 s."
         ),
         (
             .trusted, .suspected,
-            "No heartbeat for 12 s, expected after 1 s. Timeout 2 s exceeded: phi=8 (default), estimated from 50 gaps."
+            "No heartbeat for 12 s; it usually sends one every second. Its timeout is 2 s."
         ),
         (.suspected, .learning, "Heartbeat received after 12 s of silence; too few heartbeats so far for a verdict."),
         (.suspected, .trusted, "Heartbeat received after 12 s of silence."),
@@ -54,24 +54,28 @@ import Testing
     @Test(arguments: transitions) func `gives the reason`(from: Verdict, to: Verdict, sentence: String) throws {
         #expect(try explanation(from, to) == sentence)
     }
-    @Test func `reports missing heartbeats and what φ is based on`() throws {
+    @Test func `reports missing heartbeats`() throws {
         #expect(
             try explanation(.trusted, .suspected, missing: 1, samples: 1)
-                == "No heartbeat for 12 s, expected after 1 s. Missing by sequence number so far: 1 heartbeat. Timeout 2 s exceeded: phi=8 (default), estimated from 1 gap."
+                == "No heartbeat for 12 s; it usually sends one every second. Its timeout is 2 s. Lost since the node started: 1 heartbeat."
         )
         #expect(
             try explanation(.learning, .suspected, missing: 2, samples: 0)
-                == "No heartbeat for 12 s, expected after 1 s. Missing by sequence number so far: 2 heartbeats. Timeout 2 s exceeded: phi=8 (default), estimated from the announced interval."
+                == "No heartbeat for 12 s; it usually sends one every second. Its timeout is 2 s. Lost since the node started: 2 heartbeats."
         )
         #expect(
             try explanation(.suspected, .trusted, missing: 250)
-                == "Heartbeat received after 12 s of silence. Missing by sequence number so far: 250 heartbeats.")
+                == "Heartbeat received after 12 s of silence. Lost since the node started: 250 heartbeats.")
+    }
+    @Test(arguments: [(999, "second"), (1004, "second"), (497, "500 ms"), (1250, "1.25 s"), (15_020, "15 s")])
+    func `names the interval as people do`(milliseconds: Int64, text: String) throws {
+        let sentence = try explanation(.trusted, .suspected, expected: milliseconds * 1_000_000, timeout: .seconds(12))
+        #expect(sentence == "No heartbeat for 12 s; it usually sends one every \(text).")
     }
     @Test func `omits unknown values`() throws {
         #expect(
             try explanation(.learning, .suspected, expected: nil, timeout: nil)
-                == "No heartbeat for 12 s. Not heard by its first deadline, "
-                + "which applies until policy phi=8 (default) has a timeout for it."
+                == "No heartbeat for 12 s. That is as long as Phi waits for a node whose timeout it has not learned yet."
         )
     }
     @Test func `of a suspicion after a closed connection names the closing, and not the timeout`() throws {
@@ -84,24 +88,24 @@ import Testing
         let sentence = "The node's connection closed without a goodbye, and no heartbeat arrived within 2 s."
         #expect(Explanation.of(transition) == sentence)
         transition.evidence.missing = 2
-        #expect(Explanation.of(transition) == "\(sentence) Missing by sequence number so far: 2 heartbeats.")
+        #expect(Explanation.of(transition) == "\(sentence) Lost since the node started: 2 heartbeats.")
         transition.evidence.cause = .timeout
         #expect(Explanation.of(transition).hasSuffix("The node's connection closed 2 s earlier."))
     }
     @Test func `of a budget gives its timeout`() throws {
         #expect(
             try explanation(.trusted, .suspected, policy: .mistakes(MistakeBudget(.every(86_400e9))))
-                == "No heartbeat for 12 s, expected after 1 s. Timeout 2 s exceeded: mistakes=1/1d (default), estimated from 50 gaps."
+                == "No heartbeat for 12 s; it usually sends one every second. Its timeout is 2 s."
         )
     }
     @Test func `names a changed policy as the end of a suspicion`() throws {
         for to in [Verdict.learning, .trusted] {
             #expect(
                 try explanation(.suspected, to, silence: .seconds(3), timeout: .seconds(9), isByPolicy: true)
-                    == "Policy is now phi=8 (default): timeout 9 s, silence so far 3 s.")
+                    == "The policy was changed. The node has been silent for 3 s, and its timeout is now 9 s.")
             #expect(
                 try explanation(.suspected, to, timeout: nil, isByPolicy: true)
-                    == "Policy is now phi=8 (default): it has no timeout; silence so far 12 s.")
+                    == "The policy was changed. The node has been silent for 12 s, and it has no timeout now.")
         }
     }
     @Test func `of a notice states the fact and the consequence`() throws {

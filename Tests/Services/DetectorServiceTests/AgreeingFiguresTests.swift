@@ -102,7 +102,7 @@ import Testing
 
         var overview = OverviewAnswer(at: Timestamp(unixNanoseconds: 0))
         (overview.states, overview.mistakes) = (["trusted": 9], counter.recentMistakes)
-        overview.summarize(young: ProvisionalBudgets())
+        overview.summarize()
         #expect(overview.summary.hasSuffix("; 5 outages and 3 false suspicions in 2 min"))
 
         let answer = whatIf(try Self.timeout(3))
@@ -158,8 +158,8 @@ import Testing
         #expect(
             answer.before.mostMistakes == [.init(node: "lab/twice", mistakes: 2), .init(node: "lab/once", mistakes: 1)])
         #expect(answer.after.mostMistakes == [])
-        #expect(answer.sentences[1].contains(": 3 false suspicions and 5 outages in "))
-        #expect(answer.sentences[3] == "Most false suspicions under the current policy: lab/twice (2), lab/once (1).")
+        #expect(answer.sentences[2].contains(": 3 false suspicions and 5 outages in "))
+        #expect(answer.sentences[4] == "Most false suspicions under the current policy: lab/twice (2), lab/once (1).")
     }
 
     @Test func `judge a new policy of the last level by the present one`() throws {

@@ -14,26 +14,25 @@ import Testing
                 total: SuspicionCounts(mistakes: Int(second / 28_800), closingMistakes: closings),
                 at: Instant(nanoseconds: second * 1_000_000_000))
         }
-        var (overview, young) = (OverviewAnswer(at: Timestamp(unixNanoseconds: 0)), ProvisionalBudgets())
+        var overview = OverviewAnswer(at: Timestamp(unixNanoseconds: 0))
         (overview.states, overview.budgetPerDay, overview.mistakes) = (
             ["trusted": 412, "suspected": 2, "held": 0], 414, window.count
         )
-        for _ in 0..<18 { young.add(ProvisionalBudget(mistakesPerHeartbeat: 0.001, heartbeats: 8600)) }
-        overview.summarize(young: young)
+        overview.summarize()
         return overview.summary
     }
 
     @Test func `counts the false suspicions of the last day`() {
         #expect(
             sentence(afterHours: 100)
-                == "412 nodes trusted, 2 suspected; 3 false suspicions in 24 h, budget 414 (18 nodes still on 1/1000hb)"
+                == "412 nodes trusted, 2 suspected; 3 false suspicions in 24 h"
         )
     }
 
     @Test func `names a shorter time, and closed connections apart`() {
         #expect(
             sentence(afterHours: 12, closingsPerDay: 10).contains(
-                "; 1 false suspicion in 12 h (and 5 after closed connections), budget 414 a day"))
+                "; 1 false suspicion in 12 h (and 5 after closed connections)"))
     }
 
     @Test func `has a warning for a hold and for a detector that does not listen`() {

@@ -77,7 +77,7 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
         case budgetPerDay = "budget_per_day"
     }
 
-    package mutating func summarize(young: ProvisionalBudgets) {
+    package mutating func summarize() {
         guard states.values.contains(where: { $0 > 0 }) else { return summary = "No node has sent a heartbeat yet" }
         let others = [NodeStatus.State.suspected, .held, .paused, .learning, .new, .left].compactMap { state in
             let count = states[state.rawValue] ?? 0
@@ -89,26 +89,6 @@ package struct OverviewAnswer: Codable, Hashable, Sendable {
         summary = "\(counted(states["trusted"] ?? 0, "node")) trusted\(others.joined()); "
         if let outages = mistakes.outages, outages > 0 { summary += "\(counted(outages, "outage")) and " }
         summary += "\(counted(mistakes.count, "false suspicion")) in \(time)\(closings)"
-        guard budgetPerDay > 0 else { return }
-        summary += ", budget \(budgetPerDay < 0.01 ? "below 0.01" : budgetPerDay.formattedToThreeDigits)"
-        if minutes < 24 * 60 { summary += " a day" }
-        guard let loosest = young.loosest else { return }
-        summary += " (\(counted(young.count, "node")) still on \(loosest.rate)\(young.areEqual ? "" : " or stricter"))"
-    }
-}
-
-/// The budgets of the young nodes of a fleet.
-package struct ProvisionalBudgets: Sendable {
-    fileprivate var count = 0
-    fileprivate var loosest: ProvisionalBudget?
-    fileprivate var areEqual = true
-
-    package init() {}
-
-    package mutating func add(_ budget: ProvisionalBudget) {
-        let rate = (loosest ?? budget).mistakesPerHeartbeat
-        (count, areEqual) = (count + 1, areEqual && budget.mistakesPerHeartbeat == rate)
-        if budget.mistakesPerHeartbeat >= rate { loosest = budget }
     }
 }
 

@@ -10,7 +10,7 @@ enum Explanation {
         case _ where evidence.cause == .restored:
             return "State restored after the detector's restart; the node's first event at this level."
         case .learning where evidence.isByPolicy, .trusted where evidence.isByPolicy:
-            return policyChange(transition, silence)
+            return policyChange(evidence, silence)
         case .new: return "Node expected; no heartbeat received yet."
         case .learning where transition.from == .left, .trusted where transition.from == .left:
             return "The node sends heartbeats again after its goodbye."
@@ -39,9 +39,8 @@ enum Explanation {
             return joined(closing(evidence), missing(evidence), discarded(evidence))
         case .suspected:
             return joined(
-                overdue(evidence, silence), discarded(evidence), missing(evidence), violation(transition),
+                overdue(evidence, silence), violation(evidence), discarded(evidence), missing(evidence),
                 evidence.hold.map(held), evidence.peers.map(answers), evidence.peers.flatMap(confirmation),
-                evidence.provisionalBudget.flatMap { transition.effectivePolicy.policy.schedule(of: $0) },
                 evidence.disconnected.map { "The node's connection closed \(formatted($0)) earlier." })
         }
     }
@@ -56,12 +55,9 @@ enum Explanation {
         }
     }
 
-    private static func policyChange(_ transition: Transition, _ silence: String) -> String {
-        let (policy, origin) = (transition.effectivePolicy.policy, transition.effectivePolicy.origin)
-        guard let timeout = transition.evidence.timeout.map(formatted) else {
-            return "Policy is now \(policy) (\(origin)): it has no timeout; silence so far \(silence)."
-        }
-        return "Policy is now \(policy) (\(origin)): timeout \(timeout), silence so far \(silence)."
+    private static func policyChange(_ evidence: Evidence, _ silence: String) -> String {
+        let timeout = evidence.timeout.map { "its timeout is now \(formatted($0))" } ?? "it has no timeout now"
+        return "The policy was changed. The node has been silent for \(silence), and \(timeout)."
     }
 
     private static func recovery(_ evidence: Evidence, _ silence: String) -> String {
@@ -72,12 +68,16 @@ enum Explanation {
     }
 
     private static func overdue(_ evidence: Evidence, _ silence: String) -> String {
-        let interval = evidence.expected.map(formatted)
-        if evidence.discarded != nil {
-            return interval.map { "No valid heartbeat for \(silence), expected after \($0)." }
-                ?? "No valid heartbeat for \(silence)."
-        }
-        return interval.map { "No heartbeat for \(silence), expected after \($0)." } ?? "No heartbeat for \(silence)."
+        let start = "No \(evidence.discarded == nil ? "heartbeat" : "valid heartbeat") for \(silence)"
+        guard let interval = evidence.expected else { return "\(start)." }
+        return "\(start); it usually sends one every \(usual(interval))."
+    }
+
+    /// An estimated interval. It is rounded to two digits if that changes it by less than a percent, so 999 ms is a second.
+    private static func usual(_ interval: Int64) -> String {
+        let rounded = interval.roughly
+        let text = formatted(abs(rounded - interval) < interval / 100 && interval < 60_000_000_000 ? rounded : interval)
+        return text == "1 s" ? "second" : text
     }
 
     private static func discarded(_ evidence: Evidence) -> String? {
@@ -134,30 +134,24 @@ enum Explanation {
         return "The node's connection closed without a goodbye, and no heartbeat arrived within \(grace)."
     }
 
-    /// The timeout that was exceeded, and its basis.
-    private static func violation(_ transition: Transition) -> String {
-        let (policy, origin) = (transition.effectivePolicy.policy, transition.effectivePolicy.origin)
-        guard let timeout = transition.evidence.timeout.map(formatted) else {
-            if transition.evidence.cause == .timeout {
+    /// What is unusual about the timeout that was exceeded; nil if nothing is. The policy is in other fields of the event.
+    private static func violation(_ evidence: Evidence) -> String? {
+        guard let timeout = evidence.timeout.map(formatted) else {
+            if evidence.cause == .timeout {
                 return "The node announces no interval, and too few of its heartbeats arrived to estimate one."
             }
             // Such a deadline was set for an expected node, or for one that was restored without learned state.
-            return
-                "Not heard by its first deadline, which applies until policy \(policy) (\(origin)) has a timeout for it."
+            return "That is as long as Phi waits for a node whose timeout it has not learned yet."
         }
-        if case .timeout = policy.rule { return "Timeout \(timeout) exceeded: \(policy) (\(origin))." }
-        let samples = transition.evidence.samples
-        let basis = samples > 0 ? counted(samples, "gap") : "the announced interval"
-        guard transition.evidence.timeoutBasis != .maximum else {
-            return
-                "Timeout \(timeout) exceeded, the maximum for \(policy) (\(origin)); what is estimated from \(basis) is longer."
+        if evidence.timeoutBasis == .maximum {
+            return "Its timeout of \(timeout) is the longest that its policy allows."
         }
-        return "Timeout \(timeout) exceeded: \(policy) (\(origin)), estimated from \(basis)."
+        return timeout == formatted(evidence.silence) ? nil : "Its timeout is \(timeout)."
     }
 
     private static func missing(_ evidence: Evidence) -> String? {
         evidence.missing == 0
-            ? nil : "Missing by sequence number so far: \(counted(Int(evidence.missing), "heartbeat"))."
+            ? nil : "Lost since the node started: \(counted(Int(evidence.missing), "heartbeat"))."
     }
 
     static func of(_ hold: HoldChange) -> String {

@@ -39,7 +39,7 @@ final class DemoScenario: Sendable {
         private var reason: String {
             suspicion.cause == "connection-closed"
                 ? "its connection closed"
-                : "timeout \((suspicion.threshold.seconds ?? 0).formattedDuration), policy \(suspicion.threshold.policy)"
+                : "its timeout was \((suspicion.threshold.seconds ?? 0).formattedDuration)"
         }
         private func seconds(from: Timestamp, to: Timestamp) -> Double {
             Double(to.unixNanoseconds - from.unixNanoseconds) / 1e9

@@ -223,9 +223,8 @@ struct StatusCommand: AsyncParsableCommand {
     }
 
     private static func lines(_ service: StatusAnswer) -> [String] {
-        let levels = service.levels.map { "\($0.name) at \($0.policy)" }.joined(separator: ", ")
         var lines = [
-            "\(counted(service.nodes, "node")), up \(service.uptimeSeconds.formattedDuration), event \(service.sequence); \(levels)"
+            "\(counted(service.nodes, "node")), up \(service.uptimeSeconds.formattedDuration), event \(service.sequence)"
         ]
         if let overrides = service.overrides {
             lines[0] +=

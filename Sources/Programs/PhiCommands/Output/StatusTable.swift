@@ -19,7 +19,7 @@ struct StatusTable {
         var lines: [String] = []
         if !shown.isEmpty {
             let columns = levels.map { $0.uppercased().padded(to: 34) }.joined(separator: " ")
-            lines.append("\("NODE".padded(to: 24)) \(columns) φ      SILENT     INTERVAL   MISSING")
+            lines.append("\("NODE".padded(to: 24)) \(columns) SILENT     INTERVAL   MISSING")
             lines += shown.map(row)
         }
         lines += shown.compactMap { node in node.job.map { "\(node.title) is a job: \($0.escapingControls)" } }
@@ -31,7 +31,7 @@ struct StatusTable {
         let silence = node.silenceSeconds.map { (node.silenceIsMinimum == true ? "≥ " : "") + $0.formattedDuration }
         return
             ([node.title.padded(to: 24)] + levels.map { cell(node, node.levels[$0]) } + [
-                (node.phi.map { $0.decimals(2) } ?? "-").padded(to: 6), (silence ?? "-").padded(to: 10),
+                (silence ?? "-").padded(to: 10),
                 (node.expectedSeconds?.formattedDuration ?? "-").padded(to: 10), "\(node.missing)",
             ]).joined(separator: " ")
     }

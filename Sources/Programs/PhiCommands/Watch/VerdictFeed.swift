@@ -163,9 +163,9 @@ extension QuorumEvent {
 extension Listening {
     fileprivate var sentence: String {
         switch self {
-        case .yes: "the detector receives heartbeats in time again"
+        case .yes: "the detector is watching its nodes"
         case .recovering:
-            "the detector has started or was paused, and nodes may still be connecting: suspicions may be late"
+            "the detector has just started or resumed, and gives its nodes a few seconds to connect"
         case .catchingUp: "the detector is working through a backlog of heartbeats: suspicions may be late"
         case .overloaded:
             "heartbeats arrive faster than the detector can process them: no node is suspected until it has caught up"

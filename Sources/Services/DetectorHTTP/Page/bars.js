@@ -72,8 +72,8 @@ export const share = (figures) => (figures?.availability == null ? '–' : `${Ma
 
 /** @param {Figures} [figures] */
 export function outages(figures) {
-  if (!figures?.outages) return figures ? 'no outage' : '';
-  return `${counted(figures.outages, 'outage')}${figures.outages > 1 ? ', longest' : ' of'} ${duration(figures.longest_outage_seconds)}`;
+  if (!figures?.outages) return figures ? 'no suspicion' : '';
+  return `${counted(figures.outages, 'suspicion')}${figures.outages > 1 ? ', longest' : ' of'} ${duration(figures.longest_outage_seconds)}`;
 }
 
 /**

@@ -27,8 +27,8 @@ const refresher = new Refresher(async (signal) => {
   const { total, nodes: [node] } = period;
   signal.throwIfAborted();
   markRange();
-  update($('node-figures'), figure('of the time up', share(total)), figure(total.outages === 1 ? 'outage' : 'outages', String(total.outages)),
-    figure('longest time down', total.outages ? duration(total.longest_outage_seconds) : '–'));
+  update($('node-figures'), figure('of the time up', share(total)), figure(total.outages === 1 ? 'suspicion' : 'suspicions', String(total.outages)),
+    figure('longest suspicion', total.outages ? duration(total.longest_outage_seconds) : '–'));
   update($('node-bar'), bar(total, period), element('p', { class: 'axis pale' }, element('span', {}, `${rangeWords()} ago`), element('span', {}, 'now')));
   update($('node-coverage'), coverage(period));
   update($('outages'), ...(node?.last_outages.length ? node.last_outages.map(outageRow) : [element('li', { class: 'pale' }, `None in the last ${rangeWords()}.`)]));

@@ -22,7 +22,6 @@ struct OverviewSurvey: FleetSurvey {
     private var states = StateCounts()
     private var conditions = [Int](repeating: 0, count: NodeCondition.allCases.count)
     private var budget = 0.0  // per second
-    private var young = ProvisionalBudgets()
     private var (selected, problems) = (0, 0)
     /// In order.
     private var first: [Candidate] = []
@@ -74,7 +73,6 @@ struct OverviewSurvey: FleetSurvey {
         conditions[condition.rawValue] += 1
         states.add(glance.state)
         budget += glance.budget
-        if let provisional = glance.provisionalBudget { young.add(provisional) }
     }
 
     private func score(_ glance: NodeGlance, urgency: Double, phi: () -> Double?) -> Double? {
@@ -120,7 +118,7 @@ struct OverviewSurvey: FleetSurvey {
                 (overview.epoch, overview.sequence, overview.mistakes) = (
                     feed.log.epoch, feed.log.lastSequence, feed.mistakes
                 )
-                overview.summarize(young: young)
+                overview.summarize()
                 overview.incidents = feed.incidents
                 overview.headline = Headline(incidents: feed.incidents) { conditions[$0.rawValue] }
                 let receivers = feed.receivers()

@@ -71,6 +71,8 @@ def operator(run):
     press(page, "#search", text="edge")
     press(page, "#rows [data-key='edge/b'] a")
     expect(page.locator("#charts svg")).to_have_count(5)
+    expect(page.locator("#charts")).to_be_hidden()
+    press(page, "#details summary")
     press(page, "[name=slider]", "ArrowRight")
     expect(page.locator("#outcome")).to_contain_text(re.compile(r"mistakes=1/7d.*: 0 false suspicions, 0 outages, and a median detection time of \d"))
     check_accessibility(page)
@@ -134,6 +136,7 @@ def recovery(run):
     page.click("#past [aria-current] [href^='#node']")
     expect(page.locator("#node-note")).to_have_text("zone=<i>a</i>")
     expect(page.locator("main :is(b, i, img:not(#sign), script)")).to_have_count(0)
+    page.click("#details summary")
     page.select_option("[name=scope]", "all")
     page.evaluate("location.hash = '#node?name=new/a'")
     expect(page.locator("[name=scope]")).to_have_value("node")
@@ -166,7 +169,7 @@ def rack(run):
     nodes = [detector.beat(name, "--every=500ms", "--label=rack=2") for name in ("web/b1", "web/b2", "db/b3", "db/b4")]
     page = open_page(run, detector.address)
     calm = expect_headline(page, "ok", "✓", "All 10 nodes are up")
-    expect(page.locator("#rows [data-key='db/a0']")).to_contain_text(re.compile(r"a0 rack=1.*up.*100\s%no outage4 h"))
+    expect(page.locator("#rows [data-key='db/a0']")).to_contain_text(re.compile(r"a0 rack=1.*up.*100\s%no suspicion4 h"))
 
     for node in nodes:
         node.send_signal(signal.SIGSTOP)
@@ -180,8 +183,8 @@ def rack(run):
     incident.locator("summary").click()
     expect(incident.locator(".names a")).to_have_count(4)
     page.select_option("#by", "rack")
-    expect(page.locator("#rows [data-key='/rack=2']")).to_contain_text(re.compile(r"4 down.*\d+ outages, longest"))
-    expect(page.locator("#rows [data-key='/rack=1']")).to_contain_text("no outage")
+    expect(page.locator("#rows [data-key='/rack=2']")).to_contain_text(re.compile(r"4 down.*\d+ suspicions, longest"))
+    expect(page.locator("#rows [data-key='/rack=1']")).to_contain_text("no suspicion")
     check_accessibility(page)
 
     for text, names in [("rack=2 web/*", "b1 b2"), ("down DB", "b3 b4"), ("a[!01]", "a2 a2"), ("rack=3", ""), ("up db/ 1", "a1")]:

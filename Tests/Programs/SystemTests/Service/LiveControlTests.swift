@@ -44,7 +44,7 @@ extension SystemTests {
                 // The silence is shorter than the timeout again, so the node is trusted without a heartbeat.
                 let trust = try await watch.transition(of: "n", to: .trusted, after: suspicion)
                 #expect(trust.threshold.policy == "phi=1000" && trust.silenceSeconds > suspicion.silenceSeconds)
-                #expect(trust.explanation.hasPrefix("Policy is now phi=1000 "), "\(trust.explanation)")
+                #expect(trust.explanation.hasPrefix("The policy was changed. "), "\(trust.explanation)")
             }
         }
 

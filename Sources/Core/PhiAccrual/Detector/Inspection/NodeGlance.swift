@@ -17,7 +17,6 @@ package struct NodeGlance: Sendable {
     package var gaps: RecentGaps
     /// False suspicions per second that the stated budget allows.
     package var budget: Double
-    package var provisionalBudget: ProvisionalBudget?
     /// Whether the configuration or a cluster expects the node.
     package var isExpected = false
 
@@ -63,7 +62,6 @@ extension Detector {
                     missing: isWatched ? missing(slot, at: now) : 0,
                     loss: min(1, Double(node.missing) / (Double(node.sequence) + 1)), gaps: node.recentGaps,
                     budget: isWatched ? allowedMistakes(slot, 0, under: nil) : 0,
-                    provisionalBudget: isWatched ? provisionalBudget(slot, 0) : nil,
                     isExpected: node.flags.contains(.kept)))
         }
         return (page, next)

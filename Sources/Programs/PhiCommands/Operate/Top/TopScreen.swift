@@ -17,7 +17,7 @@ struct TopScreen {
         e         show the last events          Space  freeze the screen
         Esc       back to the table             q      quit
 
-        SHARE     how much of its timeout the node's silence has used up
+        SHARE     how much of its timeout the node's silence has used up; over: all of it
         SUSPECTED when the first level suspects the node, unless a heartbeat arrives;
                   down: the last level suspects it; never: it has no timeout yet
         EVERY     the expected time between heartbeats

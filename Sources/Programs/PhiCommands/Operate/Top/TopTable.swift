@@ -22,7 +22,7 @@ struct TopTable {
         Column(title: "GAPS", width: 8), Column(title: "SINCE", width: 5),
     ]
     /// The first one gives way first.
-    private static let dispensable = ["JITTER", "LOSS", "φ", "GAPS", "SHARE"]
+    private static let dispensable = ["JITTER", "LOSS", "GAPS", "SHARE"]
     /// Columns give way until the reason has the wanted width, and then names until it has the minimum.
     private static let (wantedReason, minReason) = (39, 22)
 
@@ -33,7 +33,8 @@ struct TopTable {
         (self.text, now) = (text, overview.at)
         let width = width ?? 10_000
         let longest = overview.nodes.map { text.name("\($0.group)/\($0.node)", within: width).columns }.max() ?? 0
-        var shown = Array(Self.columns.indices)
+        // φ says little to most readers, so it appears only when the table is sorted by it.
+        var shown = Self.columns.indices.filter { Self.columns[$0].order != .phi || order == .phi }
         func rest() -> Int { shown.reduce(width - 2) { $0 - Self.columns[$1].width - 1 } }
         for title in Self.dispensable where rest() - longest < Self.wantedReason {
             shown.removeAll { Self.columns[$0].title == title && Self.columns[$0].order != order }
@@ -50,7 +51,7 @@ struct TopTable {
         let lacksTimeout = (state == .trusted || state == .learning) && row.share == nil
         let verdict = row.isDown == true ? "down" : lacksTimeout ? "never" : row.state
         let cells = [
-            row.share.map { $0 > 9.99 ? ">999%" : "\(($0 * 100).decimals(0))%" },
+            row.share.map { $0 > 1 ? "over" : "\(($0 * 100).decimals(0))%" },
             row.phi.map { $0 > 999 ? ">999" : $0.decimals($0 < 99 ? 1 : 0) },
             row.silence.map(Self.short), row.left.map { "in \(Self.short($0))" } ?? verdict,
             row.expected.map(Self.short),
