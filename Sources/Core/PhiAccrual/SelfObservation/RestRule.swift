@@ -4,8 +4,8 @@
 /// It pays with later timestamps. A rest is therefore short against the intervals of the nodes, and there is none while heartbeats
 /// are so rare that it would end without one.
 package struct RestRule: Sendable {
-    /// With what a sleep may overrun, a millisecond.
-    package static let longestOfDetector: Duration = .microseconds(950)
+    /// With what a sleep may overrun, two milliseconds. Longer rests save hardly any more processor time.
+    package static let longestOfDetector: Duration = .microseconds(1950)
     /// A node's interval and timeout are at least so many times as long as a rest.
     private static let restsPerInterval: Int64 = 100
     /// A sleep would overrun a shorter one by as much again.
