@@ -57,7 +57,8 @@ let core: [Target] = [
     .module(.core, "HeartbeatProtocol", ["Basics", "HeartbeatFormat", "PhiAccrual", "Platform", "PlatformFoundation"]),
     .module(.core, "Gossip", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual"], settings: .computing),
     .module(
-        .core, "Incidents", ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", .heap], settings: .computing),
+        .core, "Incidents", ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", .heap, .ordered],
+        settings: .computing),
     .module(.core, "Probes", ["HeartbeatFormat", "PhiAccrual"]),
     // The files in `Network` are embedded.
     .target(
@@ -420,6 +421,7 @@ extension Target.Dependency {
     static var nioCore: Self { .product(name: "NIOCore", package: "swift-nio") }
     static var nioHTTPTypes: Self { .product(name: "NIOHTTPTypes", package: "swift-nio-extras") }
     static var nioPosix: Self { .product(name: "NIOPosix", package: "swift-nio") }
+    static var ordered: Self { .product(name: "OrderedCollections", package: "swift-collections") }
     static var serviceLifecycle: Self { .product(name: "ServiceLifecycle", package: "swift-service-lifecycle") }
     static var unixSignals: Self { .product(name: "UnixSignals", package: "swift-service-lifecycle") }
 }

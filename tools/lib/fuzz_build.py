@@ -24,7 +24,7 @@ ALSO_COVERED = {"Basics", "HeartbeatFormat", "PhiClient", "Platform"}
 # Without the assertions of a debug build, an unsafe buffer is read beyond its end unnoticed.
 COVERED = ["-O", "-Xllvm", "-sil-disable-pass=eager-specializer", "-assert-config", "Debug",
            "-sanitize=fuzzer", "-sanitize-coverage=edge,inline-8bit-counters,trace-cmp"]
-USED_PACKAGES = r"/(CRandomFill|DequeModule|HeapModule|InternalCollectionsUtilities|ContainersPreview)\.build/"
+USED_PACKAGES = r"/(CRandomFill|DequeModule|HeapModule|OrderedCollections|InternalCollectionsUtilities|ContainersPreview)\.build/"
 # Of these modules, only the files with parsers are compiled, and those that they need.
 PARTS = {
     "DetectorCluster": "ClusterBallot ClusterEvent ClusterKeys ClusterValues ClusterView EtcdAnswer EtcdError SeenTokens SharedPing Transaction",

@@ -1,4 +1,5 @@
 import HeartbeatProtocol
+import OrderedCollections
 import PhiAccrual
 
 /// What the published events say of each node's past, in 16 bytes for each change. `AvailabilitySurvey` makes figures of it.
@@ -11,7 +12,8 @@ package struct AvailabilityBook: Sendable {
     let levels: [String]
     private let maxAge: Int64
     private let maxChanges: Int
-    private(set) var nodes: [NodeIdentity: NodeTimeline] = [:]
+    /// A plain dictionary would take twice the memory, because its many empty places are as large as a timeline.
+    private(set) var nodes: OrderedDictionary<NodeIdentity, NodeTimeline> = [:]
     /// When the detector could not judge the nodes of a group; nil: of all groups.
     private var blindTimes: [GroupName?: Spans] = [:]
     private var blindSince: [AvailabilityEvent.Blindness: Int64] = [:]
@@ -78,7 +80,8 @@ package struct AvailabilityBook: Sendable {
 
     private mutating func apply(_ transition: AvailabilityEvent.Transition, of event: AvailabilityEvent) {
         guard let level = index(ofLevel: transition.level), level == 0 || !transition.isJob else { return }
-        var timeline = nodes.removeValue(forKey: transition.node) ?? NodeTimeline()
+        // Taken out, so that its changes are not copied.
+        var timeline = exchange(&nodes[transition.node, default: NodeTimeline()], with: NodeTimeline())
         // A job is down when its first level suspects it, as it is for incidents.
         let countsForAll = level == 0 && (transition.isJob || timeline.isJob)
         for index in countsForAll ? 0..<UInt8(clamping: levels.count) : level..<level + 1 {
@@ -209,7 +212,7 @@ package struct AvailabilityBook: Sendable {
     private mutating func drop(before time: Int64) -> Int {
         for index in nodes.values.indices { nodes.values[index].trim(before: time) }
         for index in blindTimes.values.indices { blindTimes.values[index].remove(endedBy: time) }
-        if nodes.values.contains(where: \.isEmpty) { nodes = nodes.filter { !$0.value.isEmpty } }
+        if nodes.values.contains(where: \.isEmpty) { nodes.removeAll { $0.value.isEmpty } }
         blindTimes = blindTimes.filter { !$0.value.isEmpty }
         return nodes.values.reduce(0) { $0 + $1.excess(levels: levels.count) }
             + blindTimes.values.reduce(0) { $0 + $1.ranges.count }
