@@ -77,6 +77,19 @@ import Testing
             ])
     }
 
+    @Test(arguments: [(Verdict.left, Verdict.trusted, true), (.left, .forgotten, false), (.suspected, .trusted, false)])
+    func `persists a node at once that is back after its goodbye`(from: Verdict, to: Verdict, isUrgent: Bool) throws {
+        let node = try NodeIdentity(group: "g", name: "n")
+        let evidence = Evidence(
+            phi: nil, silence: 0, expected: nil, timeout: nil, missing: 0, senderLate: nil, ownLate: 0, samples: 0)
+        var schedule = LearnedStateSchedule(unpersisted: [], nodes: 0, at: at(0))
+        schedule.note(
+            Transition(
+                node: node, incarnation: 1, life: 1, level: 0, effectivePolicy: .init(policy: .phi(8)), from: from,
+                to: to, at: at(0), evidence: evidence))
+        #expect((schedule.next(of: 0, at: at(1000)) == .unpersisted([NodeKey(of: node)])) == isUrgent)
+    }
+
     @Test func `drops persisted groups without nodes, and counts those that it cannot read`() throws {
         let folder = try Folder()
         func open() throws -> (store: StateStore, found: StoreContents) {

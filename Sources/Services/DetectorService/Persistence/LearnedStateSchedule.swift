@@ -63,10 +63,11 @@ struct LearnedStateSchedule {
         for key in unpersisted { note(key) }
     }
 
-    /// Notes a node that should be persisted soon: until then, the store has only its name.
+    /// Notes a node that should be persisted soon: until then, the store has only its name, or says that it has left.
     mutating func note(_ transition: Transition) {
         lastTransition = transition.at
-        guard transition.from == .new || transition.from == .learning else { return }
+        let hasReturned = transition.from == .left && transition.to != .forgotten
+        guard transition.from == .new || transition.from == .learning || hasReturned else { return }
         note(NodeKey(of: transition.node))
     }
     mutating func note(_ key: NodeKey) {
