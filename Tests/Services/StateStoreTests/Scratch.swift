@@ -1,8 +1,9 @@
 import Foundation
 import HeartbeatProtocol
 import PhiAccrual
-import StateStore
 import Testing
+
+@testable import StateStore
 
 /// A temporary folder for one test. It is removed with this object.
 final class Scratch {
