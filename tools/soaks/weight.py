@@ -33,7 +33,7 @@ class Sender:
     """A connection that drops no heartbeat."""
 
     def __init__(self, run: Run, endpoint: str) -> None:
-        self.socket = run.enter_context(zmq.Context.instance().socket(zmq.XPUB))
+        self.socket: zmq.Socket[bytes] = run.enter_context(zmq.Context.instance().socket(zmq.XPUB))
         self.socket.linger, self.socket.sndhwm, self.socket.rcvtimeo = 0, 0, 60_000
         self.socket.connect(endpoint)
         self.socket.recv()
@@ -60,7 +60,7 @@ class CountedDetector:
         self.program = run.start(*tracer, "env", *variables, run.phi, "detect", "--http=off", *run.endpoints("counted"))
         self.at = self.program.ready()
         self.sender = Sender(run, self.at["heartbeats"])
-        self.control = run.enter_context(zmq.Context.instance().socket(zmq.DEALER))
+        self.control: zmq.Socket[bytes] = run.enter_context(zmq.Context.instance().socket(zmq.DEALER))
         self.control.linger, self.control.rcvtimeo = 0, 120_000
         self.control.connect(self.at["control"])
         self.sent = 0
