@@ -1,3 +1,4 @@
+import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
 
@@ -17,8 +18,10 @@ extension WatchedFleet {
                 .refused,
                 "nothing to remove: 'phi tune' has set no policy of level \(request.level) for \(request.scope)")
         }
-        let present = policies.effectivePolicy(within: request.scope, level: level).policy
-        policies.set(try request.edit?.applied(to: present), level: level, from: Origin(.tune, for: request.scope))
+        let policy = try request.edit.map { edit throws(ControlError) in
+            try self.policy(after: edit, for: request.scope, level: level)
+        }
+        policies.set(policy, level: level, from: Origin(.tune, for: request.scope))
         try check(policies)
         if let contradiction = policies.contradiction(within: request.scope) {
             throw ControlError(.invalidPolicy, contradiction)
@@ -32,10 +35,35 @@ extension WatchedFleet {
         let level =
             try request.level.map { name throws(ControlError) in try self.level(named: name, in: policies) } ?? 0
         try check(request.scope)
-        let present = policies.effectivePolicy(within: request.scope, level: level).policy
-        policies.set(try request.edit.applied(to: present), level: level, from: Origin(.tune, for: request.scope))
+        let policy = try policy(after: request.edit, for: request.scope, level: level)
+        policies.set(policy, level: level, from: Origin(.tune, for: request.scope))
         try check(policies)
         return (policies, level)
+    }
+
+    private func policy(after edit: PolicyEdit, for scope: PolicyScope, level: Int) throws(ControlError) -> Policy {
+        // A policy for a job or its group replaces the job's due time, which is far more than a change of a bound.
+        if case .bounds = edit, let job = firstJobWithOwnRule(in: scope, level: level) {
+            throw ControlError(
+                .invalidPolicy,
+                "cannot set \(edit), because \(job) is a job, whose timeout comes from its due time: give the job a grace time instead"
+            )
+        }
+        return try edit.applied(to: detector.policies.effectivePolicy(within: scope, level: level).policy)
+    }
+
+    private func firstJobWithOwnRule(in scope: PolicyScope, level: Int) -> NodeIdentity? {
+        let nodes: [(key: NodeKey, identity: NodeIdentity)] =
+            switch scope {
+            case .everyone: []  // jobs keep their rule
+            case .group(let name): detector.identities.filter { $0.identity.group == name }
+            case .node(let identity): [(NodeKey(of: identity), identity)]
+            }
+        let now = MonotonicClock.now
+        return nodes.first { node in
+            detector.job(of: node.key, at: now) != nil
+                && detector.status(of: node.key, at: now)?.levels[level].effectivePolicy.origin.source == .job
+        }?.identity
     }
 
     /// Throws if a policy for this scope would change nothing.
