@@ -141,7 +141,7 @@ import Testing
         )
         #expect(
             sentence(.restarted)
-                == "lab/a was started again after 3 s of silence; its life number is now 2.")
+                == "lab/a was started again after 3 s of silence.")
         #expect(
             sentence(.duplicateNode)
                 == "About 3 senders send heartbeats as lab/a, and 67 % of the heartbeats are discarded. Give each sender its own name."

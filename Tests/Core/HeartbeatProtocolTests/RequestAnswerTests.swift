@@ -228,7 +228,7 @@ import Testing
         let ordered = NodeTimeout(timeout: .seconds(4), interval: .seconds(1), isThatOfLevelBefore: true)
         #expect(warning([usual]) == nil && warning([usual, capped]) == nil && warning([usual, ordered]) == nil)
         #expect(warning([usual, longest])?.contains("up to 101 intervals") == true)
-        #expect(warning([capped, capped])?.contains("the maximum timeout decides") == true)
+        #expect(warning([capped, capped])?.contains("the longest timeout that the policy allows") == true)
         #expect(warning([ordered])?.contains("the level before it") == true)
         #expect(warning([longest, capped], source: .standard) == nil)
         #expect(warning([NodeTimeout(timeout: .seconds(3), interval: .milliseconds(20))]) == nil)

@@ -50,7 +50,7 @@ package struct TimeoutSummary: Sendable {
                 "a node is suspected only after up to \(mostIntervals.formattedToThreeDigits) intervals of silence")
         }
         if settled.all > 0, settled.atMaximum == settled.all {
-            warnings.append("the maximum timeout decides for all nodes, so the rest of the policy has no effect")
+            warnings.append("all nodes have the longest timeout that the policy allows, so their timeouts do not adapt")
         } else if settled.all > 0, settled.asLevelBefore == settled.all {
             warnings.append(
                 "the level before it has the same timeout for all nodes, and this level may not suspect a node earlier")
@@ -149,7 +149,7 @@ public struct TuneAnswer: Codable, Hashable, Sendable {
         allows = timeouts.range
         let isDefault = effectivePolicy.origin.source == .standard
         let warnings = isDefault ? [] : timeouts.warnings(of: effectivePolicy.policy, level: level)
-        warning = warnings.isEmpty ? nil : warnings.joined(separator: ". ")
+        warning = warnings.isEmpty ? nil : warnings.joined(separator: "; ")
         (self.level, self.policy, self.origin) = (
             level, effectivePolicy.policy.description, effectivePolicy.origin.description
         )
@@ -262,7 +262,7 @@ extension WhatIfAnswer {
             return "\(start)."
         }
         // Smaller differences come from rounding.
-        guard abs(new - old) > old / 100 else { return "\(start), and a crash would be found as soon as now." }
+        guard abs(new - old) > old / 100 else { return "\(start), and a crash would be found just as quickly." }
         let difference = "\(abs(new - old).formattedDuration) \(new > old ? "later" : "sooner")"
         return "\(start), and a crash would typically be found \(difference): after \(new.formattedDuration)."
     }

@@ -189,8 +189,7 @@ enum Explanation {
                 + "The node is watched; its events are published once its name is known."
         case .restarted:
             guard let restart = notice.restart else { return "\(node) was started again." }
-            return "\(node) was started again after \(formatted(restart.silence)) of silence; "
-                + "its life number is now \(restart.life)."
+            return "\(node) was started again after \(formatted(restart.silence)) of silence."
         case .duplicateNode:
             guard let shared = notice.sharedName else {
                 return "Several senders send heartbeats as \(node). Give each sender its own name."
