@@ -2,8 +2,8 @@ import CMath
 
 /// The one list of all detectors. Parsing, help, comparison, charts, benchmarks, and tests derive from it.
 ///
-/// A new baseline needs its model in a file of its own, an entry here, and its name in the `@specialized` list of
-/// `ThresholdSweep` at the end of this file.
+/// A new baseline needs its model in a file of its own, an entry here, and its name in the `@specialized` lists: of
+/// `ThresholdSweep` at the end of this file, and of `Detector`.
 package enum DetectorRegistry {
     /// One model with its names and its place in comparisons.
     package struct Entry: Sendable {

@@ -102,12 +102,20 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     // nanoseconds.
 
     // Other modules call a generic method in its unspecialised form, whatever their optimisation level. Everything that
-    // runs for each heartbeat is therefore specialised here: otherwise it takes five to ten times as long. The rarer
-    // baselines are left out, because each further copy of the detector lengthens every build.
+    // runs for each heartbeat is therefore specialised here for every model: otherwise it takes five to ten times as
+    // long.
 
     /// Applies heartbeats that all arrived at one instant, in order.
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
+    @specialized(where Model == FixedModel)
+    @specialized(where Model == LogisticModel)
+    @specialized(where Model == ExponentialModel)
+    @specialized(where Model == ChenModel)
+    @specialized(where Model == BertierModel)
+    @specialized(where Model == TwoWindowModel)
+    @specialized(where Model == EmpiricalModel)
+    @specialized(where Model == SelfTuningModel)
     package mutating func receive(_ batch: Span<Heartbeat>, at now: Instant, into events: inout [Event]) {
         // Nodes lie far apart in memory. While one heartbeat is applied, the processor fetches the node of a later one, and the
         // place of the key of one that is later still. It would drop most prefetches if they came all at once.
@@ -134,6 +142,14 @@ package struct Detector<Model: ArrivalModel>: Sendable {
 
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
+    @specialized(where Model == FixedModel)
+    @specialized(where Model == LogisticModel)
+    @specialized(where Model == ExponentialModel)
+    @specialized(where Model == ChenModel)
+    @specialized(where Model == BertierModel)
+    @specialized(where Model == TwoWindowModel)
+    @specialized(where Model == EmpiricalModel)
+    @specialized(where Model == SelfTuningModel)
     @discardableResult
     package mutating func receive(_ heartbeat: Heartbeat, at now: Instant, into events: inout [Event])
         -> HeartbeatOutcome
@@ -165,6 +181,14 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     /// Handles every deadline up to and including `now`, in the order of the deadlines.
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
+    @specialized(where Model == FixedModel)
+    @specialized(where Model == LogisticModel)
+    @specialized(where Model == ExponentialModel)
+    @specialized(where Model == ChenModel)
+    @specialized(where Model == BertierModel)
+    @specialized(where Model == TwoWindowModel)
+    @specialized(where Model == EmpiricalModel)
+    @specialized(where Model == SelfTuningModel)
     package mutating func advance(to now: Instant, into events: inout [Event]) {
         if nodes.hasExcess { releaseExcess() }
         if isChangingPolicies {
