@@ -52,7 +52,7 @@ def show(name: str, cells: list[str]) -> None:
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as name:
-        show("killed process, at most", killed(Path(name)))
+        show("killed process", killed(Path(name)))
         show("silent, quiet link (±2 ms)", silent(quiet_link(Path(name))))
     for profile in PROFILES:
         show(f"silent, `{profile}`", silent("--profile", profile))

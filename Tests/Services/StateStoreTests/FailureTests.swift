@@ -1,8 +1,9 @@
 import Foundation
 import PhiAccrual
-import StateStore
 import TestSupport
 import Testing
+
+@testable import StateStore
 
 @Suite struct `A failing state store` {
     @Test func `stays closed until it is reopened, and the next start keeps all but the log`() throws {
@@ -74,7 +75,8 @@ import Testing
             // room to move them to the database file.
             try store.store((1...1500).map { .numbered($0) })
             disk.fill()
-            // An empty commit needs no room, but enough of them start a checkpoint on another thread.
+            try store.perform { $0.checkpoint() }
+            // The checkpoint runs on another thread. An empty commit needs no room, so only that can make one fail.
             let loss = #expect(throws: StoreError.self) {
                 for _ in 0..<100_000 { try store.store([StoredNode]()) }
             }
