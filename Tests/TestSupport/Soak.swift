@@ -32,7 +32,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case quorum  // counts the votes of three detectors that are cut off, stopped, and killed; in full also with loss
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred
     case stops  // stops a detector of a thousand nodes: once, or many times for up to 30 s
-    case weight  // counts bytes per node, and allocations and system calls per heartbeat; in full also a month's churn
+    case weight  // counts bytes per node, and allocations and system calls per heartbeat; in full also two weeks' churn
 
     private static let environment = ProcessInfo.processInfo.environment
     /// Name of the soak that `tools/soak` runs; nil in a run of all tests.

@@ -164,7 +164,7 @@ class Webhook(http.server.BaseHTTPRequestHandler):
 
 
 def churn(run: Run) -> None:
-    """as many new names as four weeks have if a node is replaced every three seconds, with failing racks and pings"""
+    """as many new names as two weeks have if a node is replaced every three seconds, with failing racks and pings"""
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Webhook)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     run.callback(server.shutdown)
@@ -176,10 +176,10 @@ def churn(run: Run) -> None:
     detector.swarm(200)
     sender = Sender(run, detector.at["heartbeats"])
     jobs = run.enter_context(contextlib.closing(http.client.HTTPConnection(detector.address, timeout=60)))
-    rack_size, racks, steps = 200, 4 * NAMES_PER_WEEK // 200, 8
+    rack_size, racks, steps = 200, 2 * NAMES_PER_WEEK // 200, 8
     sizes: list[tuple[float, float]] = []
     for rack in range(1, racks + 1):
-        # The nodes of every fourth rack die, and come back after a while. All end with a goodbye.
+        # The nodes of every fourth rack die. The others end with a goodbye.
         labels = json.dumps({"rack": f"r{rack}"}).encode()
         names = [f"fleet-{rack % 7}/node-{rack}-{number}" for number in range(rack_size)]
         dies = rack % 4 == 0

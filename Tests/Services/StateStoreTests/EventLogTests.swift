@@ -143,7 +143,8 @@ import Testing
         }
         // Commits never pause, yet SQLite reuses the write-ahead log from its start.
         var sizes: [Int] = []
-        while sizes.count < 20, sizes.suffix(4).first != sizes.last || sizes.count < 4 {
+        var roundsWithoutGrowth: Int { zip(sizes, sizes.dropFirst()).count { $1 <= $0 } }
+        while sizes.count < 20, roundsWithoutGrowth < 3 {
             try append(1000)
             sizes.append(try scratch.size("-wal"))
         }
