@@ -27,7 +27,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata: {name: phi}
 spec:
-  # Only one detector can use a state folder.
+  # Only one detector can use a state directory.
   replicas: 1
   strategy: {type: Recreate}
   selector: {matchLabels: {app: phi}}

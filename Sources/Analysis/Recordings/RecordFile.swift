@@ -37,7 +37,7 @@ final class RecordFile {
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             close(descriptor)
-            throw RecordingError(path: path, reason: "neither a recording nor a folder of recordings")
+            throw RecordingError(path: path, reason: "neither a recording nor a directory of recordings")
         }
         (self.path, self.descriptor, size) = (path, descriptor, Int64(status.st_size))
         do { try skipPrefix() } catch { throw RecordingError(path: path, reason: error.reason) }

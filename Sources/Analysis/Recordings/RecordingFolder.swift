@@ -15,7 +15,7 @@ struct RecordingFolder {
 
     init(path: String) throws(RecordingError) {
         self.path = path
-        guard let folder = opendir(path) else { throw .current("cannot read the folder", path) }
+        guard let folder = opendir(path) else { throw .current("cannot read the directory", path) }
         defer { closedir(folder) }
         while let entry = readdir(folder) {
             let name = withUnsafeBytes(of: &entry.pointee.d_name) { bytes in

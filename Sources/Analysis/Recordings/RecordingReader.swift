@@ -68,7 +68,7 @@ package struct RecordingReader: ~Copyable {
             }
             let found = try RecordingFolder(path: path).files.map(\.path)
             guard !found.isEmpty else {
-                throw RecordingError(path: path, reason: "the folder has no recordings (phi-*.phirec)")
+                throw RecordingError(path: path, reason: "the directory has no recordings (phi-*.phirec)")
             }
             files += found
         }

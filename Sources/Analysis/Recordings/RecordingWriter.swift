@@ -27,9 +27,9 @@ package struct RecordingWriter: ~Copyable {
     package init(folder: String, limits: Limits = Limits(), _ beginning: SegmentStart) throws(RecordingError) {
         (self.folder, self.limits) = (folder, limits)
         guard !folder.utf8.contains(0) else {
-            throw RecordingError(path: folder, reason: "the folder's name contains a zero byte")
+            throw RecordingError(path: folder, reason: "the directory's name contains a zero byte")
         }
-        guard mkdir(folder, 0o755) == 0 || errno == EEXIST else { throw .current("cannot create the folder", folder) }
+        guard mkdir(folder, 0o755) == 0 || errno == EEXIST else { throw .current("cannot create the directory", folder) }
         try begin(beginning)
     }
     deinit { if descriptor >= 0 { close(descriptor) } }

@@ -116,7 +116,7 @@ private struct KeyFile {
                 throw InvalidKey("\(lastErrorText): correct the path, or make a key with 'phi keygen NAME'")
             }
             guard status.isRegular else {
-                throw InvalidKey("it is a folder or a device: name a file that 'phi keygen NAME' wrote")
+                throw InvalidKey("it is a directory or a device: name a file that 'phi keygen NAME' wrote")
             }
             guard let text = readText(of: path, size: 4096) else {
                 throw InvalidKey("\(lastErrorText): give it to this user with 'chown \(geteuid()) \(printable(path))'")

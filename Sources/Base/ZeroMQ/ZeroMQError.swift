@@ -54,8 +54,8 @@ public struct ZeroMQError: Error, Hashable, Sendable, CustomStringConvertible {
         case (EADDRINUSE, .bind): "the address is already in use"
         case (EEXIST, .bind): "a file with this name exists and is not a socket"
         case (EADDRNOTAVAIL, .bind), (ENODEV, .bind): "no such interface or address on this machine"
-        case (EACCES, .bind): "permission denied; use port 1024 or higher, or a writable folder"
-        case (ENOENT, .bind): "the folder does not exist"
+        case (EACCES, .bind): "permission denied; use port 1024 or higher, or a writable directory"
+        case (ENOENT, .bind): "the directory does not exist"
         case (ENAMETOOLONG, .bind), (ENAMETOOLONG, .connect):
             "the path is longer than a socket allows; use a shorter one"
         case (EPROTONOSUPPORT, _): "unknown transport; use tcp://, ipc://, or inproc://"

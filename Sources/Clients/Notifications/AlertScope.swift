@@ -20,7 +20,7 @@ package enum AlertScope {
             "\(NodeIdentity.invalidity(ofName: host) == nil ? host : "phi")-\(digits(Machine.identity + endpoints))"
         guard let file else { return name }
         if (try? file.read()) != nil {
-            warn("the file 'scope' in the state folder is damaged, so new alerts have the scope \(name)")
+            warn("the file 'scope' in the state directory is damaged, so new alerts have the scope \(name)")
         }
         write(name, to: file)
         return name

@@ -68,7 +68,7 @@ package enum Backup {
     private static func checkRoom(in folder: String, for size: Int) throws {
         var disk = statvfs()
         guard statvfs(folder, &disk) == 0, Double(disk.f_bavail) * Double(disk.f_frsize) < Double(size) else { return }
-        throw BackupError("the disk of the state folder needs \(size / 1_000_000 + 1) MB of free space for the copy")
+        throw BackupError("the disk of the state directory needs \(size / 1_000_000 + 1) MB of free space for the copy")
     }
 
     private static func remove(_ database: String) {

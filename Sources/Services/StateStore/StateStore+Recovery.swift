@@ -54,7 +54,7 @@ private struct StoreRecovery {
         switch folder.lastRecord {
         case .number(let number) where number > lastRecord:
             incompleteReason =
-                "the end of the old log is missing: files of the state folder were truncated, or are old copies"
+                "the end of the old log is missing: files of the state directory were truncated, or are old copies"
         case .damaged:
             incompleteReason = "the number of the old log's last record cannot be read, so its end may be missing"
         case .unknown, .number: break
@@ -62,7 +62,7 @@ private struct StoreRecovery {
         if log == nil || !isJournalWhole { incompleteReason = "some stored events cannot be read" }
         if last == nil, isComplete { incompleteReason = "the state store has no old log" }
         if last != nil, OriginFile(in: folder.path).isCopy {
-            incompleteReason = "the state folder was restored or copied, so subscribers may have seen later events"
+            incompleteReason = "the state directory was restored or copied, so subscribers may have seen later events"
         }
         if let incompleteReason {
             found.warnings.append("started a new event log: \(incompleteReason)")

@@ -23,14 +23,14 @@ package enum StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .inUse(let folder, let process):
-            "state folder \(folder.escapingControls) is in use by \(process.map { "process \($0)" } ?? "another process"): "
-                + "stop that detector, or use another folder"
+            "state directory \(folder.escapingControls) is in use by \(process.map { "process \($0)" } ?? "another process"): "
+                + "stop that detector, or use another directory"
         case .unusable(let folder, let reason):
-            "cannot use \(folder.escapingControls) as state folder: \(reason); name a writable folder"
+            "cannot use \(folder.escapingControls) as state directory: \(reason); name a writable directory"
         case .tooNew(let file):
-            "cannot open \(file.escapingControls): a later version of phi wrote it; use that version, or another folder"
+            "cannot open \(file.escapingControls): a later version of phi wrote it; use that version, or another directory"
         case .foreign(let file):
-            "cannot open \(file.escapingControls): another program made it; name another folder"
+            "cannot open \(file.escapingControls): another program made it; name another directory"
         case .lost(let file, let reason):
             "cannot use \(file.escapingControls): \(reason.escapingControls); "
                 + "the detector persists nothing meanwhile, and tries again every few seconds"

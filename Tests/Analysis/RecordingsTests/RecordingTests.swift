@@ -158,9 +158,9 @@ import Testing
     @Test func `fails with the reason if its folder cannot be used`() throws {
         let file = try scratch.file("file", holding: [])
         for (folder, reason) in [
-            (file, "cannot read the folder: Not a directory"),
-            ("\(scratch.folder)/no/such", "cannot create the folder: No such file or directory"),
-            ("a\0b", "the folder's name contains a zero byte"),
+            (file, "cannot read the directory: Not a directory"),
+            ("\(scratch.folder)/no/such", "cannot create the directory: No such file or directory"),
+            ("a\0b", "the directory's name contains a zero byte"),
         ] {
             #expect(throws: RecordingError(path: folder, reason: reason)) {
                 _ = try RecordingWriter(folder: folder, SegmentStart(.specimen()))
@@ -168,7 +168,7 @@ import Testing
         }
         var writer = try RecordingWriter(folder: scratch.folder, SegmentStart(.specimen()))
         try FileManager.default.removeItem(atPath: scratch.folder)
-        let reason = "cannot read the folder: No such file or directory"
+        let reason = "cannot read the directory: No such file or directory"
         #expect(throws: RecordingError(path: scratch.folder, reason: reason)) {
             try writer.begin(SegmentStart(.specimen()))
         }
@@ -216,10 +216,10 @@ import Testing
         #expect(RecordingReader.isRecording(newer) && RecordingReader.isRecording(scratch.folder))
         let other = Scratch()
         _ = try other.file("a.csv", holding: [])
-        #expect(throws: RecordingError(path: other.folder, reason: "the folder has no recordings (phi-*.phirec)")) {
+        #expect(throws: RecordingError(path: other.folder, reason: "the directory has no recordings (phi-*.phirec)")) {
             try RecordingReader.parts([other.folder])
         }
-        #expect(throws: RecordingError(path: "/dev/null", reason: "neither a recording nor a folder of recordings")) {
+        #expect(throws: RecordingError(path: "/dev/null", reason: "neither a recording nor a directory of recordings")) {
             try RecordingReader.parts(["/dev/null"])
         }
         #expect(throws: RecordingError.self) { try RecordingReader.parts(["\(scratch.folder)/none"]) }

@@ -51,7 +51,7 @@ import ZeroMQ
         ("carrier://pigeon", "cannot bind carrier://pigeon: unknown transport; use tcp://, ipc://, or inproc://"),
         ("tcp://192.0.2.1:7710", "cannot bind tcp://192.0.2.1:7710: no such interface or address on this machine"),
         ("tcp://nowhere0:7710", "cannot bind tcp://nowhere0:7710: no such interface or address on this machine"),
-        ("ipc:///no/such/folder/a", "cannot bind ipc:///no/such/folder/a: the folder does not exist"),
+        ("ipc:///no/such/folder/a", "cannot bind ipc:///no/such/folder/a: the directory does not exist"),
         (
             "ipc:///" + String(repeating: "a", count: 108),
             "cannot bind ipc:///\(String(repeating: "a", count: 108)): the path is longer than a socket allows; use a shorter one"

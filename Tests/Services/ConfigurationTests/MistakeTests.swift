@@ -117,9 +117,9 @@ import Testing
             #"phi.yaml:1: damping must be off or a mapping with the keys flaps, within, and quiet_period, found "3""#),
         Mistake(
             "record: [a]",
-            "phi.yaml:1: record must be off, a folder, or a mapping with the keys folder, file_size, and total_size, found a list"
+            "phi.yaml:1: record must be off, a directory, or a mapping with the keys folder, file_size, and total_size, found a list"
         ),
-        Mistake("state: {a: b}", "phi.yaml:1: state must be a folder or none, found a mapping"),
+        Mistake("state: {a: b}", "phi.yaml:1: state must be a directory or none, found a mapping"),
         Mistake("log: xml", #"phi.yaml:1: log must be logfmt or json, found "xml""#),
         Mistake("http: :8080", #"phi.yaml:1: http must be an address such as 127.0.0.1:7780, or 'off', found ":8080""#),
         Mistake(
@@ -153,7 +153,7 @@ import Testing
         Mistake(
             "record:\n  folder: r\n  file_size: 2GB",
             "phi.yaml:3: record.total_size must be at least record.file_size, but 1GB is less than 2GB"),
-        Mistake("record:\n  file_size: 2MB", "phi.yaml:2: record needs a folder: set record.folder"),
+        Mistake("record:\n  file_size: 2MB", "phi.yaml:2: record needs a directory: set record.folder"),
         Mistake(
             "detector: casandra",
             #"phi.yaml:1: invalid detector "casandra": unknown detector 'casandra'; expected: "#

@@ -18,7 +18,7 @@ import Testing
         ("detector: Akka, threshold=12", "detector: akka,threshold=12"), ("hold: 25%", "hold: 0.25"),
         ("limits: {memory: 512Mi, history_size: 2 gb}", "limits: {memory: 512MiB, history_size: 2GB}"),
         ("limits: {nodes: '10,000', events: 1e+06}", "limits: {nodes: 10000, events: 1000000}"),
-        ("state: |\n  folder\n", "state: folder"), ("---\nlog: json\n---\n", "log: json"),
+        ("state: |\n  directory\n", "state: directory"), ("---\nlog: json\n---\n", "log: json"),
         ("state: 'a &b'  # &c", "state: a &b"),
     ]) func `means the same as a plain one`(written: String, plain: String) throws {
         #expect(try read(written).configuration == read(plain).configuration)
@@ -52,9 +52,9 @@ import Testing
     }
 
     @Test(arguments: [
-        ("state: true", "state must be a folder or none"), ("record: yes", "record needs a folder"),
-        ("state: ''", "state must be a folder or none"), ("state: 0", "a switch or a path"),
-        ("record: $HOME/r", "begins with a variable"), ("state: ~no-such-user/a", "unknown home folder"),
+        ("state: true", "state must be a directory or none"), ("record: yes", "record needs a directory"),
+        ("state: ''", "state must be a directory or none"), ("state: 0", "a switch or a path"),
+        ("record: $HOME/r", "begins with a variable"), ("state: ~no-such-user/a", "unknown home directory"),
         ("limits: {nodes: 10.000}", "must be a whole number"), ("http: [::1]:7780", "put the address in quotes"),
         ("events: tcp://localhost:1,localhost:2", "each endpoint begins with its transport"),
         ("hold:\n\tshare: 1", "not with tabs"), ("log:\u{A0}json\nstate: a", "no-break space in line 1"),

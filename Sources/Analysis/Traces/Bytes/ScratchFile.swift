@@ -61,6 +61,6 @@ final class ScratchFile {
     private var failure: Unreadable {
         Unreadable(
             reason: "cannot use a temporary file in \(folder): \(String(cString: strerror(errno))); "
-                + "set TMPDIR to a folder with more room")
+                + "set TMPDIR to a directory with more free space")
     }
 }

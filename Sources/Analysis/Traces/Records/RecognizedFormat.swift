@@ -63,7 +63,7 @@ enum RecognizedFormat {
         guard !magic.dropFirst().starts(with: "PHIREC\n".utf8) else {
             throw MalformedLine(
                 "this is a recording, which cannot be read from a pipe, from standard input, in gzip, or in a scenario: "
-                    + "unpack it and give its file or folder, or make it a trace with 'phi record --csv'")
+                    + "unpack it and give its file or directory, or make it a trace with 'phi record --csv'")
         }
         for kind in KnownFormats.binary {
             if let format = try kind.init(magic: magic, options: options) { return format }

@@ -60,7 +60,7 @@ def _read(path: str) -> tuple[str, bool, os.stat_result]:
     try:
         status = os.stat(path)
         if not stat.S_ISREG(status.st_mode):
-            raise _invalid(path, "it is a folder or a device: name a file that 'phi keygen NAME' wrote")
+            raise _invalid(path, "it is a directory or a device: name a file that 'phi keygen NAME' wrote")
         with open(path, "rb") as file:
             data = file.read(4096)
     except OSError as error:

@@ -34,7 +34,7 @@ struct ReplayCommand: ParsableCommand {
         output of 'ping -D', JSON Lines, a log, or a packet capture. It can be compressed with gzip. The report says how \
         it was read. docs/reference/traces.md describes the formats.
 
-        A recording is a folder from 'phi detect --record' or 'phi record', or one of its files. Silences with a known cause, \
+        A recording is a directory from 'phi detect --record' or 'phi record', or one of its files. Silences with a known cause, \
         such as a restart, a goodbye, or downtime of the detector, do not count as gaps between its arrivals.
         """
 

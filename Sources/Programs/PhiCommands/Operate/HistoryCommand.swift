@@ -12,7 +12,7 @@ struct HistoryCommand: ParsableCommand {
             "Show what happened: suspicions, holds, restarts, changes by operators, and the detector's own starts.",
         discussion: """
             With 'phi detect --state DIR', the detector keeps a history of 30 days, or as long as 'limits.history' in its \
-            configuration says. Without a state folder, it has only its last events. First heartbeats of new nodes are summarised in one line per group and second.
+            configuration says. Without a state directory, it has only its last events. First heartbeats of new nodes are summarised in one line per group and second.
 
             A time is a time of day (22:00), a date (2026-12-19, '2026-12-19 22:00', 'yesterday 22:00'), or a duration before now (2h). A time of \
             day that is still to come means yesterday.

@@ -25,7 +25,7 @@ struct KeygenCommand: ParsableCommand {
     @Flag(
         name: .customLong("init"),
         help:
-            "Make the folder NAME with keys for a detector, an operator, and a publisher, with role files and a configuration."
+            "Make the directory NAME with keys for a detector, an operator, and a publisher, with role files and a configuration."
     )
     var makesSet = false
     @Flag(help: "Write a token to NAME.token, and print its line for the file 'tokens', with the permission 'read'.")

@@ -14,7 +14,7 @@ struct RecordCommand: AsyncParsableCommand {
         commandName: "record",
         abstract: "Record heartbeats, or export a recording as a trace.",
         discussion: """
-            With a folder, the command receives heartbeats itself, and records them until you stop it. With --on or --off, \
+            With a directory, the command receives heartbeats itself, and records them until you stop it. With --on or --off, \
             a detector that was started with 'phi detect --record DIR' starts or stops its own recording. --control, \
             --timeout, and --json apply only then.
 
@@ -58,7 +58,7 @@ struct RecordCommand: AsyncParsableCommand {
     var csv: String?
     @Argument(
         help:
-            "Folder to record in. With --csv: recordings to read, as folders, or as files in the order in which they were written."
+            "Directory to record in. With --csv: recordings to read, as directories, or as files in the order in which they were written."
     )
     var paths: [String] = []
     @OptionGroup(title: "Security") var roles: RolesOption
@@ -68,16 +68,16 @@ struct RecordCommand: AsyncParsableCommand {
             guard paths.isEmpty, csv == nil else {
                 throw ValidationError(
                     "--on and --off cannot be combined with paths or --csv: "
-                        + "the running detector records in its own folder"
+                        + "the running detector records in its own directory"
                 )
             }
         } else if csv != nil {
             guard !paths.isEmpty else {
-                throw ValidationError("no recordings: name the files or folders to export with --csv")
+                throw ValidationError("no recordings: name the files or directories to export with --csv")
             }
         } else if paths.count != 1 {
             throw ValidationError(
-                "expected one folder to record in, found \(paths.count): name one, or use --csv, --on, or --off")
+                "expected one directory to record in, found \(paths.count): name one, or use --csv, --on, or --off")
         }
     }
 

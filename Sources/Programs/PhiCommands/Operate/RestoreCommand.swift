@@ -7,9 +7,9 @@ import StateStore
 struct RestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Put a file of 'phi backup' into a state folder.",
+        abstract: "Put a file of 'phi backup' into a state directory.",
         discussion: """
-            Stop the detector first. Afterwards, the files must belong to the user that the detector runs as. The folder is created if it \
+            Stop the detector first. Afterwards, the files must belong to the user that the detector runs as. The directory is created if it \
             does not exist. A state store that is already there is moved aside.
 
             At its next start, the detector begins a new event log, so subscribers take a snapshot and miss no node that is down.
@@ -19,7 +19,7 @@ struct RestoreCommand: ParsableCommand {
 
     @Argument(help: "The file that 'phi backup' wrote.")
     var file: String
-    @Option(help: ArgumentHelp("The state folder of the detector.", valueName: "dir"))
+    @Option(help: ArgumentHelp("The state directory of the detector.", valueName: "dir"))
     var state: String
 
     private struct Failure: Error, CustomStringConvertible {
@@ -39,7 +39,7 @@ struct RestoreCommand: ParsableCommand {
         }
         Console.print(
             restoration.hasKeptAlerts
-                ? "The folder still knew which alerts are open, so the detector will end each of them in time."
+                ? "The directory still knew which alerts are open, so the detector will end each of them in time."
                 : "The detector does not know of alerts that opened after the backup. In PagerDuty, resolve them by hand."
         )
     }

@@ -11,7 +11,7 @@ import ZeroMQ
 struct RolesOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "With --key: folder with the file 'publishers', which lists the keys of nodes (default: PHI_ROLES).",
+            "With --key: directory with the file 'publishers', which lists the keys of nodes (default: PHI_ROLES).",
             valueName: "folder"))
     var roles: String?
 

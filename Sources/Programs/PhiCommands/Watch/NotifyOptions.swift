@@ -16,7 +16,7 @@ struct NotifyOptions: ParsableArguments {
     var file: String?
     @Option(
         help: ArgumentHelp(
-            "Folder that keeps incidents and what was delivered over a restart (default: 'state' in the file).",
+            "Directory that keeps incidents and what was delivered over a restart (default: 'state' in the file).",
             valueName: "folder"))
     var state: String?
     @Flag(help: .testNotify)

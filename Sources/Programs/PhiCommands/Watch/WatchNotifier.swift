@@ -96,5 +96,5 @@ final class WatchNotifier: Sendable {
 private struct UnusableFolder: Error, CustomStringConvertible {
     let folder: String
     let reason: String
-    var description: String { "cannot use the state folder \(folder.escapingControls): \(reason)" }
+    var description: String { "cannot use the state directory \(folder.escapingControls): \(reason)" }
 }

@@ -58,7 +58,7 @@ struct LoopRecording {
     {
         guard let bounds = session.bounds else {
             throw ControlError(
-                .refused, "cannot record: this detector has no recording folder; start it with --record DIR")
+                .refused, "cannot record: this detector has no recording directory; start it with --record DIR")
         }
         if !isOn {
             write(&fleet)

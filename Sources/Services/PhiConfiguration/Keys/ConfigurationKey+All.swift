@@ -302,32 +302,32 @@ extension ConfigurationKey {
 
     private static let storage: [ConfigurationKey] = [
         .init(
-            "state", .path(\.state, expected: "a folder or none"),
+            "state", .path(\.state, expected: "a directory or none"),
             options: [
                 .text(
                     "--state",
                     help: """
-                        Folder in which the detector persists its events, learned state, and changes by operators, or \
+                        Directory in which the detector persists its events, learned state, and changes by operators, or \
                         'none' (default).
                         """, example: "none")
             ],
             meaning: """
-                Folder of the state store, or `none`. The detector persists its events (as many as `limits.events`), \
-                what it learned about each node, and changes made with `phi tune` and `phi pause`. The folder is \
+                Directory of the state store, or `none`. The detector persists its events (as many as `limits.events`), \
+                what it learned about each node, and changes made with `phi tune` and `phi pause`. The directory is \
                 created if it does not exist. Only one detector at a time can use it.
                 """),
         .init(
             "record",
             .optional(
-                \.record, RecordingBounds(folder: ""), shorthand: "a folder",
+                \.record, RecordingBounds(folder: ""), shorthand: "a directory",
                 [
                     .init(
                         "record.folder",
                         .text(
-                            \.record[or: RecordingBounds(folder: "")].folder, expected: "a folder",
+                            \.record[or: RecordingBounds(folder: "")].folder, expected: "a directory",
                             parse: WrittenValue.path,
                             notation: { $0 }),
-                        meaning: "Folder of the recordings.", default: ""),
+                        meaning: "Directory of the recordings.", default: ""),
                     .init(
                         "record.file_size",
                         .size(\.record[or: RecordingBounds(folder: "")].fileSize, example: "64MB"),
@@ -344,14 +344,14 @@ extension ConfigurationKey {
                 .text(
                     "--record",
                     help: """
-                        Folder for recordings of everything that the detector receives, for 'phi replay', or 'off' \
+                        Directory for recordings of everything that the detector receives, for 'phi replay', or 'off' \
                         (default).
                         """,
                     example: "recordings")
             ],
             meaning: """
-                Where the detector records all that it receives, for `phi replay`: a folder, `off`, or a mapping of the keys \
-                below. A folder alone sets `folder`.
+                Where the detector records all that it receives, for `phi replay`: a directory, `off`, or a mapping of the keys \
+                below. A directory alone sets `folder`.
                 """),
     ]
 

@@ -59,7 +59,7 @@ extension ConfigurationKey {
             ],
             meaning: """
                 The id that tells clusters of the same name apart. With `auto`, a new cluster gets a random one, and a detector keeps the id \
-                of the first cluster that it joins in its state folder.
+                of the first cluster that it joins in its state directory.
                 """),
     ]
 

@@ -23,12 +23,12 @@ extension ConfigurationKey {
         meaning: "File with the detector's secret CURVE key, or `none`.", default: "`PHI_KEY`, or none")
 
     private static let roles = ConfigurationKey(
-        "security.roles", .path(\.security.roles, expected: "a folder or none"),
+        "security.roles", .path(\.security.roles, expected: "a directory or none"),
         options: [
             .text(
-                "--roles", help: "Folder with the permissions of CURVE keys and HTTP tokens.", example: "roles")
+                "--roles", help: "Directory with the permissions of CURVE keys and HTTP tokens.", example: "roles")
         ],
-        meaning: "Folder with the role files, or `none`. The detector reads the files again when they change.",
+        meaning: "Directory with the role files, or `none`. The detector reads the files again when they change.",
         default: "`PHI_ROLES`, or none")
 
     private static let rotation = [

@@ -41,7 +41,7 @@ extension ConfigurationBuilder {
         guard let record = configuration.record else { return }
         let isSet = locations.filter { $0.key.hasPrefix("record") }
         if record.folder.isEmpty, let location = isSet.values.min(by: { $0.order < $1.order }) {
-            report(location, "record needs a folder: set record.folder")
+            report(location, "record needs a directory: set record.folder")
         }
         if let location = locations["record.total_size"] ?? locations["record.file_size"],
             record.totalSize < record.fileSize

@@ -74,7 +74,7 @@ private struct DigitAsPath: Error, CustomStringConvertible {
 private struct UnexpandedPath: Error, CustomStringConvertible {
     let text: String
     var description: String {
-        let cause = text.hasPrefix("$") ? "a variable, which Phi does not replace" : "an unknown home folder"
+        let cause = text.hasPrefix("$") ? "a variable, which Phi does not replace" : "an unknown home directory"
         return "\"\(text.escapingControls)\" begins with \(cause): write the whole path, or put ./ before it"
     }
 }

@@ -17,7 +17,7 @@ import Testing
     @Test(
         .enabled(
             if: FileManager.default.fileExists(atPath: folder),
-            "no recordings beside the package, nor in the folder that PHI_TRACES names"),
+            "no recordings beside the package, nor in the directory that PHI_TRACES names"),
         arguments: NetworkProfile.builtInNames)
     func `matches a new fit of its recordings`(name: String) throws {
         let profile = try #require(try NetworkProfile.builtIn(name))

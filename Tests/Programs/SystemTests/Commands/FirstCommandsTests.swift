@@ -141,7 +141,7 @@ extension SystemTests {
                     atPath: bed.path("recording"), withIntermediateDirectories: false)
                 let empty = try bed.phi(command + ["recording"])
                 #expect(try await empty.exit() == 2)
-                #expect(empty.errors == ["phi: recording: the folder has no recordings (phi-*.phirec)"])
+                #expect(empty.errors == ["phi: recording: the directory has no recordings (phi-*.phirec)"])
 
                 try bed.write("", to: "recording/phi-20260101T000000Z-000001.phirec")
                 let silent = try bed.phi(command + ["recording"])

@@ -112,7 +112,7 @@ extension SystemTests {
             Misuse("explain edge/edge-1 --control nonsense", says: "connect to nonsense", "tcp://"),
             Misuse("tune --control ipc://missing --timeout 200ms", says: "no answer from ipc://missing", "phi detect"),
             Misuse("replay missing.csv", says: "missing.csv", "No such file"),
-            Misuse("replay .", says: "the folder has no recordings"),
+            Misuse("replay .", says: "the directory has no recordings"),
             Misuse("replay empty.csv", says: "empty.csv", "node,seq,sent_ns,arrival_ns"),
             Misuse(
                 "replay prose.csv", says: "prose.csv, line 1", "node,seq,sent_ns,arrival_ns", "It was a dark night."),
@@ -124,7 +124,7 @@ extension SystemTests {
             Misuse("replay column.txt", says: "column.txt, line 2", "one number", "seconds", "soon"),
             Misuse("replay column.txt --unit ms", says: "column.txt, line 2", "one number", "milliseconds"),
             Misuse("compare missing.csv", says: "missing.csv", "No such file"),
-            Misuse("compare .", says: "the folder has no recordings"),
+            Misuse("compare .", says: "the directory has no recordings"),
             Misuse("compare good.csv broken.csv", says: "broken.csv, line 3", "whole number", "soon"),
             Misuse("replay good.csv --deadlines no/such/folder/d.csv", says: "no/such/folder/d.csv"),
             Misuse(
@@ -133,7 +133,7 @@ extension SystemTests {
             Misuse(
                 "replay good.csv --detector adaptive --profile half.json", says: "half.json: \"kind\"", "one of lan"),
             Misuse("detect --detector adaptive --profile half.json", says: "half.json: \"kind\"", "one of lan"),
-            Misuse("fit . --name depot -o -", says: "the folder has no recordings"),
+            Misuse("fit . --name depot -o -", says: "the directory has no recordings"),
             Misuse("fit /dev/null --name depot -o -", says: "cannot read /dev/null", "regular file"),
             Misuse("fit missing.csv --name depot -o -", says: "missing.csv", "No such file"),
             Misuse("fit good.csv --name depot -o -", says: "good.csv", "at least 1000 heartbeats", "found 1"),

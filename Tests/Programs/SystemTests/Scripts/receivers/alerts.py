@@ -101,7 +101,7 @@ def scopes(run):
     sites[0].kill()
     (run.folder / "a/scope").write_text("")
     sites[0].start()
-    sites[0].program.line("the file 'scope' in the state folder is damaged")
+    sites[0].program.line("the file 'scope' in the state directory is damaged")
 
 
 def dropped(run):
