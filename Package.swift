@@ -205,7 +205,7 @@ let tests: [Target] = [
     .target(
         name: "SocketTestSupport", dependencies: ["ZeroMQ"], path: "Tests/SocketTestSupport", swiftSettings: .strict),
     .tests(.base, "BinaryCodingTests", ["BinaryCoding"]),
-    .tests(.base, "CivilTimeTests", ["CivilTime"]),
+    .tests(.base, "CivilTimeTests", ["CivilTime", "Platform"]),
     .tests(.base, "CurlTests", ["Curl"]),
     .tests(.base, "DurableFilesTests", ["DurableFiles"]),
     .tests(.base, "EventLoopTests", ["EventLoop", "PhiAccrual", "SocketTestSupport", "ZeroMQ"]),

@@ -11,7 +11,11 @@ extension CivilZone {
             self.init(name: name) { _ in offset }
         } else if let zone = Self.region(named: name) {
             self = zone
-        } else if name.contains("/"), ZoneDatabase.folder == nil {
+        } else if name.contains("/"), let file = ZoneDirectory.file(named: name) {
+            throw InvalidTimeOption(
+                "cannot use the time zone \(name.debugDescription), because the file \(file.path) is damaged or counts leap seconds"
+            )
+        } else if name.contains("/"), ZoneDirectory.path == nil {
             throw InvalidTimeOption(
                 "cannot use the time zone \(name.debugDescription), because this machine has no time zone database: install tzdata"
             )

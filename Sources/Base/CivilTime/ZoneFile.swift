@@ -39,11 +39,7 @@ struct ZoneFile: Sendable {
 
     /// Seconds ahead of UTC at a Unix time in seconds.
     func offset(at time: Int64) -> Int64 {
-        var (passed, end) = (0, changes.count)
-        while passed < end {
-            let middle = (passed + end) / 2
-            if changes[middle].time <= time { passed = middle + 1 } else { end = middle }
-        }
+        let passed = changes.firstIndex(bisecting: { $0.time > time })
         if passed == changes.count, let rule { return rule.offset(at: time) }
         return passed == 0 ? firstOffset : changes[passed - 1].offset
     }
@@ -62,15 +58,19 @@ private struct Block {
     init?(in bytes: [UInt8], at start: Int, timeSize: Int) {
         times = start + 44
         guard times <= bytes.count, bytes[start...].starts(with: "TZif".utf8) else { return nil }
-        let counts = (0..<6).map { Int(bytes.integer(at: start + 20 + 4 * $0, size: 4)) }
-        guard counts.allSatisfy({ $0 >= 0 }) else { return nil }
-        leapSecondCount = counts[2]
-        changeCount = counts[3]
-        typeCount = counts[4]
+        // The header ends with six unsigned counts.
+        func count(_ index: Int) -> Int {
+            Int(UInt32(truncatingIfNeeded: bytes.integer(at: start + 20 + 4 * index, size: 4)))
+        }
+        let flagBytes = count(0) + count(1)
+        leapSecondCount = count(2)
+        changeCount = count(3)
+        typeCount = count(4)
+        let abbreviationBytes = count(5)
         typesOfChanges = times + timeSize * changeCount
         types = typesOfChanges + changeCount
-        // Abbreviations, leap seconds, and two tables of flags follow the types.
-        end = types + 6 * typeCount + counts[5] + (timeSize + 4) * leapSecondCount + counts[1] + counts[0]
+        let leapSecondBytes = (timeSize + 4) * leapSecondCount
+        end = types + 6 * typeCount + abbreviationBytes + leapSecondBytes + flagBytes
         guard end <= bytes.count else { return nil }
     }
 }

@@ -2,21 +2,18 @@ import Platform
 
 /// The time zone of this machine, in which its cron reads a schedule.
 package enum MachineZone {
-    private static let database = "/usr/share/zoneinfo/"
-
     /// A name such as `Europe/Berlin`, from `TZ` or `/etc/localtime`. If neither has one, the present offset, such as `+01:00`.
     package static var name: String {
         let setting = getenv("TZ").map { String(cString: $0) } ?? linkedZone
         let name = setting.split(separator: "zoneinfo/").last?.trimmingPrefix(":") ?? ""
-        return name.contains("/") && exists(String(name)) ? String(name) : presentOffset
+        guard name.contains("/"), let file = ZoneDirectory.file(named: String(name)) else { return presentOffset }
+        return file.name
     }
 
     /// Whether this looks like the name of a region, and the machine's time zone database lacks it.
     package static func isUnknownRegion(_ name: String) -> Bool {
-        name.contains("/") && exists("UTC") && !exists(name)
+        name.contains("/") && ZoneDirectory.path != nil && ZoneDirectory.file(named: name) == nil
     }
-
-    private static func exists(_ name: String) -> Bool { access(database + name, R_OK) == 0 }
 
     private static var linkedZone: String {
         var path = [UInt8](repeating: 0, count: 1024)

@@ -1,10 +1,11 @@
 import Foundation
+import Platform
 import Testing
 
 @testable import CivilTime
 
 @Suite struct `The time zone database` {
-    private static let folder = ZoneDatabase.folder ?? ""
+    private static let folder = ZoneDirectory.path ?? ""
     /// One zone for each different rule at the end of a file, so that the test stays quick.
     private static let names: [String] = {
         var names: [ArraySlice<UInt8>: String] = [:]
@@ -83,4 +84,15 @@ import Testing
         "Europe", "Europe/", "/Europe/Berlin", "Europe/../UTC", "./UTC", "right/Europe/Berlin", "zone.tab",
     ])
     func `has no zone by the name of another file`(name: String) { #expect(ZoneDatabase.zone(named: name) == nil) }
+
+    @Test func `finds a zone in any case, and spells it as the database does`() {
+        #expect(ZoneDirectory.file(named: "europe/BERLIN")?.name == "Europe/Berlin")
+        #expect(ZoneDirectory.file(named: "America/Argentina") == nil)
+    }
+
+    @Test(.enabled(if: ZoneDirectory.file(named: "right/Europe/Berlin") != nil, "needs the zones with leap seconds"))
+    func `names the file of a zone that it cannot use`() {
+        let error = #expect(throws: InvalidTimeOption.self) { try CivilZone(named: "right/Europe/Berlin") }
+        #expect(String(describing: error).contains("/right/Europe/Berlin is damaged or counts"))
+    }
 }

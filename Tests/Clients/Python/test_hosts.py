@@ -13,7 +13,7 @@ from pathlib import Path
 
 import phi_detector as phi
 import pytest
-from phi_detector._host import threads
+from phi_detector._host import threads, zones
 from support import BOUND, ROOT, read, until, verdicts
 
 
@@ -205,3 +205,8 @@ def test_a_thread_of_the_package_blocks_signals_from_its_first_moment(monkeypatc
     monkeypatch.setattr(threads, "_start_new_thread", lambda *_: masks.append(signal.pthread_sigmask(signal.SIG_BLOCK, ())))
     threads.start_real_thread(print)
     assert signal.SIGTERM in masks[0] and signal.SIGTERM not in signal.pthread_sigmask(signal.SIG_BLOCK, ())
+
+
+@pytest.mark.parametrize(("name", "is_unknown"), [("europe/BERLIN", False), ("Europe/Berln", True), ("America/Argentina", True), ("Europe/../UTC", True)])
+def test_a_time_zone_is_known_in_upper_and_lower_case(name, is_unknown):
+    assert zones.is_unknown_region(name) == is_unknown

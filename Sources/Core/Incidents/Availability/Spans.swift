@@ -53,15 +53,3 @@ struct Spans: Hashable, Sendable {
 
     func firstIndex(endingAfter instant: Int64) -> Int { ranges.firstIndex(bisecting: { $0.upperBound > instant }) }
 }
-
-extension Array {
-    /// The first index from which on all elements satisfy the predicate; `count` if none does.
-    func firstIndex(bisecting predicate: (Element) -> Bool) -> Int {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = low + (high - low) / 2
-            if predicate(self[middle]) { high = middle } else { low = middle + 1 }
-        }
-        return low
-    }
-}

@@ -205,11 +205,6 @@ extension RandomAccessCollection<PackedEvent> where Index == Int {
 
     /// Index of the first event later than `sequence`.
     fileprivate func firstLater(than sequence: UInt64) -> Int {
-        var (low, high) = (startIndex, endIndex)
-        while low < high {
-            let middle = low + (high - low) / 2
-            if self[middle].sequence <= sequence { low = middle + 1 } else { high = middle }
-        }
-        return low
+        firstIndex(bisecting: { $0.sequence > sequence })
     }
 }

@@ -6,7 +6,15 @@ _DATABASE = "/usr/share/zoneinfo/"
 
 
 def _exists(name: str) -> bool:
-    return os.path.isfile(_DATABASE + name)
+    """Upper and lower case are the same, as they are for the detector."""
+    path = _DATABASE
+    for part in name.lower().split("/"):
+        try:
+            entries = {entry.lower(): entry for entry in os.listdir(path)}
+            path = os.path.join(path, entries[part])
+        except (OSError, KeyError):
+            return False
+    return os.path.isfile(path)
 
 
 def machine_zone() -> str:

@@ -1,0 +1,12 @@
+extension RandomAccessCollection where Index == Int {
+    /// The first index from which on all elements satisfy the predicate; `endIndex` if none does.
+    @inlinable package func firstIndex(bisecting predicate: (Element) -> Bool) -> Int {
+        var low = startIndex
+        var high = endIndex
+        while low < high {
+            let middle = low + (high - low) / 2
+            if predicate(self[middle]) { high = middle } else { low = middle + 1 }
+        }
+        return low
+    }
+}

@@ -1,0 +1,45 @@
+/// Finds files in the time zone database of this machine, which the package `tzdata` installs.
+package enum ZoneDirectory {
+    package struct File: Equatable {
+        /// The name of the zone as the database spells it, such as `Europe/Berlin`.
+        package let name: String
+        package let path: String
+    }
+
+    /// Nil if the machine has no database. The wheel brings one beside its program, for machines without their own.
+    package static var path: String? {
+        let besideProgram = ownProgramPath.map { "/\($0.split(separator: "/").dropLast().joined(separator: "/"))" }
+        let candidates = [
+            environmentValue("TZDIR"), "/usr/share/zoneinfo",
+            besideProgram.map { $0 + "/../share/phi-detector/zoneinfo" },
+        ]
+        return candidates.compactMap { $0 }.first { FileStatus(of: $0 + "/UTC") != nil }
+    }
+
+    /// The file of the zone with this name, in upper or lower case. Nil if there is none.
+    package static func file(named name: String) -> File? {
+        guard let root = path else { return nil }
+        // Only names that a directory lists are followed, so no name leads out of the database.
+        var parts: [String] = []
+        for part in name.split(separator: "/", omittingEmptySubsequences: false) {
+            guard let entry = entry(like: part, in: ([root] + parts).joined(separator: "/")) else { return nil }
+            parts.append(entry)
+        }
+        let spelling = parts.joined(separator: "/")
+        let file = File(name: spelling, path: "\(root)/\(spelling)")
+        return ReadableFile(path: file.path) == nil ? nil : file
+    }
+
+    private static func entry(like name: Substring, in path: String) -> String? {
+        guard !name.hasPrefix("."), let directory = opendir(path) else { return nil }
+        defer { closedir(directory) }
+        let wanted = name.lowercased()
+        while let entry = readdir(directory) {
+            let found = entry.pointer(to: \.d_name).map {
+                String(cString: UnsafeRawPointer($0).assumingMemoryBound(to: CChar.self))
+            }
+            if found?.lowercased() == wanted { return found }
+        }
+        return nil
+    }
+}
