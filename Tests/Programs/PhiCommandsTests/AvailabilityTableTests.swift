@@ -17,10 +17,16 @@ import Testing
         #expect(
             table.lines(answer) == [
                 "level suspect, from 00:00:00 UTC to 23:53:20 UTC",
-                "NODE  AVAILABILITY  OUTAGES  LONGEST  SUSPECTED  PAUSED  LEFT  UNKNOWN",
-                "db/a  99.999%       1        10 ms    10 ms      9 min   -     4 s", "",
-                "OUTAGE BEGAN  ENDED         DURATION", "00:01:00 UTC  00:01:00 UTC  10 ms",
+                "NODE  AVAILABILITY  SUSPICIONS  LONGEST  SUSPECTED  PAUSED  LEFT  UNKNOWN",
+                "db/a  99.999%       1           10 ms    10 ms      9 min   -     4 s", "",
+                "SUSPECTED AT  UNTIL         DURATION", "00:01:00 UTC  00:01:00 UTC  10 ms",
             ])
         #expect(table.limitation(of: answer) == "the detector's history begins at 00:00:05 UTC")
+    }
+
+    @Test func `has both dates for a range that began before today`() {
+        let now = Timestamp(unixNanoseconds: 90_000_000_000_000)
+        let range = TimeText(isUTC: true, today: now).range(from: Timestamp(unixNanoseconds: 0), to: now)
+        #expect(range == "from 1970-01-01 00:00:00 UTC to 1970-01-02 01:00:00 UTC")
     }
 }

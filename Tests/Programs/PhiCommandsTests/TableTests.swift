@@ -41,7 +41,7 @@ private func words(_ line: String) -> String {
         #expect(
             table.lines(fleet).map(words) == [
                 "NODE SUSPECT SILENT INTERVAL MISSING", "db/db-2 suspected, since 00:01:00 UTC 250 ms 1 s 0",
-                "db/db-10 suspected, since 00:01:00 UTC 250 ms 1 s 0", "db/db-1 late, 2 s left 250 ms 1 s 0",
+                "db/db-10 suspected, since 00:01:00 UTC 250 ms 1 s 0", "db/db-1 late, timeout in 2 s 250 ms 1 s 0",
                 "group db: 3 nodes, 2 suspected, 1 late", "group app: 1 node, 1 trusted",
             ])
     }
@@ -87,7 +87,7 @@ private func words(_ line: String) -> String {
             [node("a/x"), node("a/y", "suspected"), node("a/z")], [node("a/x"), node("a/z")],
         ])
         let lines = table.lines(listsAll: false, states: [], limit: nil).map(words)
-        #expect(lines[0] == "1 ipc://e0: 3 nodes; suspect at phi=8")
+        #expect(lines[0] == "1 ipc://e0: 3 nodes")
         #expect(
             lines[4...] == [
                 "NODE SUSPECTED BY 1 2 3", "a/y 2 of 3 suspected suspected -", "a/x 1 of 3 suspected trusted trusted",

@@ -233,7 +233,7 @@ extension TimeoutRange: CustomStringConvertible {
         }
         var count = counted(nodes, "node")
         if let atMaximum, atMaximum > 0 {
-            count += "; \(atMaximum) \(atMaximum == 1 ? "is" : "are") limited by the policy's maximum"
+            count += "; \(atMaximum) \(atMaximum == 1 ? "has" : "have") the longest timeout that the policy allows"
         }
         let (shortest, longest) = (least.formattedDuration, greatest.formattedDuration)
         if shortest == longest { return "\(shortest) (\(count))" }

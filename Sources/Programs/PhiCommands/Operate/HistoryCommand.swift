@@ -42,7 +42,9 @@ struct HistoryCommand: ParsableCommand {
     var label: [String] = []
     @OptionGroup var kinds: KindOption
     @Flag(
-        help: "Show the availability and outages of each node and group instead, by default at the level of incidents.")
+        help:
+            "Show the availability and the suspicions of each node and group instead, by default at the level of incidents."
+    )
     var availability = false
     @OptionGroup var times: TimeOptions
     @OptionGroup var service: RequestOptions
@@ -107,7 +109,11 @@ struct HistoryCommand: ParsableCommand {
     private func admits(_ entry: HistoryAnswer<JSONValue>.Entry, _ filter: EventFilter) -> Bool {
         if filter == EventFilter() { return true }
         guard entry.event != nil else { return label.isEmpty && filter.kinds.contains(.transition) }
-        return message(of: entry).map(filter.admits) ?? false
+        guard let message = message(of: entry) else { return false }
+        // The notice of an incident has no labels of its own. Those that all its nodes share count instead.
+        guard case .notice(var notice) = message, let incident = notice.incident else { return filter.admits(message) }
+        notice.labels = incident.labels
+        return filter.admits(.notice(notice))
     }
 
     private func message(of entry: HistoryAnswer<JSONValue>.Entry) -> EventMessage? {

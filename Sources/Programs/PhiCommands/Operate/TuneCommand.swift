@@ -27,8 +27,8 @@ struct TuneCommand: ParsableCommand {
             phi tune --unset suspect --group edge
             """)
 
-    @Argument(help: "[LEVEL=]POLICY: what to set, such as after=7s or evict=timeout=1m.", transform: Parsing.proposal)
-    var setting: WhatIfRequest?
+    @Argument(help: "[LEVEL=]POLICY: what to set, such as after=7s or evict=timeout=1m.", transform: PolicySetting.init)
+    var setting: PolicySetting?
     @Option(help: ArgumentHelp("Remove the policy that 'phi tune' set at this level.", valueName: "level"))
     var unset: String?
     @Option(
@@ -36,8 +36,8 @@ struct TuneCommand: ParsableCommand {
             """
             Evaluate a setting without applying it, such as after=7s or evict=timeout=1m.
             """, valueName: "policy"),
-        transform: Parsing.proposal)
-    var whatIf: WhatIfRequest?
+        transform: PolicySetting.init)
+    var whatIf: PolicySetting?
     @Option(help: "Set, remove, or evaluate the policy only for this group.", transform: Parsing.group)
     var group: PolicyScope?
     @Option(
@@ -70,9 +70,10 @@ struct TuneCommand: ParsableCommand {
             try tune(try setting.level ?? firstLevel(), setting.edit, for: scope)
         } else if let unset {
             try tune(unset, nil, for: scope)
-        } else if var whatIf {
-            whatIf.scope = scope
-            try service.answer(.whatIf(whatIf), defaultTimeout: Self.whatIfTimeout) { (answer: WhatIfAnswer) in
+        } else if let whatIf {
+            var request = WhatIfRequest(edit: whatIf.edit, level: whatIf.level)
+            request.scope = scope
+            try service.answer(.whatIf(request), defaultTimeout: Self.whatIfTimeout) { (answer: WhatIfAnswer) in
                 answer.sentences
             }
         } else {
@@ -93,13 +94,15 @@ struct TuneCommand: ParsableCommand {
     }
 
     private static func table(_ answer: PoliciesAnswer) -> [String] {
+        let ruleOfJobs = "a due time and a margin"
         let width = (answer.levels.map(\.policy) + answer.overrides.map(\.policy)).reduce(28) { max($0, $1.count) }
         func row(_ level: String, _ scope: String, _ policy: String, _ origin: String, _ meaning: String) -> String {
             "\(level.padded(to: 8)) \(scope.escapingControls.padded(to: 20)) \(policy.padded(to: width)) "
                 + "\(origin.padded(to: 20)) \(meaning)"
         }
         let levels = answer.levels.map { level in
-            row(level.name, answer.node ?? "all nodes", level.policy, level.origin, meaning(level))
+            let policy = level.origin == Origin.Source.job.rawValue ? ruleOfJobs : level.policy
+            return row(level.name, answer.node ?? "all nodes", policy, level.origin, meaning(level))
         }
         // The level rows show the global policies.
         let overrides = answer.overrides.filter { $0.node != nil || $0.group != nil }.map { override in
@@ -111,7 +114,7 @@ struct TuneCommand: ParsableCommand {
         // For a single node, the level rows already show its effective policies. Other overrides do not apply to it.
         var lines = [head] + levels + (answer.node == nil ? overrides : [])
         if let jobs = answer.jobs, let first = answer.levels.first {
-            lines.append(row(first.name, "jobs", "a due time and a margin", "job", jobs.description))
+            lines.append(row(first.name, "jobs", ruleOfJobs, "job", jobs.description))
         }
         if let rule = answer.job {
             lines.append("The node is a job, and follows its own rule: \(rule).".escapingControls)
@@ -129,15 +132,22 @@ struct TuneCommand: ParsableCommand {
     }
 }
 
-extension Parsing {
-    /// Parses a setting, with an optional level: `after=7s` or `evict=mistakes=1/30d`.
-    static func proposal(_ text: String) throws -> WhatIfRequest {
-        func edit(_ text: Substring) throws -> PolicyEdit {
-            do { return try PolicyEdit(parsing: String(text)) } catch { throw ValidationError(error.message) }
-        }
+/// A change of a policy as the user writes it, with an optional level: `after=7s` or `evict=mistakes=1/30d`.
+struct PolicySetting {
+    /// Nil for the first level.
+    let level: String?
+    let edit: PolicyEdit
+
+    init(_ text: String) throws {
+        var policy = text[...]
         // Only a level puts a second '=' before the first comma.
         let hasLevel = text.prefix { $0 != "," }.count { $0 == "=" } > 1
-        guard hasLevel, let equals = text.firstIndex(of: "=") else { return WhatIfRequest(edit: try edit(text[...])) }
-        return WhatIfRequest(edit: try edit(text[equals...].dropFirst()), level: text[..<equals].trimmedSetting)
+        if hasLevel, let equals = text.firstIndex(of: "=") {
+            level = text[..<equals].trimmedSetting
+            policy = text[equals...].dropFirst()
+        } else {
+            level = nil
+        }
+        do { edit = try PolicyEdit(parsing: String(policy)) } catch { throw ValidationError(error.message) }
     }
 }

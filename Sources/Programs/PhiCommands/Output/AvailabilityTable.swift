@@ -8,14 +8,14 @@ struct AvailabilityTable {
     let times: TimeText
 
     func lines(_ answer: AvailabilityAnswer) -> [String] {
-        let range = "from \(times.format(answer.from)) to \(times.format(answer.to))"
+        let range = times.range(from: answer.from, to: answer.to)
         guard answer.count > 0 else { return ["no selected node was watched \(range)"] }
         let all = answer.groups.count > 1 ? [cells("all (\(counted(answer.count, "node")))", answer.total)] : []
         let groups = answer.groups.filter { $0.count != 1 }.map {
             cells("\($0.group ?? "")/* (\(counted($0.count ?? 0, "node")))", $0)
         }
         let nodes = answer.nodes.map { cells("\($0.group ?? "")/\($0.node ?? "")", $0) }
-        let head = ["NODE", "AVAILABILITY", "OUTAGES", "LONGEST", "SUSPECTED", "PAUSED", "LEFT", "UNKNOWN"]
+        let head = ["NODE", "AVAILABILITY", "SUSPICIONS", "LONGEST", "SUSPECTED", "PAUSED", "LEFT", "UNKNOWN"]
         let rest = answer.count - answer.nodes.count
         return ["level \(answer.level.escapingControls), \(range)"] + aligned([head] + all + groups + nodes)
             + (rest > 0
@@ -49,6 +49,6 @@ struct AvailabilityTable {
         let rows = (node.lastOutages ?? []).map { outage in
             [times.format(outage.began), outage.ended.map { times.format($0) } ?? "-", outage.seconds.spokenDuration]
         }
-        return rows.isEmpty ? [] : [""] + aligned([["OUTAGE BEGAN", "ENDED", "DURATION"]] + rows)
+        return rows.isEmpty ? [] : [""] + aligned([["SUSPECTED AT", "UNTIL", "DURATION"]] + rows)
     }
 }

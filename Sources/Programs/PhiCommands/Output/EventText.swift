@@ -29,7 +29,7 @@ struct EventText {
     func line(_ first: HistoryAnswer<JSONValue>.FirstHeartbeats) -> String {
         let group = "group \(first.group ?? "-")".escapingControls.padded(to: 24)
         return "\(Colour.grey(times.format(first.at, decimals: 3)))  \("notice".padded(to: 8)) \(group) "
-            + "\(Colour.green("first heartbeats".padded(to: 21))) \(counted(first.count, "new node")) within a second."
+            + "\(Colour.green("first heartbeats".padded(to: 21))) \(counted(first.count, "new node")) appeared."
     }
 
     private static func scope(of message: EventMessage) -> String {

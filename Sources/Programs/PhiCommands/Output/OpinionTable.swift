@@ -47,10 +47,8 @@ struct OpinionTable {
 
     func lines(listsAll: Bool, states: [NodeStatus.State], limit: Int?) -> [String] {
         let heads = detectors.enumerated().map { index, entry in
-            let levels = (entry.service?.levels ?? []).map { "\($0.name) at \($0.policy)" }.joined(separator: ", ")
-            return
-                "\(index + 1)  \(entry.detector): \(entry.error ?? "\(counted(entry.service?.nodes ?? 0, "node")); \(levels)")"
-                .escapingControls
+            let state = entry.error ?? counted(entry.service?.nodes ?? 0, "node")
+            return "\(index + 1)  \(entry.detector): \(state)".escapingControls
         }
         let listed = rows.filter { row in
             let said = row.opinions.compactMap { $0?.state.flatMap(NodeStatus.State.init) }

@@ -42,7 +42,7 @@ struct StatusTable {
         let isLate = node.late == true && (state == .trusted || state == .learning)
         let time =
             level.secondsLeft.map { max(0, $0).formattedDuration }.map {
-                state == .left ? "due back in \($0)" : "\($0) left"
+                state == .left ? "due back in \($0)" : "timeout in \($0)"
             }
             ?? level.since.map { "since \(times.format($0))" }
         let colour: Colour =

@@ -33,6 +33,14 @@ struct TimeText {
             + (decimals > 0 ? ".\(fraction)" : "") + Self.format(time, " %Z", isUTC)
     }
 
+    /// Says the date of the end too if the range begins on another day.
+    func range(from start: Timestamp, to end: Timestamp) -> String {
+        let startDate = Self.format(start, "%Y-%m-%d ", isUTC)
+        let endDate = Self.format(end, "%Y-%m-%d ", isUTC)
+        let omittedDate = endDate == today && startDate != today ? endDate : ""
+        return "from \(format(start)) to \(omittedDate)\(format(end))"
+    }
+
     private static func format(_ time: Timestamp, _ format: String, _ isUTC: Bool) -> String {
         var seconds = time_t(time.unixNanoseconds / 1_000_000_000)
         var parts = tm()

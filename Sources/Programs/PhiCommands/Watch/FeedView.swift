@@ -93,7 +93,7 @@ final class FeedView: Sendable {
             hooks?.noteLive(through: sequence, epoch: epoch)
             // Not after each repair: a key that sees only some topics finds holes in the numbers all the time.
             if state.withLock({ exchange(&$0.liveEpoch, with: epoch) }) != epoch {
-                Console.note("up to date at event \(sequence) of epoch \(epoch)")
+                Console.note("up to date at event \(sequence); waiting for new events")
             }
             let hasNone = state.withLock { state in
                 defer { (state.isConnected, state.isLive) = (true, true) }

@@ -19,7 +19,7 @@ function downtime(event) {
 function rows({ event, first_heartbeats: first }, changes, wanted) {
   if (first) {
     return element('li', {}, element('span', { class: 'pale' }, time(first.at, { date: true })), marked(`group ${first.group}`),
-      badge('new', 'first heartbeats'), element('span', {}, `${counted(first.count, 'new node')} within a second.`));
+      badge('new', 'first heartbeats'), element('span', {}, `${counted(first.count, 'new node')} appeared.`));
   }
   if (!changes.has(event)) return [];
   const [row, down] = [eventRow(changes.get(event)), downtime(event)];

@@ -91,8 +91,10 @@ def example(run):
     site.end("web/web-1", labels=b'{"rack":"r2"}')
     receiver.wait("opened", "web/web-1")
     until("the acknowledgement", lambda: site.metric("phi_notifications_sent_total") >= 1)
-    assert "web/web-1" in site.phi("history", "--kind=transition", "--label=rack=r2") not in site.phi("history", "--kind=incident")
-    assert "web/web-1" not in site.phi("history", "--kind=transition", "--label=rack=r1")
+    for kind in ("transition", "incident"):
+        assert "web/web-1" in site.phi("history", f"--kind={kind}", "--label=rack=r2")
+        assert "web/web-1" not in site.phi("history", f"--kind={kind}", "--label=rack=r1")
+    assert "→ suspected" not in site.phi("history", "--kind=incident")
     site.phi("tune", "--node=db-1", "sure=timeout=9h")
     watch(run, site, "web-1")
     load = site.swarm(300, "--group=load", "--every=100ms")
