@@ -16,10 +16,11 @@ extension Policy {
         case .price(let price, _): later = "\(Policy.price(price))"
         case .phi, .timeout: return nil
         }
+        let rate = "one false suspicion in \(counted(provisional.heartbeatsPerMistake, "heartbeat"))"
         // No node sends that many.
-        guard provisional.heartbeats < 1_000_000_000_000 else { return "Budget in force: \(provisional.rate)." }
+        guard provisional.heartbeats < 1_000_000_000_000 else { return "Phi accepts \(rate)." }
         let heartbeats = counted(provisional.heartbeats.roughly, "heartbeat")
-        return "Budget in force: \(provisional.rate) for now; \(later) after about \(heartbeats)."
+        return "For now, Phi accepts \(rate); \(later) takes over after about \(heartbeats)."
     }
 }
 
@@ -34,7 +35,7 @@ extension Int64 {
 
 extension ProvisionalBudget {
     /// Rounded to whole heartbeats.
-    var rate: MistakeBudget.Rate {
-        .perHeartbeat(1 / max(1, (1 / max(mistakesPerHeartbeat, 1e-15)).rounded()))
-    }
+    var heartbeatsPerMistake: Int64 { Int64(max(1, (1 / max(mistakesPerHeartbeat, 1e-15)).rounded())) }
+
+    var rate: MistakeBudget.Rate { .perHeartbeat(1 / Double(heartbeatsPerMistake)) }
 }

@@ -6,6 +6,14 @@ import Testing
 
 /// JSON keys are an interface: changing them changes behaviour.
 @Suite struct `An answer` {
+    @Test func `says the budget of a new node in words`() {
+        let budget = ProvisionalBudget(mistakesPerHeartbeat: 0.001, heartbeats: 1480)
+        #expect(
+            Policy.price(15000).schedule(of: budget)
+                == "For now, Phi accepts one false suspicion in 1000 heartbeats; price=15000 takes over after about 1500 heartbeats."
+        )
+    }
+
     private func expect<Answer: Codable & Equatable>(_ answer: Answer, is text: String) throws {
         #expect(String(decoding: try WireJSON.encode(answer), as: UTF8.self) == text)
         #expect(try WireJSON.decode(Answer.self, from: text.utf8) == answer)
@@ -120,8 +128,8 @@ import Testing
                 "lab/a was last heard 1.5 s ago; a heartbeat is expected every 1 s. Missing since then: 2 heartbeats. "
                     + "Lost since the node started: 1 heartbeat.",
                 "φ is 0.25, estimated from 4 gaps between heartbeats.",
-                "Level suspect: suspected for 500 ms. Policy mistakes=1/1d (default) gives a timeout of 2 s.",
-                "Level evict: trusted. Policy phi=12 (tune, group lab) gives a timeout of 10 s, "
+                "At level suspect, the node has been suspected for 500 ms. Policy mistakes=1/1d (default) gives a timeout of 2 s.",
+                "At level evict, the node is trusted. Policy phi=12 (tune, group lab) gives a timeout of 10 s, "
                     + "which expires in 7.5 s unless a heartbeat arrives.",
             ])
     }
@@ -134,7 +142,7 @@ import Testing
             ], verdicts: [], disconnectedSeconds: 3, pause: .init(secondsLeft: 5400, reason: "kernel"), heldSeconds: 4)
         #expect(
             answer.sentences.dropFirst(2) == [
-                "Level suspect: paused. Policy phi=8 (default) gives a timeout of 2 s.",
+                "At level suspect, the node is paused. Policy phi=8 (default) gives a timeout of 2 s.",
                 "The node's connection closed 3 s ago.", "Planned absence for another 90 min; reason: kernel.",
                 "Suspicions of this node have been held back for 4 s: many nodes fell silent at once.",
             ])
@@ -173,7 +181,7 @@ import Testing
         #expect(
             ExplainAnswer(node: unheard, levels: [level], verdicts: []).sentences == [
                 "The node with key 000000000000000a, whose name is not known yet, is expected; no heartbeat received yet.",
-                "Level suspect: new. Policy phi=8 (default) has no timeout for the node yet.",
+                "At level suspect, the node is new. Policy phi=8 (default) has no timeout for the node yet.",
             ])
         var young = node()
         (young.phi, young.expectedSeconds, young.samples, young.missing, young.lost) = (nil, nil, 1, 0, nil)

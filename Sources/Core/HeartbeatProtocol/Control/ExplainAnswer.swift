@@ -137,34 +137,41 @@ extension ExplainAnswer {
         [timeoutSentence(level), level.budgetSchedule].compactMap(\.self).joined(separator: " ")
     }
 
+    /// The state at a level and its age, without a full stop.
+    private func stateClause(_ level: LevelPolicyStatus) -> String {
+        let subject = "At level \(level.name), the node"
+        let state = level.state ?? "unknown"
+        let hasLeft = state == NodeStatus.State.left.rawValue
+        guard let at, let since = level.since else { return hasLeft ? "\(subject) has left" : "\(subject) is \(state)" }
+        let age = max(0, at.unixNanoseconds.subtractingSaturated(since.unixNanoseconds)).seconds.formattedDuration
+        return hasLeft ? "\(subject) left \(age) ago" : "\(subject) has been \(state) for \(age)"
+    }
+
     private func timeoutSentence(_ level: LevelPolicyStatus) -> String {
-        let (name, policy, origin) = (level.name, level.policy, level.origin)
-        var state = level.state ?? "unknown"
-        if let at, let since = level.since {
-            state +=
-                " for \(max(0, at.unixNanoseconds.subtractingSaturated(since.unixNanoseconds)).seconds.formattedDuration)"
-        }
+        let policy = level.policy
+        let origin = level.origin
+        let state = stateClause(level)
         if level.state == NodeStatus.State.left.rawValue, let left = level.secondsLeft {
-            return "Level \(name): \(state). The node is expected, and is suspected in "
+            return "\(state). The node is expected, and is suspected in "
                 + "\(max(0, left).formattedDuration) unless a heartbeat arrives."
         }
         if origin == Origin.Source.job.rawValue {
-            guard let left = level.secondsLeft else { return "Level \(name): \(state)." }
-            return "Level \(name): \(state). By the job's own rule, it is suspected in "
+            guard let left = level.secondsLeft else { return "\(state)." }
+            return "\(state). By the job's own rule, it is suspected in "
                 + "\(max(0, left).formattedDuration) unless a run succeeds."
         }
         guard let timeout = level.thresholdSeconds?.formattedDuration else {
             // No timeout applies after a goodbye.
             if level.state == NodeStatus.State.suspected.rawValue, node.silenceSeconds != nil, let reason = node.reason
             {
-                return "Level \(name): \(state): \(reason)."
+                return "\(state): \(reason)."
             }
-            return "Level \(name): \(state). Policy \(policy) (\(origin)) has no timeout for the node yet."
+            return "\(state). Policy \(policy) (\(origin)) has no timeout for the node yet."
         }
         guard let left = level.secondsLeft else {
-            return "Level \(name): \(state). Policy \(policy) (\(origin)) gives a timeout of \(timeout)."
+            return "\(state). Policy \(policy) (\(origin)) gives a timeout of \(timeout)."
         }
-        return "Level \(name): \(state). Policy \(policy) (\(origin)) gives a timeout of \(timeout), "
+        return "\(state). Policy \(policy) (\(origin)) gives a timeout of \(timeout), "
             + "which expires in \(max(0, left).formattedDuration) unless a heartbeat arrives."
     }
 

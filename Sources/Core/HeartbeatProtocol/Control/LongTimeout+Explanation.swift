@@ -19,7 +19,7 @@ extension LongTimeout {
             return "heartbeats arrive in batches, up to \(period.seconds.formattedDuration) apart"
         case .slowDetector: return "the detector itself is late in reading heartbeats"
         case .fewHeartbeats(let count):
-            return "the node's \(counted(count, "heartbeat")) and those of its group do not rule out longer delays"
+            return "the node has sent only \(counted(count, "heartbeat")), and longer delays cannot be ruled out yet"
         }
     }
 

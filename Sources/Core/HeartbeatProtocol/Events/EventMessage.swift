@@ -204,14 +204,14 @@ public struct TransitionMessage: Hashable, Sendable {
     }
     /// Whether the node is a job: it sends a ping for each run.
     package var isJob: Bool { reports.isJob ?? (threshold.origin == Origin.Source.job.rawValue) }
-    /// Number of heartbeats that are missing in the silence.
+    /// Number of heartbeats of this incarnation that never arrived, according to their sequence numbers.
     public var missing: Int64 = 0
     /// By how many seconds the node sent its last heartbeat late; nil if unknown.
     public var senderLateSeconds: Double? {
         get { delays.sender }
         set { delays.sender = newValue }
     }
-    /// By how many seconds the detector may have received it late.
+    /// How many seconds after `at` the detector made the decision.
     public var ownLateSeconds: Double {
         get { delays.own }
         set { delays.own = newValue }

@@ -25,7 +25,7 @@ extension SystemTests {
                 prints: [
                     "edge/edge-1 was last heard 3 s ago; a heartbeat is expected every 1 s.",
                     "φ is 9.5, estimated from 9 gaps between heartbeats.",
-                    "Level suspect: suspected for 1 s. Policy phi=8 (default) gives a timeout of 2 s.",
+                    "At level suspect, the node has been suspected for 1 s. Policy phi=8 (default) gives a timeout of 2 s.",
                     "Suspicions of this node have been held back for 4 s: many nodes fell silent at once.",
                     "",
                     "2026-01-02 03:04:05.000 UTC  suspect  trusted → suspected   No heartbeat for 3 s.",
