@@ -1,4 +1,4 @@
-# A detector, a node, and Prometheus at http://127.0.0.1:9090. First make the keys, in this folder:
+# A detector, a node, and Prometheus at http://127.0.0.1:9090. First make the keys, in this directory:
 #   phi keygen --init keys && phi keygen --token keys/prometheus >> keys/roles/tokens
 #   sudo chown 10001 keys/detector.key keys/publisher.key && sudo chown 65534 keys/prometheus.token
 services:

@@ -62,7 +62,7 @@ package final class DetectorAlarm: Sendable {
         (message.from, message.to, message.cause) = (.trusted, .suspected, "detector-lost")
         message.silenceSeconds = delay.nanoseconds.seconds
         message.explanation =
-            "The detector has been unreachable or unable to judge for \(message.silenceSeconds.formattedDuration). "
+            "The detector is unreachable, or cannot judge. That has lasted for \(message.silenceSeconds.formattedDuration). "
             + "Nodes that fail now are not reported."
         report(message)
     }

@@ -19,7 +19,7 @@ extension LongTimeout {
             return "heartbeats arrive in batches, up to \(period.seconds.formattedDuration) apart"
         case .slowDetector: return "the detector itself is late in reading heartbeats"
         case .fewHeartbeats(let count):
-            return "the node has sent only \(counted(count, "heartbeat")), and longer delays cannot be ruled out yet"
+            return "Phi has learned from only \(counted(count, "heartbeat")) so far, and cannot rule out longer delays"
         }
     }
 

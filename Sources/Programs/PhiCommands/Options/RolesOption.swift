@@ -12,7 +12,7 @@ struct RolesOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "With --key: directory with the file 'publishers', which lists the keys of nodes (default: PHI_ROLES).",
-            valueName: "folder"))
+            valueName: "dir"))
     var roles: String?
 
     /// With a key, SIGHUP reads the role files from now on.

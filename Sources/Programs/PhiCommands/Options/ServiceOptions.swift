@@ -34,10 +34,10 @@ struct ServiceOptions: ParsableArguments {
     @Option(help: .declared("--max-nodes", value: "number")) var maxNodes: String?
     @Option(help: .declared("--http", value: "host:port|off")) var http: String?
     @Option(help: .declared("--key", value: "file")) var key: String?
-    @Option(help: .declared("--roles", value: "folder")) var roles: String?
+    @Option(help: .declared("--roles", value: "dir")) var roles: String?
     @Flag(help: .declared("--insecure")) var insecure = false
-    @Option(help: .declared("--state", value: "folder")) var state: String?
-    @Option(help: .declared("--record", value: "folder")) var record: String?
+    @Option(help: .declared("--state", value: "dir")) var state: String?
+    @Option(help: .declared("--record", value: "dir")) var record: String?
     @Option(help: .declared("--log", value: "format")) var log: String?
     @Option(help: .declared("--log-level", value: "level")) var logLevel: String?
 

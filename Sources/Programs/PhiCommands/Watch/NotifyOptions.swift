@@ -17,7 +17,7 @@ struct NotifyOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Directory that keeps incidents and what was delivered over a restart (default: 'state' in the file).",
-            valueName: "folder"))
+            valueName: "dir"))
     var state: String?
     @Flag(help: .testNotify)
     var testNotify = false
