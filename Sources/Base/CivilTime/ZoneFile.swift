@@ -39,7 +39,7 @@ struct ZoneFile: Sendable {
 
     /// Seconds ahead of UTC at a Unix time in seconds.
     func offset(at time: Int64) -> Int64 {
-        let passed = changes.firstIndex(bisecting: { $0.time > time })
+        let passed = changes.partitioningIndex(where: { $0.time > time })
         if passed == changes.count, let rule { return rule.offset(at: time) }
         return passed == 0 ? firstOffset : changes[passed - 1].offset
     }

@@ -135,7 +135,7 @@ struct AvailabilityWindow {
     /// - Precondition: The range lies between `start` and `end`.
     func split(_ range: Range<Int64>, _ body: (_ bucket: Int, _ length: Int64, _ blind: Int64) -> Void) {
         var (start, before) = (range.lowerBound, blindTime(before: range.lowerBound))
-        var edge = edges.firstIndex(bisecting: { $0 > start })
+        var edge = edges.partitioningIndex(where: { $0 > start })
         while start < range.upperBound {
             let end = min(range.upperBound, edges[edge])
             let after = end == edges[edge] ? blindBeforeEdge[edge] : blindTime(before: end)

@@ -29,7 +29,7 @@ struct MissingEvents: Sendable {
 
     /// When the transition before this one happened, about; nil if that is not missing.
     func time(before transition: AvailabilityEvent.Transition) -> Int64? {
-        let index = gaps.firstIndex(bisecting: { $0.end > transition.previous })
+        let index = gaps.partitioningIndex(where: { $0.end > transition.previous })
         guard index < gaps.count else { return nil }
         let start = Int64(firstIncarnations[transition.node] ?? transition.incarnation) * 1_000_000_000
         return min(max(start, gaps[index].time.lowerBound), gaps[index].time.upperBound)

@@ -21,7 +21,7 @@ package struct PastIncidents: Sendable {
     }
 
     mutating func remove(before time: Int64) {
-        removeFirst(entries.firstIndex(bisecting: { $0.cursor >= time / 1000 }))
+        removeFirst(entries.partitioningIndex(where: { $0.cursor >= time / 1000 }))
     }
 
     private mutating func removeFirst(_ count: Int) {
@@ -31,7 +31,7 @@ package struct PastIncidents: Sendable {
 
     /// The last ones before a cursor, in the order of their ends, and the cursor for earlier ones, if there are any.
     package func page(before cursor: Int?, limit: Int) -> (incidents: [Incident], next: Int?) {
-        let end = entries.firstIndex(bisecting: { $0.cursor >= cursor ?? .max })
+        let end = entries.partitioningIndex(where: { $0.cursor >= cursor ?? .max })
         let page = entries[..<end].suffix(limit)
         let incidents = page.compactMap { entry -> Incident? in
             guard case .notice(let notice)? = try? WireJSON.decode(EventMessage.self, from: entry.json) else {

@@ -51,5 +51,5 @@ struct Spans: Hashable, Sendable {
         body(start..<range.upperBound, false)
     }
 
-    func firstIndex(endingAfter instant: Int64) -> Int { ranges.firstIndex(bisecting: { $0.upperBound > instant }) }
+    func firstIndex(endingAfter instant: Int64) -> Int { ranges.partitioningIndex(where: { $0.upperBound > instant }) }
 }

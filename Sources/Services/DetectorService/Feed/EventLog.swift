@@ -205,6 +205,6 @@ extension RandomAccessCollection<PackedEvent> where Index == Int {
 
     /// Index of the first event later than `sequence`.
     fileprivate func firstLater(than sequence: UInt64) -> Int {
-        firstIndex(bisecting: { $0.sequence > sequence })
+        partitioningIndex(where: { $0.sequence > sequence })
     }
 }

@@ -1,6 +1,6 @@
 extension RandomAccessCollection where Index == Int {
-    /// The first index from which on all elements satisfy the predicate; `endIndex` if none does.
-    @inlinable package func firstIndex(bisecting predicate: (Element) -> Bool) -> Int {
+    /// The first index from which on all elements satisfy the predicate; `endIndex` if none does. It bisects.
+    @inlinable package func partitioningIndex(where predicate: (Element) -> Bool) -> Int {
         var low = startIndex
         var high = endIndex
         while low < high {
