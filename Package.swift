@@ -122,7 +122,7 @@ let services: [Target] = [
             "CivilTime", "CYaml", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual",
             "PlainText",
             "Platform", "PlatformFoundation", "Probes", "Roles", "ZeroMQ",
-        ]),
+        ], settings: .cold),
     .module(
         .services, "StateStore",
         [
@@ -193,7 +193,7 @@ let programs: [Target] = [
             "Recordings", "Roles", "Simulation", "StateStore", "Traces", "ZeroMQ", .argumentParser, .logging,
             .serviceLifecycle,
             .unixSignals,
-        ]),
+        ], settings: .cold),
     .program("phi", ["CommandSupport", "CWorkerPriority", "PhiCommands"]),
     .program("phi-beat", ["Basics", "CommandSupport", "CWorkerPriority", "NodeCommands", .argumentParser]),
 ]
@@ -409,6 +409,10 @@ extension [SwiftSetting] {
     static var computing: Self {
         strict + (Context.environment["PHI_OPTIMIZE_TESTS"] == nil ? [] : [.unsafeFlags(["-O"])])
     }
+
+    /// For modules of the program that read options and files, and print results. Optimising them would add two minutes to the build.
+    /// No library product may depend on such a module, because of the unsafe flag.
+    static var cold: Self { strict + [.unsafeFlags(["-Onone"], .when(configuration: .release))] }
 }
 
 extension Target.Dependency {
