@@ -29,7 +29,9 @@ package struct RecordingWriter: ~Copyable {
         guard !folder.utf8.contains(0) else {
             throw RecordingError(path: folder, reason: "the directory's name contains a zero byte")
         }
-        guard mkdir(folder, 0o755) == 0 || errno == EEXIST else { throw .current("cannot create the directory", folder) }
+        guard mkdir(folder, 0o755) == 0 || errno == EEXIST else {
+            throw .current("cannot create the directory", folder)
+        }
         try begin(beginning)
     }
     deinit { if descriptor >= 0 { close(descriptor) } }

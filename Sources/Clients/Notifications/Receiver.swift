@@ -92,6 +92,8 @@ extension [Receiver] {
     /// What to tell a user who gives these receivers no state folder.
     package var warningsWithoutState: [String] {
         guard contains(where: \.kind.traits.getsIncidents) else { return [] }
-        return ["notify has no state directory, so a restart forgets dead nodes and leaves their alerts open: add --state"]
+        return [
+            "notify has no state directory, so a restart forgets dead nodes and leaves their alerts open: add --state"
+        ]
     }
 }

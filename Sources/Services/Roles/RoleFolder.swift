@@ -34,7 +34,9 @@ package struct RoleFolder: Sendable {
     package mutating func read() -> [String] {
         lastRead = statuses
         guard let folder = FileStatus(of: path), folder.isFolder else {
-            return ["\(path.escapingControls) is not a directory with role files: make one with 'phi keygen --init DIR'"]
+            return [
+                "\(path.escapingControls) is not a directory with role files: make one with 'phi keygen --init DIR'"
+            ]
         }
         if let problem = Self.openness(of: path, folder) { return [problem] }
         return Role.allCases.compactMap { read($0) }

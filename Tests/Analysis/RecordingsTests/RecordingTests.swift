@@ -219,7 +219,8 @@ import Testing
         #expect(throws: RecordingError(path: other.folder, reason: "the directory has no recordings (phi-*.phirec)")) {
             try RecordingReader.parts([other.folder])
         }
-        #expect(throws: RecordingError(path: "/dev/null", reason: "neither a recording nor a directory of recordings")) {
+        #expect(throws: RecordingError(path: "/dev/null", reason: "neither a recording nor a directory of recordings"))
+        {
             try RecordingReader.parts(["/dev/null"])
         }
         #expect(throws: RecordingError.self) { try RecordingReader.parts(["\(scratch.folder)/none"]) }

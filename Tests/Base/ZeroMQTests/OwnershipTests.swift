@@ -1,7 +1,8 @@
 import Foundation
 import Testing
 
-@Suite(.enabled(if: Compiler.isUsable, "needs swiftc on PATH, and the directory Modules of this build beside the tests"))
+@Suite(
+    .enabled(if: Compiler.isUsable, "needs swiftc on PATH, and the directory Modules of this build beside the tests"))
 struct `The compiler` {
     @Test(arguments: [
         """

@@ -78,7 +78,8 @@ import Testing
     }
 
     @Test func `are warned of without a state folder, unless they get no incidents`() throws {
-        #expect(try read("notify: {exec: cat}").warnings.map { $0.hasPrefix("notify has no state directory") } == [true])
+        #expect(
+            try read("notify: {exec: cat}").warnings.map { $0.hasPrefix("notify has no state directory") } == [true])
         #expect(try read("notify: {exec: cat}\nstate: directory").warnings == [])
         #expect(try read("notify: {alive: 'https://a.invalid'}").warnings == [])
     }

@@ -81,7 +81,8 @@ extension SystemTests {
         @Test(
             .tags(.slow),
             .enabled(
-                if: !Recordings.all.isEmpty, "no recordings beside the package, nor in the directory that PHI_TRACES names"
+                if: !Recordings.all.isEmpty,
+                "no recordings beside the package, nor in the directory that PHI_TRACES names"
             ),
             arguments: Recordings.all)
         func `of a real recording succeeds`(recording: String) async throws {
