@@ -99,7 +99,7 @@ extension SystemTests {
             Misuse("detect --config missing.yaml", says: "cannot read missing.yaml", "No such file"),
             Misuse("detect --config .", says: "cannot read .", "directory"),
             Misuse("detect --group-level edge/page=phi=8", says: "--group-level", "page", "suspect, evict"),
-            Misuse("detect --heartbeats ipc://no/such/folder/s", says: "ipc://no/such/folder/s", "folder"),
+            Misuse("detect --heartbeats ipc://no/such/folder/s", says: "ipc://no/such/folder/s", "directory"),
             Misuse(
                 "detect --connect carrier-pigeon://x --events tcp://127.0.0.1:*", says: "carrier-pigeon://x", "tcp://"),
             Misuse("beat --to nonsense --group lab --node n", says: "connect to nonsense", "tcp://"),

@@ -38,7 +38,7 @@ def files(run):
     (run.folder / "half.pub").touch()
     fails(run, "keygen", "half", says="half.pub: it exists")
     assert secret in key.read_text() and not (run.folder / "half.key").exists()
-    for path, remedy in [("absent", "phi keygen"), ("set", "folder"), ("set/detector.pub", "public key"), (secret, "looks like a key")]:
+    for path, remedy in [("absent", "phi keygen"), ("set", "directory"), ("set/detector.pub", "public key"), (secret, "looks like a key")]:
         assert secret not in fails(run, *check, f"--key={path}", says=remedy)
     publishers.write_text(f"{line}{secret} *\n")
     assert secret not in fails(run, *check, says="publishers:4: this is a secret key")
