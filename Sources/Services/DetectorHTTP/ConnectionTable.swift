@@ -77,16 +77,27 @@ final class ConnectionTable: Sendable {
         }
     }
 
-    func hasRoom(at now: NIODeadline) -> Bool { !isFull || connections.withLock { $0.overdue(at: now) } != nil }
-
-    private var isFull: Bool {
-        let count = connections.withLock(\.open.count)
-        return count >= reserved && count >= min(Self.maxConnections, reserved + spareDescriptors() / 4)
+    /// Whether the server may accept connections now.
+    ///
+    /// It accepts up to four at a time, even if there is room for only one. The excess must go before it accepts more, or each
+    /// such step would raise the number of connections further.
+    func makeRoom(at now: NIODeadline) -> Bool {
+        while excess > 0, let overdue = overdue(at: now) { displace(overdue) }
+        return excess < 0 || overdue(at: now) != nil
     }
+
+    /// The number of connections beyond the limit; negative if there is room.
+    private var excess: Int {
+        let count = connections.withLock(\.open.count)
+        guard count >= reserved else { return count - reserved }
+        return count - max(reserved, min(Self.maxConnections, reserved + spareDescriptors() / 4))
+    }
+
+    private func overdue(at now: NIODeadline) -> (any Channel)? { connections.withLock { $0.overdue(at: now) } }
 
     func add(_ channel: any Channel) {
         let now = channel.eventLoop.now
-        if isFull, let overdue = connections.withLock({ $0.overdue(at: now) }) { displace(overdue) }
+        if excess >= 0, let overdue = overdue(at: now) { displace(overdue) }
         connections.withLock { connections in
             connections.open.insert(ObjectIdentifier(channel))
             connections.idle[ObjectIdentifier(channel)] = (channel, now)
@@ -153,7 +164,7 @@ final class AcceptGate: ChannelOutboundHandler {
     init(of table: ConnectionTable) { self.table = table }
 
     func read(context: ChannelHandlerContext) {
-        guard context.channel.isActive, !table.hasRoom(at: context.eventLoop.now) else { return context.read() }
+        guard context.channel.isActive, !table.makeRoom(at: context.eventLoop.now) else { return context.read() }
         context.eventLoop.assumeIsolated().scheduleTask(in: Self.retryInterval) { self.read(context: context) }
     }
 }
