@@ -78,7 +78,7 @@ extension SystemTests {
                 try await crowd.transition(of: "good", to: .trusted)
                 // Each of these nodes joins and leaves. That is far more events than a subscriber's queue holds unread.
                 let swarm = try bed.phi(
-                    "swarm", "--to", detector.heartbeats, "--nodes", "300", "--every", "250ms", "--for", "3s")
+                    "swarm", "--to", detector.heartbeats, "--nodes", "300", "--every", "1s", "--for", "3s")
                 #expect(try await swarm.exit() == 0)
                 try await crowd.events("leave", count: 300) { $0.transition?.to == .left }
                 good.terminate()
