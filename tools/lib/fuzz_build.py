@@ -31,7 +31,6 @@ PARTS = {
     "DetectorHTTP": "Parameters PingURL",
     "DetectorService": "ControlRequest+Reading RequestOutline",
     "EventHooks": "CursorFile WatchRecord",
-    "Notifications": "Ledger Outbox Receiver Reconciler Request Text",
     "PhiClient": "EventCursor Exports Quorum",
     "PhiCommands": "TimeArgument",
     "Simulation": "Scenario Scenario+Parsing ScenarioLine",
