@@ -6,8 +6,9 @@ package enum MachineZone {
     package static var name: String {
         let setting = getenv("TZ").map { String(cString: $0) } ?? linkedZone
         let name = setting.split(separator: "zoneinfo/").last?.trimmingPrefix(":") ?? ""
-        guard name.contains("/"), let file = ZoneDirectory.file(named: String(name)) else { return presentOffset }
-        return file.name
+        // The C library, and so cron, knows a zone only by its exact spelling.
+        let isKnown = name.contains("/") && ZoneDirectory.file(named: String(name))?.name == String(name)
+        return isKnown ? String(name) : presentOffset
     }
 
     /// Whether this looks like the name of a region, and the machine's time zone database lacks it.

@@ -21,7 +21,8 @@ def machine_zone() -> str:
     """A name such as Europe/Berlin, from TZ or /etc/localtime. If neither has one, the present offset, such as +01:00."""
     setting = os.environ.get("TZ", os.path.realpath("/etc/localtime"))
     name = setting.rpartition("zoneinfo/")[2].removeprefix(":")
-    if "/" in name and _exists(name):
+    # The C library, and so cron, knows a zone only by its exact spelling.
+    if "/" in name and os.path.isfile(_DATABASE + name):
         return name
     offset = time.strftime("%z")
     return f"{offset[:3]}:{offset[3:5]}"
