@@ -9,8 +9,7 @@ extension SystemTests {
             async throws
         {
             try await TestBed.run { bed in
-                let detector = try await bed.detector(
-                    ["--level", "suspect=mistakes=1/1h,within=3s"], model: "adaptive")
+                let detector = try await bed.detector(TestBed.threeSecondLevel, model: "adaptive")
                 let watch = try await bed.watch(detector)
                 let from = "ipc://\(bed.path("relay"))"
                 let first = try await bed.relay(from: from, to: detector)

@@ -6,12 +6,8 @@ import Testing
 
 extension SystemTests {
     @Suite struct `A detector that observes itself` {
-        /// The default levels, and a level that suspects within seconds after the first heartbeats.
-        static let levels: [[String]] = [[], ["--level", "suspect=mistakes=1/1h,within=3s"]]
-
-        @Test(.tags(.slow), arguments: levels) func `suspects none of a thousand nodes after it was stopped`(
-            levels: [String]
-        ) async throws {
+        @Test(.tags(.slow), arguments: [[], TestBed.threeSecondLevel])
+        func `suspects none of a thousand nodes after it was stopped`(levels: [String]) async throws {
             try await TestBed.run { bed in
                 let detector = try await bed.detector(levels, model: "adaptive")
                 let watch = try await bed.watch(detector)
@@ -23,12 +19,12 @@ extension SystemTests {
 
         @Test(.tags(.slow)) func `reports every stop, whatever it was doing`() async throws {
             try await TestBed.run { bed in
-                let detector = try await bed.detector(Self.levels[1], model: "adaptive")
+                let detector = try await bed.detector(TestBed.threeSecondLevel, model: "adaptive")
                 let watch = try await bed.watch(detector)
                 // Ten thousand heartbeats a second keep the detector busy for much of the time.
                 _ = try await bed.swarm("load", of: 1000, every: "100ms", to: detector, seenBy: watch)
                 // Each is more than twice as long as the last. Otherwise its notice would come in a sum, a minute later.
-                for time in [.milliseconds(400), .seconds(1), .milliseconds(2400)] as [Duration] {
+                for time in [.milliseconds(400), .seconds(1), .seconds(4)] as [Duration] {
                     let before = watch.events.last
                     try await watch.expectStop(of: try await detector.program.freeze(for: time), after: before)
                     // The detector thread answers only after it has reported the stop. Before that, it would not notice
@@ -70,14 +66,14 @@ extension SystemTests {
             async throws
         {
             try await TestBed.run { bed in
-                let detector = try await bed.detector(Self.levels[1], model: "adaptive")
+                let detector = try await bed.detector(TestBed.threeSecondLevel, model: "adaptive")
                 let watch = try await bed.watch(detector)
                 var swarms: [RunningProgram] = []
                 for group in ["a", "b"] {
                     swarms.append(try await bed.swarm(group, of: 500, to: detector, seenBy: watch))
                 }
-                // Only nodes that were heard ten times are evidence of a mass silence.
-                try await detector.waitForHeartbeats(1000 * 11)
+                // Only nodes that were heard ten times are evidence of a mass silence. The second swarm has only just begun.
+                try await detector.waitForUptime(for: 10)
                 let before = watch.events.last
                 for swarm in swarms { swarm.signal(SIGSTOP) }
                 try await watch.notice("begins", after: before)
@@ -101,7 +97,8 @@ extension SystemTests {
         @Test(.tags(.slow)) func `suspects a group that died when its hold ends, and no other node`() async throws {
             try await TestBed.run { bed in
                 try bed.write("hold: {max_duration: 5s}", to: "phi.yaml")
-                let detector = try await bed.detector(Self.levels[1] + ["--config", "phi.yaml"], model: "adaptive")
+                let detector = try await bed.detector(
+                    TestBed.threeSecondLevel + ["--config", "phi.yaml"], model: "adaptive")
                 let watch = try await bed.watch(detector)
                 let dies = try await bed.swarm("dies", of: 300, to: detector, seenBy: watch)
                 _ = try await bed.swarm("lives", of: 300, to: detector, seenBy: watch)

@@ -11,7 +11,7 @@ extension SystemTests {
     @Suite struct Soaks {
         // MARK: stops
 
-        @Test(Soak.stops.trait, arguments: Soak.isFull ? `A detector that observes itself`.levels : [[]])
+        @Test(Soak.stops.trait, arguments: Soak.isFull ? [[], ["--level", "suspect=mistakes=1/1h,within=3s"]] : [[]])
         func `a detector that is stopped again and again suspects no node`(levels: [String]) async throws {
             var random = try Soak.stops.random()
             let times: [Double] =
