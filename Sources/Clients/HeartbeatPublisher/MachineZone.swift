@@ -4,11 +4,14 @@ import Platform
 package enum MachineZone {
     /// A name such as `Europe/Berlin`, from `TZ` or `/etc/localtime`. If neither has one, the present offset, such as `+01:00`.
     package static var name: String {
-        let setting = getenv("TZ").map { String(cString: $0) } ?? linkedZone
-        let name = setting.split(separator: "zoneinfo/").last?.trimmingPrefix(":") ?? ""
+        region(in: getenv("TZ").map { String(cString: $0) } ?? linkedZone) ?? presentOffset
+    }
+
+    /// The region that a value of `TZ` or the path of a zone's file names; nil if the C library would not find it.
+    static func region(in setting: String) -> String? {
+        let name = String(setting.split(separator: "zoneinfo/").last?.trimmingPrefix(":") ?? "")
         // The C library, and so cron, knows a zone only by its exact spelling.
-        let isKnown = name.contains("/") && ZoneDirectory.file(named: String(name))?.name == String(name)
-        return isKnown ? String(name) : presentOffset
+        return name.contains("/") && ZoneDirectory.file(named: name)?.name == name ? name : nil
     }
 
     /// Whether this looks like the name of a region, and the machine's time zone database lacks it.

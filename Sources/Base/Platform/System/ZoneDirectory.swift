@@ -27,7 +27,7 @@ package enum ZoneDirectory {
         }
         let spelling = parts.joined(separator: "/")
         let file = File(name: spelling, path: "\(root)/\(spelling)")
-        return ReadableFile(path: file.path) == nil ? nil : file
+        return FileStatus(of: file.path)?.isRegular == true ? file : nil
     }
 
     private static func entry(like name: Substring, in path: String) -> String? {
