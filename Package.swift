@@ -267,7 +267,7 @@ let tests: [Target] = [
         .services, "DetectorHTTPTests",
         [
             "DetectorHTTP", "DetectorService", "HeartbeatProtocol", "PhiAccrual", "PhiConfiguration", "Roles",
-            "TestSupport",
+            "TestSupport", .nioCore, .nioEmbedded,
         ],
         exclude: ["Golden"]),
     .tests(
@@ -423,6 +423,7 @@ extension Target.Dependency {
     static var hummingbird: Self { .product(name: "HummingbirdCore", package: "hummingbird") }
     static var logging: Self { .product(name: "Logging", package: "swift-log") }
     static var nioCore: Self { .product(name: "NIOCore", package: "swift-nio") }
+    static var nioEmbedded: Self { .product(name: "NIOEmbedded", package: "swift-nio") }
     static var nioHTTPTypes: Self { .product(name: "NIOHTTPTypes", package: "swift-nio-extras") }
     static var nioPosix: Self { .product(name: "NIOPosix", package: "swift-nio") }
     static var ordered: Self { .product(name: "OrderedCollections", package: "swift-collections") }
