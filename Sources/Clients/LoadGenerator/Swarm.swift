@@ -215,8 +215,13 @@ private struct SwarmRun: ~Copyable {
         for sender in outlets { try sender.sender.lingerOnClose() }
         let now = MonotonicClock.now.nanoseconds
         for (place, node) in nodes.enumerated() where node.isAlive && node.sequence > 0 {
-            try send(place, at: now, announcing: true, isLeaving: true)
-            report(truth(node, .leave, at: now))
+            // A crash is otherwise reported at the node's next heartbeat, which may be due after the end.
+            if now - start >= node.crash {
+                report(truth(node, .crash, at: start.addingSaturated(node.crash)))
+            } else {
+                try send(place, at: now, announcing: true, isLeaving: true)
+                report(truth(node, .leave, at: now))
+            }
         }
     }
 

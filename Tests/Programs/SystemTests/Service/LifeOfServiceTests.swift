@@ -103,7 +103,7 @@ extension SystemTests {
                 let watch = try await bed.watch(detector)
                 let names = (1...12).map { "n-\($0)" }
                 // Each node has its own connection, so the heartbeats sent during a stop wait in as many buffers.
-                let nodes = try names.map { try bed.beat($0, to: detector, every: "200ms") }
+                let nodes = try names.map { try bed.beat($0, to: detector, every: "300ms") }
                 for name in names { try await watch.transition(of: name, to: .trusted) }
                 func maxTimeout() async throws -> Double {
                     try await bed.status(of: detector).nodes.compactMap { node in
@@ -113,11 +113,11 @@ extension SystemTests {
                 let before = try await maxTimeout()
                 for (round, seconds) in [(1, 4), (2, 9)] {
                     let last = watch.events.last
-                    // Three times a node's timeout, and then more than twice that, or the notice would come a minute later.
+                    // Twice a node's timeout, and then more than twice that, or the notice would come a minute later.
                     let stop = try await detector.program.freeze(for: .seconds(seconds))
                     try await watch.expectStop(of: stop, after: last)
                     // Events are ordered: the event of this new node comes after every earlier suspicion.
-                    _ = try bed.beat("newcomer-\(round)", to: detector, every: "200ms")
+                    _ = try bed.beat("newcomer-\(round)", to: detector, every: "300ms")
                     try await watch.transition(of: "newcomer-\(round)", to: .trusted)
                 }
                 // If the detector had learned from a gap of four seconds, timeouts would be several times as long.
@@ -148,11 +148,13 @@ extension SystemTests {
     }
 
     @Suite struct `A swarm` {
-        @Test func `crashes each node once, however late its heartbeats are`() async throws {
+        /// With the longer interval, many nodes have no heartbeat between their crash and the end.
+        @Test(arguments: ["40ms", "2s"])
+        func `crashes each node once, however late its heartbeats are`(interval: String) async throws {
             try await TestBed.run { bed in
                 let truth = bed.path("truth.csv")
                 let swarm = try bed.phi(
-                    "swarm", "--nodes", "50", "--every", "40ms", "--jitter", "200ms", "--crash", "50", "--for", "3s",
+                    "swarm", "--nodes", "50", "--every", interval, "--jitter", "200ms", "--crash", "50", "--for", "3s",
                     "--begin-within", "1s", "--truth", truth)
                 #expect(try await swarm.exit() == 0)
                 let rows = try bed.contents("truth.csv").split(separator: "\n").dropFirst().map {
