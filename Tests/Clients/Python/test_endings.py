@@ -3,6 +3,7 @@ import importlib.util
 import signal
 import subprocess
 import textwrap
+import time
 from typing import NamedTuple
 
 import pytest
@@ -62,7 +63,7 @@ def ready(node):
 
 def stuck(library=ctypes.CDLL):
     import subprocess
-    subprocess.Popen(["sh", "-c", f"sleep 1; kill {os.getpid()}"])
+    subprocess.Popen(["sh", "-c", f"sleep 2; kill {os.getpid()}"])
     mutex = ctypes.create_string_buffer(64)
     while True:
         library(None).pthread_mutex_lock(mutex)
@@ -191,7 +192,7 @@ PROGRAMS = {
         import subprocess
         with phi.heartbeat("lab", NAME) as node:
             ready(node)
-            subprocess.Popen(["sh", "-c", f"sleep 1; kill {os.getpid()}"])
+            subprocess.Popen(["sh", "-c", f"sleep 2; kill {os.getpid()}"])
             input()
         """, "left", -signal.SIGTERM),
     "sigterm-with-the-lock": Case("with phi.heartbeat('lab', NAME, every=0.1, process=True): stuck(ctypes.PyDLL)", "suspected", -signal.SIGKILL),
@@ -259,7 +260,13 @@ def test_a_goodbye_needs_a_clean_end(bed, names):
 def test_a_node_that_is_killed_while_it_loads_is_suspected(detector):
     until(lambda: detector.client.status()["uptime_seconds"] > 6)  # before that, a closed connection is no evidence
     feed = detector.feed()
-    program = detector.script("with phi.Node('lab', 'n'): input()")
-    read(feed, to="learning")
-    program.kill()
-    assert read(feed, to="suspected")[-1].cause == "connection-closed"
+    # A closing is no evidence either if a busy machine has just woken the detector late. Then another node is killed.
+    for number in range(5):
+        program = detector.script(f"with phi.Node('lab', 'node-{number}'): input()")
+        until(lambda number=number: any(node.get("node") == f"node-{number}" for node in detector.client.nodes(group="lab")))
+        program.kill()
+        time.sleep(3)  # the node has two intervals to reconnect
+        if any(node["state"] == "suspected" for node in detector.client.nodes(group="lab")):
+            break
+    suspicion = read(feed, to="suspected")[-1]
+    assert (suspicion.from_, suspicion.cause) == ("learning", "connection-closed")

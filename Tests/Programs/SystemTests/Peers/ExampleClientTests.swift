@@ -13,7 +13,9 @@ extension SystemTests {
             async throws
         {
             try await TestBed.run { bed in
-                let first = try await bed.detector(["--state", bed.path("state")], model: nil)
+                // Java compiles its node while the others send, which delays them.
+                let options = ["--state", bed.path("state"), "--level", "suspect=timeout=1m"]
+                let first = try await bed.detector(options, model: nil)
                 try await bed.compile("node", linking: "sodium")
                 try await bed.compile("subscriber", linking: "jansson")
                 let feed = [first.events, first.control, "suspect", "lab"]
@@ -36,7 +38,7 @@ extension SystemTests {
                 first.program.crash()
                 _ = try await first.program.exit()
                 let second = try await bed.detector(
-                    ["--state", bed.path("state")], model: nil, heartbeats: first.heartbeats, events: first.events,
+                    options, model: nil, heartbeats: first.heartbeats, events: first.events,
                     control: first.control)
                 // A goodbye before a node is connected again is lost.
                 let known = try await bed.sequences(at: second)

@@ -23,10 +23,13 @@ extension SystemTests {
                 let watch = try await bed.watch(detector)
                 // Ten thousand heartbeats a second keep the detector busy for much of the time.
                 _ = try await bed.swarm("load", of: 1000, every: "100ms", to: detector, seenBy: watch)
-                // Each is more than twice as long as the last. Otherwise its notice would come in a sum, a minute later.
-                for time in [.milliseconds(400), .seconds(1), .seconds(4)] as [Duration] {
+                // Each stop is more than twice as long as the last one really was. Otherwise its notice would come in a sum, a
+                // minute later. The third is longer than the timeout.
+                var lastStop = 0.0
+                for planned in [0.4, 1.2, 4] {
                     let before = watch.events.last
-                    try await watch.expectStop(of: try await detector.program.freeze(for: time), after: before)
+                    lastStop = try await detector.program.freeze(for: .seconds(max(planned, 2.5 * lastStop)))
+                    try await watch.expectStop(of: lastStop, after: before)
                     // The detector thread answers only after it has reported the stop. Before that, it would not notice
                     // another one.
                     _ = try detector.status
@@ -72,7 +75,7 @@ extension SystemTests {
                 for group in ["a", "b"] {
                     swarms.append(try await bed.swarm(group, of: 500, to: detector, seenBy: watch))
                 }
-                // Only nodes that were heard ten times are evidence of a mass silence. The second swarm has only just begun.
+                // Only nodes that were heard ten times are evidence of a mass silence. Ten intervals get both swarms there.
                 try await detector.waitForUptime(for: 10)
                 let before = watch.events.last
                 for swarm in swarms { swarm.signal(SIGSTOP) }

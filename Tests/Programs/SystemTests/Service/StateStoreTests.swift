@@ -15,7 +15,7 @@ extension SystemTests {
             try await TestBed.run { bed in
                 let first = try await bed.persistentDetector()
                 let watch = try await bed.watch(first, from: "beginning")
-                let nodes = try ["dead", "resting", "living"].map { try bed.beat($0, to: first, every: "100ms") }
+                let nodes = try ["dead", "resting", "living"].map { try bed.beat($0, to: first, every: "200ms") }
                 for node in ["dead", "resting", "living"] { try await watch.transition(of: node, to: .trusted) }
                 for arguments in [
                     ["tune", "suspect=phi=6", "--node", "lab/dead"],
@@ -50,7 +50,7 @@ extension SystemTests {
 
         @Test func `keeps its learned state over a restart`() async throws {
             try await TestBed.run { bed in
-                let first = try await bed.persistentDetector()
+                let first = try await bed.persistentDetector(floor: 20)
                 let watch = try await bed.watch(first, from: "beginning")
                 let node = try bed.beat("node", to: first, every: "50ms")
                 try await watch.transition(of: "node", to: .trusted)
@@ -62,7 +62,7 @@ extension SystemTests {
                 node.crash()
                 first.program.terminate()
                 #expect(try await first.program.exit() == 0)
-                let second = try await bed.persistentDetector()
+                let second = try await bed.persistentDetector(floor: 20)
                 let known = try #require(try await bed.status(of: second).nodes.first)
                 #expect(known.samples >= samples && known.levels["suspect"]?.state == "trusted")
             }

@@ -9,9 +9,13 @@ import ZeroMQ
 
 extension SystemTests {
     @Suite struct Soaks {
+        /// The full form runs alone, so it can use the short timeouts that a swarm teaches the detector.
+        static let promptLevel =
+            Soak.isFull ? ["--level", "suspect=mistakes=1/1h,within=3s"] : TestBed.threeSecondLevel
+
         // MARK: stops
 
-        @Test(Soak.stops.trait, arguments: Soak.isFull ? [[], ["--level", "suspect=mistakes=1/1h,within=3s"]] : [[]])
+        @Test(Soak.stops.trait, arguments: Soak.isFull ? [[], promptLevel] : [[]])
         func `a detector that is stopped again and again suspects no node`(levels: [String]) async throws {
             var random = try Soak.stops.random()
             let times: [Double] =
@@ -119,6 +123,8 @@ extension SystemTests {
                 try await watch.events("trust", count: 60) { $0.transition?.to == .trusted }
                 try await detector.waitForUptime(for: Soak.isFull ? 60 : 3)
                 for _ in 1...(Soak.isFull ? 5 : 1) {
+                    // A busy machine delays the nodes, which begins short holds of their own.
+                    try await eventually("no hold is active") { watch.holds(after: nil).last?.code != "begins" }
                     let before = watch.events.last
                     nodes.signal(SIGSTOP)
                     let begin = try await watch.notice("begins", after: before)
@@ -149,8 +155,8 @@ extension SystemTests {
                 defer { cable.remove() }
                 let program = try bed.phi(
                     after: cable.entering(.near),
-                    ["detect", "--insecure", "--heartbeats", "tcp://\(CutCable.address):7710", "--level"]
-                        + ["suspect=mistakes=1/1h,within=3s", "--control", "ipc://\(bed.path("control"))"])
+                    ["detect", "--insecure", "--heartbeats", "tcp://\(CutCable.address):7710"] + Self.promptLevel
+                        + ["--control", "ipc://\(bed.path("control"))"])
                 _ = try await program.note("ready") { $0.contains("message=ready") }
                 let detector = RunningDetector(
                     program: program, heartbeats: "", events: "tcp://127.0.0.1:7711",

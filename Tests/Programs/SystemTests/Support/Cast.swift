@@ -24,8 +24,8 @@ enum NodeKind: String, CaseIterable, Sendable {
 extension TestBed {
     /// A standard deviation of at least one interval, so that load on this machine causes no suspicion.
     static let tolerantModel = "normal,floor=1"
-    /// A level of the adaptive model that suspects after three seconds. Without `after`, a large swarm would teach it a timeout so
-    /// short that a busy machine causes suspicions by delaying the swarm for a quarter of a second.
+    /// A fixed timeout of three seconds for the adaptive model. Without `after`, a large swarm shortens the timeout to about 1.2 s, and
+    /// a busy machine then causes suspicions.
     static let threeSecondLevel = ["--level", "suspect=mistakes=1/1h,after=3s,within=3s"]
 
     /// Starts a detector on free ports and waits until it is ready.
