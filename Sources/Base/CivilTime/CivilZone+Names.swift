@@ -13,7 +13,7 @@ extension CivilZone {
             self = zone
         } else if name.contains("/"), let file = ZoneDirectory.file(named: name) {
             throw InvalidTimeOption(
-                "cannot use the time zone \(name.debugDescription), because the file \(file.path) is damaged or counts leap seconds"
+                "cannot use the time zone \(name.debugDescription), because the file \(file.path) cannot be read, is damaged, or counts leap seconds"
             )
         } else if name.contains("/"), ZoneDirectory.path == nil {
             throw InvalidTimeOption(

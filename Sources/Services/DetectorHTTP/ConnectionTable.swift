@@ -77,11 +77,11 @@ final class ConnectionTable: Sendable {
         }
     }
 
-    /// Closes connections that have been idle for too long, until the limit is kept again.
+    /// While there are too many connections, closes those that have been idle for too long.
     ///
     /// The server accepts up to four connections at a time, even if there is room for only one. If it went on accepting before the
     /// surplus was closed, the number of connections would rise with each step.
-    /// - Returns: Whether the server may accept now, because there is room, or an idle connection that a new one can replace.
+    /// - Returns: Whether the server may accept now: there is room, or a new connection can replace an idle one.
     func makeRoom(at now: NIODeadline) -> Bool {
         while excess > 0, let overdue = overdue(at: now) { displace(overdue) }
         return excess < 0 || overdue(at: now) != nil
