@@ -93,6 +93,6 @@ import Testing
     @Test(.enabled(if: ZoneDirectory.file(named: "right/Europe/Berlin") != nil, "needs the zones with leap seconds"))
     func `names the file of a zone that it cannot use`() {
         let error = #expect(throws: InvalidTimeOption.self) { try CivilZone(named: "right/Europe/Berlin") }
-        #expect(String(describing: error).contains("/right/Europe/Berlin is damaged or counts"))
+        #expect(String(describing: error).contains("/right/Europe/Berlin cannot be read, is damaged, or counts"))
     }
 }
