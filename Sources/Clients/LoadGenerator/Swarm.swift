@@ -185,21 +185,25 @@ private struct SwarmRun: ~Copyable {
     private mutating func beat(_ place: Int, report: (Swarm.GroundTruth) -> Void) throws {
         let (now, node) = (MonotonicClock.now.nanoseconds, nodes[place])
         guard node.isAlive else { return }
-        let age = now - start
         if node.sequence == 0 { report(truth(node, .start, at: now)) }
-        if age >= node.crash {
-            nodes[place].isAlive = false
-            report(truth(node, .crash, at: start.addingSaturated(node.crash)))
-            return
-        }
+        if crashIfDue(place, at: now, report: report) { return }
         let isLost = plan.settings.loss > 0 && Double.random(in: 0..<1, using: &random) < plan.settings.loss
-        if !node.pause.contains(age), !isLost {
+        if !node.pause.contains(now - start), !isLost {
             let announces =
                 try sender(of: node.number).sender.hasNewSubscribers(at: now) || now >= node.nextAnnouncement
             if announces { nodes[place].nextAnnouncement = now.addingSaturated(HeartbeatSender.announcementInterval) }
             try send(place, at: now, announcing: announces)
         }
         nodes[place].sequence += 1
+    }
+
+    /// Ends the node if the time of its crash has come, and returns whether it did.
+    private mutating func crashIfDue(_ place: Int, at now: Int64, report: (Swarm.GroundTruth) -> Void) -> Bool {
+        let node = nodes[place]
+        guard now - start >= node.crash else { return false }
+        nodes[place].isAlive = false
+        report(truth(node, .crash, at: start.addingSaturated(node.crash)))
+        return true
     }
 
     private func send(_ place: Int, at now: Int64, announcing: Bool, isLeaving: Bool = false) throws {
@@ -211,17 +215,14 @@ private struct SwarmRun: ~Copyable {
             heartbeat, announcing: announcing ? announcements[place] : nil)
     }
 
-    private func leave(report: (Swarm.GroundTruth) -> Void) throws {
+    private mutating func leave(report: (Swarm.GroundTruth) -> Void) throws {
         for sender in outlets { try sender.sender.lingerOnClose() }
         let now = MonotonicClock.now.nanoseconds
         for (place, node) in nodes.enumerated() where node.isAlive && node.sequence > 0 {
-            // A crash is otherwise reported at the node's next heartbeat, which may be due after the end.
-            if now - start >= node.crash {
-                report(truth(node, .crash, at: start.addingSaturated(node.crash)))
-            } else {
-                try send(place, at: now, announcing: true, isLeaving: true)
-                report(truth(node, .leave, at: now))
-            }
+            // A node whose crash fell after its last heartbeat says no goodbye.
+            if crashIfDue(place, at: now, report: report) { continue }
+            try send(place, at: now, announcing: true, isLeaving: true)
+            report(truth(node, .leave, at: now))
         }
     }
 
