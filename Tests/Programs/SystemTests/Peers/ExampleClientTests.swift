@@ -13,8 +13,10 @@ extension SystemTests {
             async throws
         {
             try await TestBed.run { bed in
-                // Java compiles its node while the others send, which delays them.
-                let options = ["--state", bed.path("state"), "--level", "suspect=timeout=1m"]
+                // The timeouts are fixed, because Java compiles its node while the others send, which delays them. The subscribers
+                // must leave out the events of the second level.
+                let levels = ["--level", "suspect=timeout=5s", "--level", "evict=timeout=30s"]
+                let options = ["--state", bed.path("state")] + levels
                 let first = try await bed.detector(options, model: nil)
                 try await bed.compile("node", linking: "sodium")
                 try await bed.compile("subscriber", linking: "jansson")
