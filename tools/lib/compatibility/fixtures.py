@@ -12,11 +12,12 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from . import layouts, stored_alerts
+from . import layouts, stored_alerts, stored_jobs
 from .build import ROOT, Build, Failure
-from .peers import INTERVAL, Detector, Node
+from .peers import FAILURE, INTERVAL, LONG, Detector, Node, teach
 from .scenes.of_many import Etcd, busy_cluster
 from .stage import Process, Stage, free_port, until
+from .web import ping
 
 FIXTURES = ROOT / "Tests/Fixtures"
 LEVELS = "--level suspect=mistakes=1/1m,within=1500ms --level evict=mistakes=1/1h,within=4s"
@@ -47,6 +48,19 @@ def unpack(source: Path, target: Path) -> None:
         file.write_bytes(gzip.decompress(packed.read_bytes()))
 
 
+def unpack_state(source: Path, stage: Stage) -> None:
+    """As after an upgrade in place. With the file `origin`, a detector would notice the copy, and begin a new event log."""
+    unpack(source, stage.folder / "state")
+    (stage.folder / "state/origin").unlink(missing_ok=True)
+
+
+def preset_scope(stage: Stage) -> None:
+    """Keeps the name of the host out of a fixture: a detector that finds no scope of alerts makes one from that name."""
+    if stage.build.since("0.4.0"):
+        (stage.folder / "state").mkdir(0o700)
+        (stage.folder / "state/scope").write_text("mon-1-3fa94c07d2\n")
+
+
 def service(stage: Stage, options: str) -> Detector:
     hold, damping = ("min_excess: 3, max_duration: 4s", "quiet_period: 3s") if stage.build.since("0.2.0") else ("least: 3, longest: 4s", "calm: 3s")
     (stage.folder / "phi.yaml").write_text(f"hold: {{share: 0.5, {hold}}}\ndamping: {{flaps: 2, within: 10m, {damping}}}\n")
@@ -63,6 +77,7 @@ def swarm(detector: Detector, group: str, options: str) -> Process:
 
 def state(stage: Stage, target: Path) -> None:
     """Nodes join, are tuned, paused, suspected, trusted again, restarted, leave, and are forgotten."""
+    preset_scope(stage)
     detector = service(stage, "--state state")
     swarm(detector, "edge", "--nodes 2 --jitter 20ms --seed 3 --for 5m")
     beats = {node: beat(detector, node) for node in ("dead", "resting", "gone", "back", "unwanted", "again")}
@@ -90,6 +105,8 @@ def state(stage: Stage, target: Path) -> None:
         detector.ask("pause", group="edge", seconds=YEAR, reason="new rack", until_heard=True)
     detector.ask("forget", node="lab/unwanted")
     detector.logged(node="unwanted", to="forgotten", level="evict")
+    if target.name == "backup":
+        stage.run(f"backup backup {detector.asking}")
     if target.name == "killed":
         detector.process.kill()
         if not (stage.folder / "state/phi.sqlite-events").stat().st_size:
@@ -98,7 +115,7 @@ def state(stage: Stage, target: Path) -> None:
         detector.process.stop()
     time.sleep(0.5)
     watch.stop()
-    pack(stage.folder / "state", target)
+    pack(stage.folder / ("backup" if target.name == "backup" else "state"), target)
     pack(watch.output, target.with_suffix(".events"))
     pack(stage.folder / "status", target.with_suffix(".status"))
 
@@ -159,7 +176,7 @@ def keys(stage: Stage, target: Path) -> None:
 
 def cursor(stage: Stage, target: Path) -> None:
     """Of a watcher of the log in `stopped`. It was killed while one hook ran, and after later ones had ended."""
-    unpack(target.with_name("stopped"), stage.folder / "state")
+    unpack_state(target.with_name("stopped"), stage)
     detector = Detector(stage, f"detect {LEVELS} --state state --retention 100000d")
     hook = 'case $PHI_EVENT_NODE in dead) while [ -e cursor ]; do sleep 1; done;; esac'
     watch = stage.start(f"watch --start beginning --to learning --level suspect --cursor cursor --exec '{hook}' {detector.watching}")
@@ -173,17 +190,56 @@ def cursor(stage: Stage, target: Path) -> None:
 def etcd(stage: Stage, target: Path) -> None:
     """What a cluster leaves in etcd when its detectors are gone."""
     server = Etcd(stage)
-    busy_cluster(stage, server).process.kill()
+    detector = busy_cluster(stage, server)
+    if stage.build.since("0.4.0"):
+        cause_notices(detector, server)
+    detector.process.kill()
     (stage.folder / "values").write_text(json.dumps(server.values(lasting=True), indent=0))
     pack(stage.folder / "values", target)
 
 
+def cause_notices(detector: Detector, server: Etcd) -> None:
+    """A node restarts, a node gets new labels, and a job fails twice. Then a mass silence begins, and is still held at the end."""
+    def wait_for(key: str, text: str) -> None:
+        until(f"{text} in the key {key}", lambda: any(
+            name.startswith(f"/phi/shop/{key}") and f'"{text}"' in value for name, value in server.values().items()))
+
+    again = Node("lab/again", detector)
+    moved = Node("lab/moved", detector)
+    teach(detector, 5, again, moved)
+    wait_for("nodes/lab/again", "trusted")
+    again.incarnation += 1
+    teach(detector, 15, again)
+    wait_for("verdicts/-/restarted/", "restarted")
+    moved.send(LONG | FAILURE)
+    wait_for("nodes/lab/moved", "suspected")
+    moved.send(LONG | FAILURE, labels=b'{"zone":"b"}')
+    wait_for("verdicts/-/node/", "relabelled")
+    ping(detector, "/beat/jobs/nightly?every=1d")
+    wait_for("nodes/jobs/nightly", "trusted")
+    ping(detector, "/beat/jobs/nightly/3", "disk full")
+    wait_for("nodes/jobs/nightly", "suspected")
+    ping(detector, "/beat/jobs/nightly/4", "no route to host")
+    wait_for("verdicts/-/node/", "run-failed")
+    wait_for("verdicts/-/node/", "forgotten")
+    teach(detector, 50, *(Node(f"hasty/n{number}", detector) for number in range(6)))
+    wait_for("hold/", "begins")
+
+
 def alerts(stage: Stage, target: Path) -> None:
-    """The state folder of a detector, or of a watcher, that has open alerts at each kind of receiver, and the requests that opened them."""
-    requests = stored_alerts.open_alerts(stage, by_watcher=target.name == "watcher-alerts")
+    """The state folder or backup of a sender that has open alerts at each kind of receiver, and the requests that opened them."""
+    preset_scope(stage)
+    backup = "backup" if target.name == "alerts-backup" else None
+    requests = stored_alerts.open_alerts(stage, by_watcher=target.name == "watcher-alerts", backup=backup)
     (stage.folder / "requests").write_text(json.dumps(requests, indent=0))
-    pack(stage.folder / "state", target)
+    pack(stage.folder / (backup or "state"), target)
     pack(stage.folder / "requests", target.with_suffix(".requests"))
+
+
+def jobs(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_jobs.run_jobs(stage)
+    pack(stage.folder / "state", target)
 
 
 def members(stage: Stage, target: Path) -> None:
@@ -226,6 +282,7 @@ MAKERS: dict[str, tuple[str, Callable[[Stage, Path], None]]] = {
     "stopped": ("0.1.0", state), "killed": ("0.1.0", state), "recording": ("0.1.0", recording), "baselines": ("0.1.0", baselines),
     "profile": ("0.1.0", profile), "security": ("0.2.0", keys), "cursor": ("0.2.0", cursor), "etcd": ("0.2.0", etcd),
     "golden": ("0.2.0", golden), "alerts": ("0.3.0", alerts), "watcher-alerts": ("0.3.0", alerts), "members": ("0.3.0", members),
+    "backup": ("0.4.0", state), "alerts-backup": ("0.4.0", alerts), "jobs": ("0.4.0", jobs),
 }
 
 

@@ -62,10 +62,11 @@ class Detector:
 
     @contextlib.contextmanager
     def http(self, path: str, body: object = None, **headers: str) -> Iterator[http.client.HTTPResponse]:
-        """GET, or POST if there is a body."""
+        """GET, or POST if there is a body. Bytes are sent as they are, and any other body as JSON."""
+        content = body if body is None or isinstance(body, bytes) else json.dumps(body)
         address = self.ready["http"].removeprefix("http://").rstrip("/")
         with contextlib.closing(http.client.HTTPConnection(address, timeout=PATIENCE)) as connection:
-            connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body), headers)
+            connection.request("GET" if body is None else "POST", path, content, headers)
             with connection.getresponse() as response:
                 yield response
 

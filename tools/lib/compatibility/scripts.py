@@ -9,7 +9,7 @@ import zmq
 
 from .build import Build, Failure
 from .facts import Facts
-from .scenes import of_detector, of_files, of_incidents, of_many
+from .scenes import of_detector, of_files, of_incidents, of_jobs, of_many
 from .stage import Stage
 
 Result = TypeVar("Result")
@@ -19,7 +19,7 @@ SCENES: dict[Script, str] = {
     of_files.comparisons: "0.1.0", of_detector.holds: "0.1.0", of_detector.requests: "0.1.0", of_many.cluster: "0.2.0",
     of_detector.web: "0.2.0", of_detector.events: "0.1.0", of_files.analyses: "0.1.0", of_many.quorum: "0.2.0",
     of_many.gossip: "0.2.0", of_files.variables: "0.1.0", of_files.synthetic: "0.1.0",
-    of_incidents.incidents: "0.3.0", of_incidents.messages: "0.3.0",
+    of_incidents.incidents: "0.3.0", of_incidents.messages: "0.3.0", of_jobs.jobs: "0.4.0",
 }
 # The parts that need an optimised program. They run only if they are named.
 SLOW = (of_files.synthetic.__name__,)

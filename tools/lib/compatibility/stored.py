@@ -7,15 +7,16 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from . import stored_alerts
+from . import stored_alerts, stored_jobs
 from .facts import Facts
-from .fixtures import AGENT, LEVELS, YEAR, unpack, unpacked
+from .fixtures import AGENT, LEVELS, YEAR, unpack, unpack_state, unpacked
 from .peers import Detector, Node, teach
 from .scenes.of_many import Etcd, member
 from .stage import Stage, free_port, until
 
 NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")
 EVENT_FIELDS = ("kind", "group", "node", "level", "from", "to", "at")
+NOTICE_FIELDS = ("kind", "group", "node", "labels", "reason", "at")
 PAUSE = "pause of "
 
 
@@ -40,9 +41,18 @@ def still_due(promised: Facts, fixtures: Path) -> Facts:
         if not thing.startswith(PAUSE) or time.time() < written_at(fixtures / section) + YEAR - 86_400}
 
 
+def install(stage: Stage, fixture: Path) -> None:
+    """Makes the stage's state folder from a stored state folder, or from a backup."""
+    if fixture.is_dir():
+        unpack_state(fixture, stage)
+    else:
+        (stage.folder / "backup").write_bytes(unpacked(fixture))
+        stage.run("restore backup --state state")
+
+
 def reopened(stage: Stage, folder: Path) -> Detector:
     """With limits that keep the files from growing too old."""
-    unpack(folder, stage.folder / "state")
+    install(stage, folder)
     if folder.name == "killed":
         # A new log then begins, as after a reboot. So the results are the same on the machine that wrote the files.
         (stage.folder / "state/complete").unlink()
@@ -57,6 +67,9 @@ def state(stage: Stage, folder: Path) -> dict[str, object]:
     for node in nodes:
         name = f"{node['group']}/{node['node']}"
         found |= {f"{field} of {name}": node[field] for field in NODE_FIELDS if field in node}
+        if folder.name == "backup":
+            # After a restore, version 0.4.0 shows no labels until it hears the node. A later version may show them.
+            del found[f"labels of {name}"]
         if pause := detector.ask("explain", node=name).get("pause"):
             days = round((time.time() + pause["seconds_left"] - written_at(folder)) / 86_400)
             found[PAUSE + name] = f"{days} days: {pause['reason']}"
@@ -73,6 +86,8 @@ def state(stage: Stage, folder: Path) -> dict[str, object]:
         # Later versions may add keys to old events.
         kept = [old for old, new in zip(events, log["events"], strict=False) if contains(new, old)]
         found |= {"epoch": log["epoch"], "events": digest(kept)}
+    if folder.name == "backup":
+        found["begins a new epoch"] = detector.ask("status")["epoch"] != events[0]["epoch"]
     # Damage is reported, and the detector goes on without what it lost.
     found["damage"] = [
         line["message"] for line in map(json.loads, detector.process.errors.read_text().splitlines())
@@ -164,17 +179,36 @@ def etcd(stage: Stage, file: Path) -> dict[str, object]:
     for key, value in values.items():
         server.call("kv/put", key=key, value=value)
     event = stage.start(f"watch --json {server.options}").line(node="down", level="evict")
+    found = notices(stage, server, values)
     detector = member(stage, server)
+    until("the end of the stored hold", lambda: not any(key.startswith("/phi/shop/hold/") for key in server.values()))
     teach(detector, 5, Node("lab/last", detector))
     node = json.loads(until("a new node", lambda: server.values().get("/phi/shop/nodes/lab/last")))
     record = json.loads(server.values()["/phi/shop/cluster"])
-    return {"verdict": [event[field] for field in EVENT_FIELDS], "life of a new node": node["life"], "id": record["id"], "epoch": record["epoch"]}
+    return found | {
+        "verdict": [event[field] for field in EVENT_FIELDS], "life of a new node": node["life"], "id": record["id"], "epoch": record["epoch"]}
+
+
+def notices(stage: Stage, server: Etcd, values: dict[str, str]) -> dict[str, object]:
+    """What a reader of the cluster's whole feed makes of the stored notices."""
+    codes = {json.loads(value)["code"] for key, value in values.items() if key.startswith("/phi/shop/verdicts/-/")}
+    watch = stage.start(f"watch --json --start beginning {server.options}")
+    found: dict[str, object] = {}
+    for code in codes:
+        notice = watch.line(code=code)
+        found[f"notice {code}"] = [notice.get(field) for field in NOTICE_FIELDS]
+    return found
 
 
 def alerts(stage: Stage, folder: Path) -> dict[str, object]:
-    unpack(folder, stage.folder / "state")
+    install(stage, folder)
     requests = json.loads(unpacked(folder.with_suffix(".requests")))
     return stored_alerts.end_alerts(stage, requests, by_watcher=folder.name == "watcher-alerts")
+
+
+def jobs(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder)
+    return stored_jobs.find_jobs(stage)
 
 
 def members(stage: Stage, folder: Path) -> dict[str, object]:
@@ -189,6 +223,7 @@ def members(stage: Stage, folder: Path) -> dict[str, object]:
 OPENERS: dict[str, Callable[[Stage, Path], dict[str, object]]] = {
     "stopped": state, "killed": state, "recording": recording, "baselines": baselines, "profile": profile, "security": keys,
     "cursor": cursor, "etcd": etcd, "alerts": alerts, "watcher-alerts": alerts, "members": members,
+    "backup": state, "alerts-backup": alerts, "jobs": jobs,
 }
 
 

@@ -1,5 +1,6 @@
 """An upgrade while alerts are open: a release opens them, and a later program must end them when the nodes are back."""
 import json
+import time
 from collections.abc import Callable
 
 from .peers import FAILURE, GOODBYE, LONG, Detector, Node, teach
@@ -27,8 +28,11 @@ def troubled_nodes(detector: Detector) -> list[Node]:
     return [Node("api/only", detector), Node("lab/lone", detector), *rack]
 
 
-def open_alerts(stage: Stage, by_watcher: bool) -> list[Request]:
-    """A node, a rack, and a group have open alerts, and an earlier incident has ended. Returns what the receivers got."""
+def open_alerts(stage: Stage, by_watcher: bool, backup: str | None = None) -> list[Request]:
+    """A node, a rack, and a group have open alerts, and an earlier incident has ended. Returns what the receivers got.
+
+    `backup` names a file to which the running detector's state is copied at the end.
+    """
     receivers = Receivers(stage)
     detector, sender = start(stage, receivers, by_watcher)
     leaving, *failing = troubled_nodes(detector)
@@ -41,8 +45,13 @@ def open_alerts(stage: Stage, by_watcher: bool) -> list[Request]:
     leaving.send(LONG | GOODBYE)
     for node in failing:
         node.send(LONG | FAILURE)
-    until("three alerts", lambda: receivers.open_at_pagerduty() == SUBJECTS == receivers.open_at_alertmanager())
+    # From 0.4.0 on, Alertmanager has one alert for each group of the rack.
+    until("three alerts", lambda: receivers.open_at_pagerduty() == SUBJECTS == sorted(set(receivers.open_at_alertmanager())))
     until("three incidents", lambda: len(receivers.open_at_webhook()) == len(SUBJECTS))
+    if backup:
+        until("all deliveries", lambda: not any(receiver["pending"] for receiver in detector.ask("status")["receivers"]))
+        time.sleep(2)  # the ledgers are written in the background
+        stage.run(f"backup {backup} {detector.asking}")
     sender.stop()
     detector.process.stop()
     return receivers.requests
@@ -60,7 +69,10 @@ def end_alerts(stage: Stage, earlier: list[Request], by_watcher: bool) -> dict[s
     for name, subjects in pagers.items():
         found[f"subjects at {name} while the nodes are down"] = sorted(set(subjects()))
     if not by_watcher:
-        found["incidents of the detector"] = {state: [each["id"] for each in listed] for state, listed in detector.ask("incidents").items()}
+        listed = detector.ask("incidents")
+        found["incidents of the detector"] = {state: [each["id"] for each in listed[state]] for state in ("open", "closed")}
+    if stage.build.since("0.4.0"):
+        found["scope"] = detector.ask("status")["alert_scope"]
     nodes = troubled_nodes(detector)
 
     def are_all_ended() -> bool:

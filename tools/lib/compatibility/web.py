@@ -11,7 +11,7 @@ from .stage import PATIENCE
 
 ROUTES, METRICS = "routes", "metrics"
 # Their values name what a fleet has, not what the program knows.
-OPEN_LABELS = {"group", "node", "level", "version", "receiver"}
+OPEN_LABELS = {"group", "node", "level", "version", "receiver", "incident", "subject", "summary"}
 
 
 def see_route(detector: Detector, path: str, body: object = None, variant: str = "", **headers: str) -> Any:
@@ -23,6 +23,12 @@ def see_route(detector: Detector, path: str, body: object = None, variant: str =
             return None
         section = "HTTP error" if response.status >= 400 else f"{method} {path.partition('?')[0]} {variant}".strip()
         return detector.stage.see(section, json.load(response))
+
+
+def ping(detector: Detector, path: str, output: str = "") -> None:
+    with detector.http(path, output.encode()) as response:
+        if response.status != 200:
+            raise Failure(f"the ping {path} got status {response.status}: {response.read().decode()}")
 
 
 def note(detector: Detector, route: str, response: HTTPResponse) -> None:

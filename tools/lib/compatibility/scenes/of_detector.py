@@ -96,6 +96,10 @@ def requests(stage: Stage) -> None:
         detector.see("resume", "of a selection", group="lab", labels=["zone=a"])
         for command in ("top --once", "history", "pause --group lab --for 1h", "resume --group lab"):
             stage.see_command(command, detector.asking)
+    if stage.build.since("0.4.0"):
+        stage.see_command("backup", f"phi.backup {detector.asking}")
+        copy = {"from": detector.ask("backup")["from"], "cursor": 0}
+        until("a part of the backup", lambda: "size" in detector.see("backup", **copy))
     changes(stage, detector)
 
 

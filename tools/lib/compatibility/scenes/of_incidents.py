@@ -33,6 +33,14 @@ def incidents(stage: Stage) -> None:
     see_metrics(detector)
     if stage.build.since("0.4.0"):
         see_route(detector, "/api/v1/availability?buckets=2&outages=1")
+        for path in (
+                "availability?group=lab&node=lab/*&label=zone&level=suspect&seconds=3600&limit=1",
+                "availability?from=2020-01-01T00:00:00Z&to=2020-01-02T00:00:00Z", "incidents?limit=1"):
+            see_route(detector, f"/api/v1/{path}")
+        detector.see("availability")
+        stage.see_command("history --availability", detector.asking)
+        stays.send(LONG | FAILURE, labels=b'{"zone":"b"}')
+        see_event(stage, detector.logged(code="relabelled"))
 
 
 def messages(stage: Stage) -> None:

@@ -1,0 +1,35 @@
+"""The script that makes a detector show its jobs, under the rules of `of_detector.py`."""
+from ..peers import Detector, see_event
+from ..stage import Stage
+from ..web import ping, see_route
+
+OPTIONS = "schedule=0+3+*+*+*&tz=Europe/Berlin&grace=1h&max_duration=2h&label=team=storage"
+GROUP_SECRET = "fqOOd6-F4MMNuCEnzTU01w"
+NODE_SECRET = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
+
+
+def jobs(stage: Stage) -> None:
+    """Each URL for pings, and jobs with a successful, a failed, an open, and an overdue run."""
+    (stage.folder / "roles").mkdir(0o700)
+    secrets = stage.run(f"keygen --ping jobs --secret {GROUP_SECRET}") + stage.run(f"keygen --ping site/router --secret {NODE_SECRET}")
+    (stage.folder / "roles/pings").touch(0o600)
+    (stage.folder / "roles/pings").write_text(secrets)
+    detector = Detector(stage, "detect --roles roles --state state", serves=True)
+    for path in (
+            f"/beat/jobs/nightly?{OPTIONS}", "/beat/jobs/nightly/start", "/beat/jobs/nightly/log", "/beat/jobs/hourly?every=1h",
+            "/beat/jobs/stuck/start?max_duration=1s", f"/ping/{GROUP_SECRET}/report?create=1", f"/ping/{GROUP_SECRET}/report/fail",
+            "/beat/jobs/report/leave", f"/ping/{NODE_SECRET}", f"/api/push/{NODE_SECRET}?status=down&msg=offline"):
+        see_route(detector, path)
+    ping(detector, "/beat/jobs/nightly/3", "disk full")
+    see_event(stage, detector.logged(node="nightly", cause="failure-reported"), "failed job's event")
+    ping(detector, "/beat/jobs/nightly/4", "no route to host")
+    see_event(stage, detector.logged(code="run-failed"))
+    ping(detector, "/beat/jobs/nightly/start")
+    see_event(stage, detector.logged(node="stuck", cause="run-timeout"), "stuck job's event")
+    for node in ("jobs/nightly", "jobs/hourly"):
+        detector.see("explain", f"of {node}", node=node)
+    detector.see("nodes", "with jobs")
+    detector.see("tune", "with jobs")
+    detector.see("tune", "of a job", node="jobs/hourly")
+    stage.see_command("explain", f"jobs/nightly {detector.asking}", "explain of a job")
+    see_route(detector, "/api/v1/node?node=jobs/nightly", variant="of a job")
