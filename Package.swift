@@ -361,6 +361,22 @@ if Context.environment["PHI_BENCHMARKS"] != nil {
     ]
 }
 
+// SwiftPM links all test modules into one program. For a filter, `tools/test` names the modules that it needs in PHI_TEST_MODULES,
+// so that a test of the core does not wait for the HTTP server and the commands.
+if let modules = Context.environment["PHI_TEST_MODULES"] {
+    var needed: Set<String> = []
+    var pending = modules.split(separator: ",").map(String.init)
+    while let name = pending.popLast() {
+        guard needed.insert(name).inserted, let target = package.targets.first(where: { $0.name == name }) else {
+            continue
+        }
+        for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
+        for case .plugin(let plugin, _) in target.plugins ?? [] { pending.append(plugin) }
+    }
+    package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll { !needed.contains($0.name) }
+}
+
 extension Target {
     /// - Parameter folder: In its area, if it is not the name.
     static func module(
