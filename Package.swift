@@ -1,4 +1,4 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.3
 import PackageDescription
 
 /// The folders of `Sources` and of `Tests`. An area imports only itself and the areas above it, and `clients` and `analysis` do not
