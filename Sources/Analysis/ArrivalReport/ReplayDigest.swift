@@ -9,6 +9,7 @@ package struct ReplayDigest {
         var longest = 0.0, shortest = Double.infinity  // s
         var phi: Double?
         var timeouts = (sum: 0.0, count: 0)  // s
+        var thresholds = (sum: 0.0, count: 0)  // of φ
         var mistakes = 0
 
         mutating func merge(_ other: Period) {
@@ -17,6 +18,8 @@ package struct ReplayDigest {
             )
             if let reached = other.phi { phi = max(phi ?? 0, reached) }
             timeouts = (timeouts.sum + other.timeouts.sum, timeouts.count + other.timeouts.count)
+            thresholds.sum += other.thresholds.sum
+            thresholds.count += other.thresholds.count
         }
     }
     struct Mistake {
@@ -72,7 +75,8 @@ package struct ReplayDigest {
         periods[Int(time / periodLength), default: Period()].merge(
             Period(
                 longest: gap.seconds, shortest: gap.seconds, phi: gap.phi,
-                timeouts: gap.timeout.map { ($0, 1) } ?? (0, 0), mistakes: gap.ending == .mistake ? 1 : 0))
+                timeouts: gap.timeout.map { ($0, 1) } ?? (0, 0),
+                thresholds: gap.thresholdPhi.map { ($0, 1) } ?? (0, 0), mistakes: gap.ending == .mistake ? 1 : 0))
         lengths[Int((log(max(1e-9, gap.seconds)) / Self.resolution).rounded()), default: 0] += 1
         var before = lastGaps.removeValue(forKey: node) ?? []
         if gap.isLate { lateGaps[node] = Mistake(node: node, gap: gap, before: before) }

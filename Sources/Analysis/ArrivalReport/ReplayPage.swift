@@ -55,13 +55,20 @@ package struct ReplayPage {
 
     private var phi: Chart? {
         guard let highest = periods.compactMap(\.gaps.phi).max() else { return nil }
-        let top = min(20, max(2, highest * 1.1))
+        let thresholds = periods.filter { $0.gaps.thresholds.count > 0 }.map {
+            Point($0.time, $0.gaps.thresholds.sum / Double($0.gaps.thresholds.count))
+        }
+        let highestThreshold = thresholds.map(\.y).max() ?? 0
+        let top = min(20, max(2, max(highest, highestThreshold) * 1.1))
         return Chart(
             title: "φ over time", x: time, y: Axis(upTo: top, label: "highest φ of any node"),
             marks: periods.map { .strokes([$0.time], from: 0, to: $0.gaps.phi ?? 0, .accent) } + [
-                suspicions { min(top, $0.phi ?? 0) }
+                .line(thresholds, .threshold), suspicions { min(top, $0.phi ?? 0) },
             ],
-            legend: [.init("φ", .accent), .init("false suspicion", .mistake, .lineWithDots)])
+            legend: [
+                .init("φ", .accent), .init("mean threshold", .threshold),
+                .init("false suspicion", .mistake, .lineWithDots),
+            ])
     }
 
     /// From the usual gap to the longest one: heartbeats that arrive together would stretch the axis to nanoseconds.

@@ -92,6 +92,7 @@ package struct ReplayedDetector<Model: ArrivalModel> {
             heartbeat, at: now, phi: phi, deadlineBefore: ending == .outage ? nil : replayed.previousDeadline,
             deadline: deadline)
         gap?.ending = ending
+        gap?.thresholdPhi = replayed.thresholdPhi
         try onHeartbeat(
             JudgedHeartbeat(key: key, sequence: heartbeat.sequence, at: now, phi: phi, deadline: deadline, gap: gap))
     }

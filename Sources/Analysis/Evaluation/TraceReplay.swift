@@ -124,6 +124,7 @@ package struct TraceReplay<Model: ArrivalModel> {
             var gap: JudgedGap?
             if needsSteps { gap = quality.record(arrival) } else { background.record(arrival) }
             gap?.ending = ending
+            gap?.thresholdPhi = replayed.thresholdPhi
             (nodes[row.node].lastFresh, nodes[row.node].lastArrival) = (row.sequence, row.arrival)
             nodes[row.node].arrivals += 1
             if nodes[row.node].arrivals == warmUp { warmingUp.remove(identities[row.node]) }

@@ -15,6 +15,7 @@ import Testing
                 deadline: now + 2 * second)
             if var gap = recorder.record(arrival) {
                 if gap.isLate { gap.ending = .mistake }
+                gap.thresholdPhi = 2.5
                 digest.add(gap, of: "<script>")
             }
             last = now
@@ -31,6 +32,12 @@ import Testing
             html.contains("the 50 longest of 80") && html.contains("1 s, 1 s, 1 s, 1 s, 1 s")
                 && !html.contains("<script"))
         #expect(html.ranges(of: "<figure>").count == 4)
+    }
+
+    @Test func `charts the mean threshold of each period`() {
+        let (digest, html) = replay(heartbeats: 8000)
+        #expect(digest.periods.values.allSatisfy { $0.thresholds.sum / Double($0.thresholds.count) == 2.5 })
+        #expect(html.contains("mean threshold"))
     }
 
     @Test func `has a row for each node, the one with the most false suspicions first`() {

@@ -61,6 +61,7 @@ class LevelPolicy(TypedDict, total=False):
     budget_in_force: str
     budget_schedule: str
     timeout_reason: str
+    effective_phi: float
 
 
 class Status(TypedDict, total=False):
@@ -96,6 +97,7 @@ class Explanation(TypedDict, total=False):
     disconnected_seconds: float
     failure: str
     job: dict[str, Any]
+    learned: list[str]
     held_seconds: float
     pause: Pause
     discarded: dict[str, Any]

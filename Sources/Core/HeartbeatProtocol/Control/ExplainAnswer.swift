@@ -16,6 +16,8 @@ public struct LevelPolicyStatus: Codable, Hashable, Sendable {
     public var since: Timestamp?
     /// For a node: the timeout in seconds; nil while no interval is known.
     public var thresholdSeconds: Double?
+    /// For a node: its present threshold, which is the φ that a silence reaches when the timeout expires; nil without either.
+    public var effectivePhi: Double?
     /// For a node: seconds until it is suspected if no heartbeat arrives; nil if it cannot be suspected now.
     public var secondsLeft: Double?
     /// Without a node: the timeouts that the policy gives.
@@ -40,6 +42,7 @@ public struct LevelPolicyStatus: Codable, Hashable, Sendable {
     private enum CodingKeys: String, CodingKey {
         case name, policy, origin, state, since, allows
         case thresholdSeconds = "threshold_seconds"
+        case effectivePhi = "effective_phi"
         case secondsLeft = "seconds_left"
         case budgetInForce = "budget_in_force"
         case budgetSchedule = "budget_schedule"
@@ -69,6 +72,8 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var failure: String?
     /// Nil unless the node is a job.
     public var job: JobAnswer?
+    /// Sentences on a new pace, slow phases, and recurring stalls of the node; nil if none was learned.
+    public var learned: [String]?
 
     package static let verdictLimit = 10
 
@@ -84,7 +89,7 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
         (self.disconnectedSeconds, self.pause, self.heldSeconds) = (disconnectedSeconds, pause, heldSeconds)
     }
     private enum CodingKeys: String, CodingKey {
-        case at, node, levels, verdicts, pause, discarded, failure, job
+        case at, node, levels, verdicts, pause, discarded, failure, job, learned
         case disconnectedSeconds = "disconnected_seconds"
         case heldSeconds = "held_seconds"
     }
@@ -95,7 +100,8 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
 extension ExplainAnswer {
     /// The current situation in sentences.
     public var sentences: [String] {
-        presence + levels.compactMap(\.timeoutReason) + levels.map(sentence) + circumstances
+        let reasons = (learned ?? []) + levels.compactMap(\.timeoutReason)
+        return presence + reasons + levels.map(sentence) + circumstances
     }
 
     private var presence: [String] {
@@ -123,7 +129,13 @@ extension ExplainAnswer {
         guard let phi = node.phi?.formattedToThreeDigits else {
             return "Timeouts are estimated from \(counted(node.samples, "gap")) between heartbeats."
         }
-        return "φ is \(phi), estimated from \(counted(node.samples, "gap")) between heartbeats."
+        let estimate = "φ is \(phi), estimated from \(counted(node.samples, "gap")) between heartbeats."
+        let thresholds = levels.compactMap { level in
+            level.effectivePhi.map { "\($0.formattedToThreeDigits) at level \(level.name)" }
+        }
+        guard !thresholds.isEmpty else { return estimate }
+        return
+            "\(estimate) The threshold of φ follows from the timeout, and is now \(thresholds.joined(separator: " and "))."
     }
 
     private var missing: [String] {

@@ -17,6 +17,7 @@ extension LongTimeout {
             return "\(count) of the last \(counted(all, "heartbeat")) came after a gap of two intervals or more"
         case .batches(let period):
             return "heartbeats arrive in batches, up to \(period.seconds.formattedDuration) apart"
+        case .habit: return "it covers silences that the node has had several times"
         case .slowDetector: return "the detector itself is late in reading heartbeats"
         case .fewHeartbeats(let count):
             return "Phi has learned from only \(counted(count, "heartbeat")) so far, and cannot rule out longer delays"
@@ -25,6 +26,7 @@ extension LongTimeout {
 
     private var outlook: String {
         if case .batches = cause { return "It is back to normal when they arrive one by one." }
+        if case .habit = cause { return "It is back to normal when Phi no longer expects them." }
         if case .slowDetector = cause { return "It is back to normal when the detector has caught up." }
         guard let heartbeatsLeft else { return "It stays long for more than \(Self.horizon) heartbeats." }
         let unit = heartbeatsLeft < 200 ? 10 : 100

@@ -55,6 +55,10 @@ extension TransitionMessage: JSONObject {
 
 extension TransitionMessage.Threshold: JSONObject {
     mutating func visit<Fields: JSONFields>(_ fields: inout Fields) throws(Fields.Failure) {
+        // Stored events of earlier versions lack it.
+        if effectivePhi != nil || Fields.self == JSONFieldReader.self {
+            try fields.field("effective_phi", &effectivePhi)
+        }
         try fields.field("origin", &origin)
         try fields.field("phi", &phi)
         try fields.field("policy", &policy)

@@ -129,8 +129,11 @@ public struct TransitionMessage: Hashable, Sendable {
     public struct Threshold: Hashable, Sendable {
         /// In the user's notation: `phi=8`.
         public var policy = ""
-        /// φ at which the node is suspected; nil for policies without a φ threshold.
+        /// The φ that the policy states; nil for other policies.
         public var phi: Double?
+        /// The node's present threshold under any policy: the φ that a silence reaches after `seconds`. Nil without a timeout or
+        /// without φ, and in events from before version 0.5.
+        public var effectivePhi: Double?
         /// The timeout: seconds of silence after which the node is suspected. Nil while no interval is known.
         public var seconds: Double?
         /// Where the policy was set, and its scope if it is not global: `default`, `option`, `tune, group edge`.
@@ -283,7 +286,8 @@ extension TransitionMessage {
         expectedSeconds = evidence.expected?.seconds
         threshold = Threshold(
             policy: transition.effectivePolicy.policy.description, phi: transition.effectivePolicy.policy.phi,
-            seconds: evidence.timeout?.seconds, origin: transition.effectivePolicy.origin.description)
+            effectivePhi: evidence.thresholdPhi, seconds: evidence.timeout?.seconds,
+            origin: transition.effectivePolicy.origin.description)
         budgetInForce = transition.effectivePolicy.policy.budgetInForce(evidence.provisionalBudget)
         cause = evidence.cause?.rawValue
         missing = evidence.missing

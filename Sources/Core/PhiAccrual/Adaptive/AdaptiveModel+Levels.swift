@@ -55,12 +55,27 @@ extension AdaptiveModel {
     /// 1,024th on. The choices of young nodes must not lag behind what they learn, and those of grown nodes cost time.
     /// Choosing only every 250 heartbeats saves little, and exceeds budgets on links that change.
     var isChoiceDue: Bool {
-        needsChoice || observed < 4
+        flags.needsChoice || observed < 4
             || UInt32(heartbeatsSinceChoice) >= (observed < 1024 ? 4 + observed / 16 : 128)
     }
     /// The same while heartbeats wait. A choice takes as long as a hundred heartbeats, so that a million nodes that begin at once
     /// would keep a detector busy for minutes.
     var isChoiceOverdue: Bool { heartbeatsSinceChoice >= 128 }
+
+    /// Whether the node or its group has any data to choose from.
+    @inline(__always) func hasCandidates(_ group: borrowing GroupState) -> Bool {
+        TimeoutCandidates.isKnown(tables, group.tables)
+    }
+    @inline(__always) func candidates(_ group: borrowing GroupState, dropoutsFrom: Float? = nil) -> TimeoutCandidates {
+        TimeoutCandidates(
+            tables, group.tables, nextCentre: Float(drift.expectedGap) / unit, scale: scale / unit,
+            lendable: group.tables.lendable(toNodeWith: observed),
+            extra: exceptional.isCautious ? exceptional.buckets : nil, dropoutsFrom: dropoutsFrom)
+    }
+    /// How many of the gaps that count were about two intervals or longer.
+    var longGaps: (count: Int, among: Int) {
+        (Int(tables.count(from: Family.last.bucket(of: 0.9, inState: 0))), Int(tables.total))
+    }
 
     /// Number of heartbeats that a budget can rely on: the node's own, and those that its group lends.
     func evidence(_ group: borrowing GroupState) -> Float {
@@ -105,8 +120,10 @@ extension AdaptiveModel {
         if arrival == nil { join(group.tables) }
         guard isExpecting else { return Self.setTimeoutsWithoutInterval(thresholds, &levelStates) }
         guard !thresholds.isEmpty else { return }
-        // Mistakes during an interval change are no evidence about the predictions.
-        if let arrival, !isWithheld { account(arrival, thresholds, &levelStates, in: &group) }
+        if takeNewStart() { Self.reset(&levelStates, under: thresholds) }
+        if let arrival, Float(arrival.gap) >= 2 * unit { noteStall(arrival.gap, under: thresholds) }
+        // A gap that was not learned is no evidence about the predictions.
+        if let arrival, !flags.isWithheld { account(arrival, thresholds, &levelStates, in: &group) }
         // Without an observation there is nothing new to base a choice on. After an overload this applies to every
         // heartbeat, and a detector that chose each time would never catch up.
         let lacksChoice = arrival == nil && Self.lacksChoice(thresholds, levelStates)
@@ -116,12 +133,18 @@ extension AdaptiveModel {
         } else if lacksChoice {
             postponeChoice()
         }
-        let isPunctual = !hasLongGap && !exceptional.isCautious && (isYoung || levelStates[0].controller.isYoung)
+        let isPunctual = !flags.hasLongGap && !exceptional.isCautious && (isYoung || levelStates[0].controller.isYoung)
         var before = LevelBefore(isFirstYoung: levelStates[0].controller.isYoung)
         // From the least certain level to the most certain one.
         for level in thresholds.indices {
             setTimeout(thresholds[level], &levelStates[level], &before, timestampUncertainty, isPunctual: isPunctual)
         }
+    }
+
+    @inline(never) private static func reset(
+        _ levelStates: inout MutableSpan<LevelState>, under thresholds: Span<Threshold>
+    ) {
+        for level in thresholds.indices { levelStates[level] = LevelState(thresholds[level]) }
     }
 
     /// Only a plain timeout needs no interval. The levels beside it keep their order.
@@ -189,7 +212,9 @@ extension AdaptiveModel {
             family = state.choice.family
             chosen = timeout(state.choice)
             // Before the first gap, and before the first choice, a later level relies on its maximum alone.
-            if rule.isOrdered, !hasGap || needsChoice && state.choice.isInitial, maximum < .max { chosen = maximum }
+            if rule.isOrdered, !hasGap || flags.needsChoice && state.choice.isInitial, maximum < .max {
+                chosen = maximum
+            }
         }
         minimum = max(minimum, earliestTimeout(of: family, timestampUncertainty: timestampUncertainty))
         var (timeout, basis) = minimum > chosen ? (minimum, TimeoutBasis.minimum) : (chosen, .rule)
@@ -198,6 +223,13 @@ extension AdaptiveModel {
         if isPunctual, let last = state.timeout {
             let longest = max(last, minimum, Int64(saturating: 2 * Double(interval)))
             if longest < timeout { (timeout, basis) = (longest, .previous) }
+        }
+        if habits.coveringAll.value > Float(timeout) {
+            let covering = habits.timeout(under: rule, maximum: maximum)
+            if covering > timeout {
+                timeout = covering
+                basis = .habit
+            }
         }
         if timeout >= maximum { (timeout, basis) = (maximum, .maximum) }
         (state.timeout, state.basis) = (timeout, basis)
@@ -225,7 +257,7 @@ extension AdaptiveModel {
             // These are two conditions because one condition with `&&` would be a closure, which copies the model.
             switch levelStates[level].basis {
             case .rule, .maximum: break
-            case .minimum, .previous: continue
+            case .minimum, .previous, .habit: continue
             }
             if isOutage(arrival.gap, for: levelStates[level].choice) { continue }
             levelStates[level].controller.account(
@@ -243,9 +275,16 @@ extension AdaptiveModel {
             maximum = maximumTimeout(under: thresholds[level], previous: maximum)
             switch thresholds[level].rule {
             case .phi, .timeout: break
+            case .price(let price, _) where habits.longest(.stall)?.shortest ?? 0 > Float(maximum):
+                // No timeout of this level spares the node its recurring stalls, so they are no reason to wait.
+                let reachable = self.candidates(group, dropoutsFrom: inIntervals(maximum))
+                levelStates[level].choice = choice(
+                    at: price, from: reachable, thresholds[level], maximum: maximum, &levelStates[level].controller,
+                    level, group)
             case .price(let price, _):
                 levelStates[level].choice = choice(
-                    at: price, from: candidates, thresholds[level], &levelStates[level].controller, level, group)
+                    at: price, from: candidates, thresholds[level], maximum: maximum, &levelStates[level].controller,
+                    level, group)
             case .mistakes(let budget):
                 var budget = controlled(budget.rate, thresholds[level], maximum, group)
                 // With several levels, a dropout outlasts the last one and is an outage. A long minimum may cover it.
@@ -261,11 +300,13 @@ extension AdaptiveModel {
 
     /// A young node follows its budget until that allows one mistake in as many heartbeats as the price has intervals.
     private func choice(
-        at price: Double, from candidates: borrowing TimeoutCandidates, _ rule: TimeoutRule,
+        at price: Double, from candidates: borrowing TimeoutCandidates, _ rule: TimeoutRule, maximum: Int64,
         _ controller: inout BudgetController, _ level: Int, _ group: borrowing GroupState
     ) -> TimeoutChoice {
         let budget = controller.isYoung ? controlled(.perHeartbeat(1 / price), rule, .max, group) : nil
-        guard let budget, controller.staysYoung(under: budget) else { return candidates.minimumCost(at: Float(price)) }
+        guard let budget, controller.staysYoung(under: budget) else {
+            return candidates.minimumCost(at: Float(price), within: inIntervals(maximum))
+        }
         let choice = controller.choose(
             from: candidates, budget, heartbeats: heartbeatsSinceChoice, samples: UInt32(clamping: samples),
             group: group.mistakes[min(7, level)])
@@ -282,7 +323,7 @@ extension AdaptiveModel {
             stated: Float(rate.perHeartbeat(interval: expectedInterval)),
             initially: rule.initially.map { Float($0.perHeartbeat(interval: expectedInterval)) },
             evidence: evidence(group), limit: maximum == .max ? .infinity : inIntervals(maximum),
-            isPromised: rule.isBudget, hasLongGaps: hasLongGap && longGaps.count >= 2)
+            isPromised: rule.isBudget, hasLongGaps: flags.hasLongGap && longGaps.count >= 2)
     }
 
     package func timeout(until threshold: Threshold, in levelState: LevelState) -> Int64? { levelState.timeout }
@@ -299,7 +340,7 @@ extension AdaptiveModel {
         return levelState.controller.shortfall(
             from: candidates(group), controlled(budget.rate, threshold, maximum ?? .max, group),
             group: group.mistakes[min(7, level)],
-            unit: Double(interval))
+            unit: Double(unit))
     }
 
     package func provisionalBudget(of threshold: Threshold, in levelState: LevelState) -> ProvisionalBudget? {

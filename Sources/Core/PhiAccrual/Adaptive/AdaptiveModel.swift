@@ -6,16 +6,21 @@ import BinaryCoding
 /// A `Family` defines the expected arrival, the unit of lateness, and which states of the recent past it distinguishes.
 /// Each family has histograms of lateness. A level uses the family and the lateness with the lowest cost. φ always uses
 /// one family. `docs/explanation/arithmetic.md` derives the formulas.
+///
+/// When `PaceTest` or `CalmTest` finds that the model no longer fits, it starts anew. Only the node's `Habits` outlast that.
 package struct AdaptiveModel: ArrivalModel {
     package static let usesPolicy = true
 
-    // Times are in nanoseconds. The order leaves no padding.
-    private var tables = LatenessHistograms()
+    // Times are in nanoseconds. The order leaves little padding.
+    private(set) var tables = LatenessHistograms()
     private(set) var drift = SequenceDrift()
     /// The interval that was assumed before the first gap, while it counts in the average; 0 if none does.
     private var assumedInterval = ShortFloat.zero
-    private var intervalChange = IntervalChangeDetector()
+    private(set) var habits = Habits()
+    private var paceTest = PaceTest()
     private(set) var heartbeatsSinceChoice: UInt8 = 0
+    /// The unit before the node last changed its pace without announcing it; 0 if it never did.
+    private(set) var formerUnit = ShortFloat.zero
     /// The interval in which lateness is counted. It is frozen after `unitGaps` gaps: a unit that moves blurs every
     /// bucket.
     private(set) var unit: Float = 0
@@ -25,46 +30,24 @@ package struct AdaptiveModel: ArrivalModel {
     /// Moving mean of the time by which gaps exceed the unit. It is large during a burst of lateness.
     private var excess: Float = 0
     private(set) var observed: UInt32 = 0
-    // `deviation` and `excess` as they were before a possible interval change began.
-    private var deviationBefore = ShortFloat.zero
-    private var excessBefore = ShortFloat.zero
     private(set) var exceptional = ExceptionalSilence()
+    private var calmTest = CalmTest()
     private var runs = DeliveryRuns()
-    private var flags = Bits()
-
-    /// Whether the unit changed since the last choice, or a level has none yet.
-    private(set) var needsChoice: Bool {
-        get { flags[0] }
-        set { flags[0] = newValue }
-    }
-    /// Whether the model did not learn from the last gap, because it was exceptional or may belong to an interval change.
-    private(set) var isWithheld: Bool {
-        get { flags[1] }
-        set { flags[1] = newValue }
-    }
-    /// Whether any gap so far was two intervals or longer, apart from an exceptional silence.
-    private(set) var hasLongGap: Bool {
-        get { flags[2] }
-        set { flags[2] = newValue }
-    }
+    private(set) var flags = ModelFlags()
 
     /// Number of gaps after which the unit is frozen. A unit that follows the node all the time makes timeouts much longer.
     private static let unitGaps: UInt32 = 64
     /// Number of observed steps that an assumed interval counts as. More weight gains nothing on recordings, and a wrong
     /// announcement would last longer.
     private static let assumedSteps: UInt16 = 4
-    /// Number of similar gaps in a row that overrule a much longer interval, and a much shorter one. A few heartbeats
-    /// that were delivered together look like a short interval.
-    private static let (gapsAgainstLonger, gapsAgainstShorter): (UInt8, UInt8) = (10, 3)
+    /// Number of heartbeats in a batch that are enough to overrule the unit.
+    private static let largeBatch: Float = 10
     private static let outage: Float = 64  // in intervals
     /// Heartbeats that arrive within this time of the first one may have been delivered together, and say nothing about an
     /// interval that is not known.
     private static let shortestHistory: Float = 100_000_000  // ns
     private static let longestInterval: Float = 1e18  // ns
     private static let volatilityRate: Float = 0.05
-    /// Gaps of one length are new while they are less than this share of all gaps. Only new gaps change the interval:
-    /// a node that alternates between two intervals would otherwise change its unit again and again.
-    private static let knownShare: Float = 0.05
 
     package init(_ parameters: Parameters) {}
 
@@ -72,21 +55,31 @@ package struct AdaptiveModel: ArrivalModel {
 
     package mutating func begin(announcedInterval: Int64) {
         drift.begin()
-        intervalChange.end()
         if observed == 0, announcedInterval > 0 { assume(Float(announcedInterval)) }
         runs.begin()
     }
 
     package mutating func skip(_ arrival: Arrival) {
         drift.begin()
-        intervalChange.end()
-        if exceptional.isRecent, exceptional.pass(gap: Float(arrival.gap)) { needsChoice = true }
+        if exceptional.isRecent, exceptional.pass(gap: Float(arrival.gap)) { flags.needsChoice = true }
         if unit > 0, let batch = runs.skip(arrival, interval: unit), contradictsUnit(batch) { follow(batch) }
     }
 
-    /// What was learned goes on in the new unit.
+    /// The histograms stay as they are, in the new unit.
     package mutating func scaleInterval(by factor: Float) {
-        if observed > 0, unit > 0 { changeUnit(min(Self.longestInterval, max(1, unit * factor))) }
+        guard observed > 0, unit > 0 else { return }
+        let interval = min(Self.longestInterval, max(1, unit * factor))
+        let factor = interval / unit
+        deviation *= factor
+        excess *= factor
+        drift.rescale(to: Double(interval))
+        unit = interval
+        meanGap = interval
+        assumedInterval = ShortFloat(assumedInterval.value * factor)
+        paceTest = PaceTest()
+        formerUnit = .zero
+        habits.forgetPhases()
+        flags.needsChoice = true
     }
 
     /// A new node assumes that its gaps vary as much as those of its group. Without an announced interval, it assumes
@@ -117,17 +110,19 @@ package struct AdaptiveModel: ArrivalModel {
             runs.beginRun(afterFirstGap: arrival)
             join(group.tables)
         } else {
-            if exceptional.isRecent, exceptional.pass(gap: Float(arrival.gap)) { needsChoice = true }
+            if exceptional.isRecent, exceptional.pass(gap: Float(arrival.gap)) { flags.needsChoice = true }
+            if !habits.isEmpty { habits.pass(arrival.gap) }
             let delivery = runs.observe(arrival, interval: unit)
             if runs.period > 0 { return observeInBatches(gap, delivery, in: &group.tables) }
             isTogether = delivery == .together
-            if isTogether {
-                isWithheld = runs.isIgnored
-                intervalChange.end()  // the silence before was no interval either
-            } else {
-                isWithheld = checkIntervalChange(Float(gap) / Float(arrival.step))
+            if let pace = paceTest.observe(arrival, hasWaited: isTogether, assumption) {
+                return follow(pace: pace, announced: arrival.announcedInterval, in: &group.tables)
             }
-            guard !isWithheld else { return }
+            if flags.hasLongGap, observed.isMultiple(of: CalmTest.period), followCalm(arrival, in: &group.tables) {
+                return
+            }
+            flags.isWithheld = isTogether && runs.isIgnored
+            guard !flags.isWithheld else { return }
             if !isTogether { exceptional.isDraining = false }
             // However long the queue behind an exceptional silence is, it must not prolong the caution.
             let felt = exceptional.isDraining ? meanGap : Float(gap)
@@ -156,9 +151,9 @@ package struct AdaptiveModel: ArrivalModel {
             if !(0.5...2).contains(batch.interval / unit) { forgetCounts(in: &group) }
             follow(batch)
         }
-        intervalChange.end()
-        isWithheld = runs.isIgnored
-        guard !isWithheld else { return }
+        paceTest = PaceTest()
+        flags.isWithheld = runs.isIgnored
+        guard !flags.isWithheld else { return }
         tally(gap, in: &group)
         learnVolatility(Float(gap), keeping: 0)
         meanGap = unit
@@ -168,14 +163,14 @@ package struct AdaptiveModel: ArrivalModel {
     /// Whether the unit was learned from the gaps within batches. Few heartbeats can only lengthen that of a new node.
     private func contradictsUnit(_ batch: DeliveryRuns.Batch) -> Bool {
         let (ratio, tolerance) = (batch.interval / unit, 1.1 + 1 / batch.heartbeats)
-        let isLarge = batch.heartbeats >= Float(Self.gapsAgainstLonger)
+        let isLarge = batch.heartbeats >= Self.largeBatch
         let isNew = Float(observed) <= Float(Self.unitGaps) + 3 * batch.heartbeats
         return isNew ? ratio > tolerance || isLarge && 1 / ratio > tolerance : isLarge && ratio > 1.25 * tolerance
     }
 
     private mutating func follow(_ batch: DeliveryRuns.Batch) {
         setInterval(Double(min(Self.longestInterval, max(1, batch.interval))), weight: 16)
-        (assumedInterval, needsChoice) = (.zero, true)
+        (assumedInterval, flags.needsChoice) = (.zero, true)
     }
 
     /// What was counted so far was counted in a wrong unit.
@@ -186,15 +181,10 @@ package struct AdaptiveModel: ArrivalModel {
         drift = SequenceDrift()
     }
 
-    /// The unit follows the average interval until it is frozen. An assumed interval counts in it until then, or until
-    /// enough similar gaps contradict it. An announced interval that the average bears out is the unit itself.
+    /// The unit follows the average interval until it is frozen. An assumed interval counts in it until then.
+    /// An announced interval that the average bears out is the unit itself.
     private mutating func learnUnit(after arrival: Arrival, _ group: inout GroupHistograms) {
-        if isUnitWrong {
-            forgetCounts(in: &group)
-            setInterval(Double(intervalChange.mean), weight: UInt16(intervalChange.fits))
-            (deviation, excess, assumedInterval) = (group.deviation * unit, 0, .zero)
-            (needsChoice, hasLongGap) = (true, false)
-        } else if observed == Self.unitGaps, assumedInterval != .zero {
+        if observed == Self.unitGaps, assumedInterval != .zero {
             drift.removeInterval(Double(assumedInterval.value), weight: Self.assumedSteps)
             assumedInterval = .zero
         }
@@ -208,15 +198,7 @@ package struct AdaptiveModel: ArrivalModel {
     private func isAnnouncementRight(_ arrival: Arrival) -> Bool {
         let ratio = arrival.announcedInterval / unit
         if arrival.isSentOnSchedule { return (0.5...2).contains(ratio) }
-        return (0.8...1).contains(ratio) && (hasLongGap || exceptional.buckets != nil)
-    }
-
-    /// Whether similar gaps in a row show that the interval is less than half or more than twice the average so far.
-    private var isUnitWrong: Bool {
-        guard intervalChange.isLike(intervalChange.mean) else { return false }
-        let ratio = intervalChange.mean / unit
-        return ratio < 0.5 && intervalChange.fits >= Self.gapsAgainstLonger
-            || ratio > 2 && intervalChange.fits >= Self.gapsAgainstShorter
+        return (0.8...1).contains(ratio) && (flags.hasLongGap || exceptional.buckets != nil)
     }
 
     // `always` is binding. With `__always`, the compiler kept the call here and in `timeout`, and copied the model for the latter.
@@ -242,11 +224,12 @@ package struct AdaptiveModel: ArrivalModel {
         let gap = LongGap(
             length: length, unit: unit, buckets: buckets, states: states, centre: Float(drift.expectedGap) / unit,
             scale: scale / unit, deviation: min(8, deviation / unit))
+        calmTest.noteLongGap(units: length / unit)
         if gap.tally(in: &tables, &exceptional, &group) {
-            hasLongGap = true
+            flags.hasLongGap = true
         } else {
-            isWithheld = true
-            needsChoice = true
+            flags.isWithheld = true
+            flags.needsChoice = true
         }
     }
 
@@ -263,35 +246,61 @@ package struct AdaptiveModel: ArrivalModel {
         meanGap = max(meanGap, least)
     }
 
-    // MARK: An interval that changes for good
+    // MARK: A node that changes
 
-    /// Checks for an interval change. Returns whether the model must not learn from this gap, given per step, in any
-    /// other way: it learns nothing from a possible change until it is clear whether the change lasts.
-    private mutating func checkIntervalChange(_ gap: Float) -> Bool {
-        if intervalChange.observe(gap) { (deviationBefore, excessBefore) = (ShortFloat(deviation), ShortFloat(excess)) }
-        guard observed > Self.unitGaps, intervalChange.fits > 1, intervalChange.isLike(gap),
-            abs(intervalChange.interval - unit) > IntervalChangeDetector.tolerance * unit,
-            tables.count(near: (intervalChange.interval - unit) / scale(of: .last)) - 2 < Self.knownShare
-                * Float(tables.total)
-        else { return false }
-        if intervalChange.isEstablished {
-            // Counted before it was clear that the change might last.
-            if intervalChange.mean > unit { tables.removeMostLate(2) }
-            changeUnit(intervalChange.mean)
-            return true
-        }
-        return !intervalChange.isOld
+    @inline(__always) private var assumption: PaceTest.Assumption {
+        let pace = assumedInterval == .zero ? unit : assumedInterval.value
+        return PaceTest.Assumption(unit: pace, deviation: deviation, gaps: observed)
     }
 
-    /// Changes the unit. The histograms stay as they are, in the new unit.
-    private mutating func changeUnit(_ interval: Float) {
-        let factor = interval / unit
-        deviation = min(deviation, deviationBefore.value) * factor
-        excess = min(excess, excessBefore.value) * factor
-        drift.rescale(to: Double(interval))
-        (unit, meanGap, assumedInterval) = (interval, interval, ShortFloat(assumedInterval.value * factor))
-        intervalChange.end()
-        needsChoice = true
+    package mutating func noteSharedSilence(_ arrival: Arrival, in group: inout GroupState) {
+        guard unit > 0, runs.period == 0, arrival.announcedInterval == 0 else { return }
+        if let pace = paceTest.observeShared(arrival, assumption) {
+            follow(pace: pace, announced: 0, in: &group.tables)
+        }
+    }
+
+    @inline(never) private mutating func follow(pace: Float, announced: Float, in group: inout GroupHistograms) {
+        let former = unit
+        startAnew(at: min(Self.longestInterval, max(1, pace)), in: &group)
+        habits.notePace(unit, after: former, announced: announced)
+        formerUnit = ShortFloat(former)
+    }
+
+    /// Returns whether the node has become calmer, so that the model started anew.
+    @inline(never) private mutating func followCalm(_ arrival: Arrival, in group: inout GroupHistograms) -> Bool {
+        let expectedGap = max(Float(arrival.gap), habits.longest(.stall)?.length ?? 0)
+        guard calmTest.check(against: tables, expectedGap: expectedGap / unit) else { return false }
+        let next = calmTest.morePatient
+        startAnew(at: unit, in: &group)
+        calmTest = next
+        return true
+    }
+
+    /// The model no longer fits. It becomes that of a new node that is assumed to have this pace, and keeps only the habits.
+    private mutating func startAnew(at pace: Float, in group: inout GroupHistograms) {
+        var fresh = AdaptiveModel(Parameters())
+        fresh.habits = habits
+        fresh.runs = runs.withoutRun
+        fresh.flags.hasStartedAnew = true
+        fresh.assume(pace)
+        group.remove(tables)
+        fresh.join(group)
+        fresh.count()
+        self = fresh
+    }
+
+    /// Whether the levels must start anew too. It is true only once for each new start.
+    @inline(__always) mutating func takeNewStart() -> Bool {
+        guard flags.hasStartedAnew else { return false }
+        flags.hasStartedAnew = false
+        return true
+    }
+
+    /// Remembers a gap that is longer than the first level's minimum timeout.
+    @inline(never) mutating func noteStall(_ gap: Int64, under rules: Span<TimeoutRule>) {
+        guard gap > rules[0].minimum(unit: interval, isYoung: true, hasGap: true) else { return }
+        habits.noteStall(of: Float(gap))
     }
 
     // MARK: What levels build on
@@ -300,34 +309,20 @@ package struct AdaptiveModel: ArrivalModel {
     /// The current mean gap in nanoseconds.
     var expectedInterval: Double { Double(meanGap) }
     /// Scale of lateness in nanoseconds for `schedule` and `bursts`: the geometric mean of interval and deviation.
-    @inline(__always) private var scale: Float { (max(deviation, 3e-3 * unit) * unit).squareRoot() }
+    @inline(__always) var scale: Float { (max(deviation, 3e-3 * unit) * unit).squareRoot() }
 
     @inline(__always) private func scale(of family: Family) -> Float {
         family == .last ? Family.lastScale * unit : scale
     }
 
     /// The next heartbeat that comes while no other waits is followed by a choice.
-    mutating func postponeChoice() { needsChoice = true }
-    mutating func choiceIsMade() { (heartbeatsSinceChoice, needsChoice) = (0, false) }
+    mutating func postponeChoice() { flags.needsChoice = true }
+    mutating func choiceIsMade() { (heartbeatsSinceChoice, flags.needsChoice) = (0, false) }
 
-    /// Whether the node or its group has any data to choose from.
-    @inline(__always) func hasCandidates(_ group: borrowing GroupState) -> Bool {
-        TimeoutCandidates.isKnown(tables, group.tables)
-    }
-    @inline(__always) func candidates(_ group: borrowing GroupState) -> TimeoutCandidates {
-        TimeoutCandidates(
-            tables, group.tables, nextCentre: Float(drift.expectedGap) / unit, scale: scale / unit,
-            lendable: group.tables.lendable(toNodeWith: observed),
-            extra: exceptional.isCautious ? exceptional.buckets : nil)
-    }
-    /// How many of the gaps that count were about two intervals or longer.
-    var longGaps: (count: Int, among: Int) {
-        (Int(tables.count(from: Family.last.bucket(of: 0.9, inState: 0))), Int(tables.total))
-    }
     /// The time between batches of heartbeats, in nanoseconds; 0 if they arrive one by one.
     var batchPeriod: Float { runs.period }
-    /// The interval in nanoseconds, in which bounds are counted.
-    var interval: Float { unit }
+    /// The interval in nanoseconds, in which bounds are counted. For a node with phases, it is that of the slow ones.
+    @inline(__always) var interval: Float { habits.slowPace.value > unit ? habits.slowPace.value : unit }
 
     /// The state of a family that applies to the next heartbeat.
     @inline(__always) private func state(of family: Family) -> Int {
@@ -376,43 +371,48 @@ extension AdaptiveModel {
     package func write(to writer: inout BinaryWriter) {
         writer.write(tables)
         writer.write(drift)
-        writer.write(intervalChange)
-        for number in [unit, meanGap, deviation, excess, deviationBefore.value, excessBefore.value] {
-            writer.write(number)
-        }
+        writer.write(paceTest)
+        for number in [unit, meanGap, deviation, excess] { writer.write(number) }
         writer.write(observed)
         writer.write(heartbeatsSinceChoice)
-        writer.write(needsChoice)
-        writer.write(isWithheld)
+        writer.write(flags.needsChoice)
+        writer.write(flags.isWithheld)
         writer.write(assumedInterval.value)
-        writer.write(hasLongGap)
+        writer.write(flags.hasLongGap)
         runs.write(to: &writer)
         writer.write(exceptional)
+        writer.write(calmTest)
+        writer.write(formerUnit)
+        writer.write(habits)
     }
     package init(_ parameters: Parameters, from reader: inout BinaryReader) throws(CorruptData) {
         tables = try reader.state()
         drift = try reader.state()
-        intervalChange = try reader.state()
+        paceTest = try reader.state()
         unit = try reader.magnitude()
         meanGap = try reader.magnitude()
         deviation = try reader.magnitude()
         excess = try reader.magnitude()
-        deviationBefore = ShortFloat(try reader.magnitude())
-        excessBefore = ShortFloat(try reader.magnitude())
+        // Earlier layouts also have older values of these two.
+        if reader.layout < StateLayout.paces { for _ in 0..<2 { _ = try reader.magnitude() } }
         observed = try reader.integer()
         heartbeatsSinceChoice = try reader.integer()
-        needsChoice = try reader.bool()
-        isWithheld = try reader.bool()
+        flags.needsChoice = try reader.bool()
+        flags.isWithheld = try reader.bool()
         // Layouts 1 and 2 have no assumed interval.
         guard reader.layout >= StateLayout.initialBudgets else {
-            hasLongGap = true
+            flags.hasLongGap = true
             return
         }
         assumedInterval = ShortFloat(try reader.magnitude())
-        hasLongGap = try reader.bool()
+        flags.hasLongGap = try reader.bool()
         if reader.layout >= StateLayout.lives {
             runs = try DeliveryRuns(from: &reader, interval: unit, heartbeats: observed)
         }
         if reader.layout >= StateLayout.outages { exceptional = try reader.state() }
+        guard reader.layout >= StateLayout.paces else { return }
+        calmTest = try reader.state()
+        formerUnit = try reader.state()
+        habits = try reader.state()
     }
 }

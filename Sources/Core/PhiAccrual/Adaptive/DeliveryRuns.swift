@@ -88,6 +88,13 @@ struct DeliveryRuns: Sendable {
         }
     }
 
+    /// What stays true if the sender turns out to have another interval, so that the last long gap was no silence.
+    var withoutRun: DeliveryRuns {
+        var runs = DeliveryRuns()
+        runs.regular = regular
+        return runs
+    }
+
     /// The gap that gave the first interval may have been the silence between two batches.
     mutating func beginRun(afterFirstGap arrival: Arrival) { beginRun(after: Float(arrival.gap), step: arrival.step) }
 
@@ -133,7 +140,8 @@ struct DeliveryRuns: Sendable {
             return endRun(with: arrival, isLong: isLong, interval: interval)
         }
         duration += gap
-        if isOnSchedule && gap >= Self.regularGap * due || !isShort(beside: max(silence.value, period)) {
+        let hasCaughtUp = isOnSchedule && gap >= Self.regularGap * due
+        if hasCaughtUp || !isShort(beside: max(silence.value, period)) || isFarAhead(of: interval) {
             (silence, longest) = (.zero, .zero)
             evidence = 0
             return .alone
@@ -141,6 +149,12 @@ struct DeliveryRuns: Sendable {
         steps = UInt16(clamping: Int64(steps).addingSaturated(arrival.step))
         flags = flags.subtracting(.isConfirmed).union(arrival.isCatchingUp ? [.hasMembers, .isConfirmed] : .hasMembers)
         return gap < Self.storedGap * due ? .together : .alone
+    }
+
+    /// Whether the run has far more heartbeats than can have waited, so that the sender itself has become faster.
+    private func isFarAhead(of interval: Float) -> Bool {
+        guard regular >= Self.fewRegular, steps < .max else { return false }
+        return Float(steps) * interval > Self.alike * (max(silence.value, period) + duration)
     }
 
     private func isShort(beside silence: Float) -> Bool { duration <= min(Self.longestRun * silence, Self.longestTime) }
@@ -203,7 +217,8 @@ struct DeliveryRuns: Sendable {
         guard gap >= Self.shortestSilence * Float(arrival.step) * batch.interval else { return nil }
         // A batch makes up for more of the silence than lost heartbeats can. A sender that hangs again and again sends fewer
         // heartbeats than it should.
-        if 1.1 * silence / Self.shortestSilence + duration <= Float(steps) * stated { return batch }
+        let madeUp = max(1.1 * silence / Self.shortestSilence, duration / (Self.longestRun + 1))
+        if madeUp + duration <= Float(steps) * stated { return batch }
         // How many that is, is not known of one that announces nothing and never was regular.
         guard arrival.announcedInterval == 0, flags.contains(.followsShortRun) else { return nil }
         return flags.contains(.isConfirmed) || duration <= Float(steps) * Self.handover ? batch : nil

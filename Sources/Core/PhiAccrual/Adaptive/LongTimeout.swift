@@ -6,6 +6,8 @@ package struct LongTimeout: Hashable, Sendable {
         /// Some gaps between its heartbeats were about two intervals or longer.
         case longGaps(count: Int, among: Int)
         case batches(period: Int64)
+        /// A recurring stall, or a slow phase.
+        case habit
         /// The detector itself is late in reading heartbeats.
         case slowDetector
         /// The policy allows so few false suspicions that the node's heartbeats do not yet justify a shorter timeout.
@@ -32,8 +34,11 @@ extension AdaptiveModel {
         let nearMinimum = minimum.addingSaturated(minimum / 4)
         guard minimum > 0, timeout > nearMinimum else { return nil }
         var long = LongTimeout(timeout: timeout, minimum: minimum, cause: cause(levelStates[0].basis))
+        if timeout > batchTimeout, habits.timeout(under: thresholds[0], maximum: timeout) >= timeout {
+            long.cause = .habit
+        }
         switch long.cause {
-        case .batches, .slowDetector: break
+        case .batches, .habit, .slowDetector: break
         case .silence, .longGaps, .fewHeartbeats:
             long.heartbeatsLeft = punctualHeartbeats(untilAtMost: nearMinimum, thresholds, levelStates, group)
         }
@@ -60,7 +65,7 @@ extension AdaptiveModel {
         var group = group
         var levelStates = levelStates
         var states = levelStates.mutableSpan
-        let arrival = Arrival(gap: Int64(saturating: Double(interval)), step: 1)
+        let arrival = Arrival(gap: Int64(saturating: Double(unit)), step: 1)
         for count in 1...LongTimeout.horizon {
             model.observe(arrival, in: &group)
             model.updateLevels(

@@ -1,4 +1,3 @@
-import BinaryCoding
 import CMath
 
 /// All timeouts available at one moment: for each edge of each family and state, the mean timeout and the share of
@@ -50,14 +49,21 @@ struct TimeoutCandidates: ~Copyable {
     ///   - scale: The scale of that heartbeat's lateness, in intervals.
     ///   - lendable: Maximum number of the group's heartbeats that the node borrows for each state.
     ///   - extra: The buckets of one more heartbeat of the node, which its histograms do not have.
+    ///   - dropoutsFrom: Gaps of this many intervals or more count as beyond the last edge, so that they do not shape the tail.
     init(
         _ own: borrowing LatenessHistograms, _ group: borrowing GroupHistograms, nextCentre centre: Float, scale: Float,
-        lendable: Float, extra: InlineArray<3, Int>? = nil
+        lendable: Float, extra: InlineArray<3, Int>? = nil, dropoutsFrom: Float? = nil
     ) {
         var counts = own.counts.values()
-        let others = Self.hasOthers(own, group) ? group.others(than: counts.span) : .init(repeating: 0)
+        var others = Self.hasOthers(own, group) ? group.others(than: counts.span) : .init(repeating: 0)
         if let extra { for family in extra.indices { counts[extra[family]] += 1 } }
         for family in Family.allCases {
+            let meanTimeout = own.meanTimeout(family, nextCentre: centre, scale: scale)
+            if let dropoutsFrom {
+                let lateness = (dropoutsFrom - meanTimeout.intercept) / meanTimeout.slope
+                counts.moveBeyondLastEdge(from: lateness, of: family)
+                others.moveBeyondLastEdge(from: lateness, of: family)
+            }
             let pool = PooledHistogram(family, counts.span, others.span, upTo: lendable)
             known = pool.known
             // `last` comes first and has the longest timeout. Heartbeats that are borrowed from nodes with another scale
@@ -71,7 +77,6 @@ struct TimeoutCandidates: ~Copyable {
                     greatestLateness = Family.lastScale * LatenessBuckets.edge(edge, early: family.early)
                 }
             }
-            let meanTimeout = own.meanTimeout(family, nextCentre: centre, scale: scale)
             var means = BucketRow(repeating: .infinity)
             var prior = BucketRow(repeating: 0)
             for edge in family.firstEdge..<family.edgeCount {
@@ -156,6 +161,26 @@ struct TimeoutCandidates: ~Copyable {
     /// wins.
     func minimumCost(at price: Float) -> TimeoutChoice {
         Self.minimumCost(at: price, timeouts.span, shares.span, weights.span)
+    }
+
+    /// The choice that has the lowest cost under a maximum timeout, in intervals.
+    ///
+    /// An edge beyond the maximum would be cut to the maximum, and then make the very mistakes that it was chosen to avoid. So only
+    /// the first such edge stays a candidate, and stands for the maximum itself.
+    func minimumCost(at price: Float, within maximum: Float) -> TimeoutChoice {
+        let unbounded = minimumCost(at: price)
+        guard maxTimeout(of: unbounded) > maximum else { return unbounded }
+        var bounded = timeouts
+        for family in Family.allCases {
+            var replacement = maximum
+            for edge in family.firstEdge..<family.edgeCount {
+                let vector = family.rawValue * Self.vectorCount + edge / 4
+                guard bounded[vector][edge & 3] > maximum else { continue }
+                bounded[vector][edge & 3] = replacement
+                replacement = .infinity
+            }
+        }
+        return Self.minimumCost(at: price, bounded.span, shares.span, weights.span)
     }
 
     /// Natural logarithm of the lowest price whose choice makes no more than a share of mistakes, to a 4096th of the range.
@@ -338,40 +363,5 @@ struct TimeoutCandidates: ~Copyable {
             longest = max(longest, Self.timeout(of: choice, inState: state, timeouts))
         }
         return longest
-    }
-}
-
-/// A family, and for each of its states the edge at which to suspect.
-struct TimeoutChoice: Sendable {
-    var family: Family
-    var edges: InlineArray<6, UInt8>
-
-    /// The choice before anything is learned: 5.2 intervals after the last arrival.
-    init() { self.init(.last, edge: Self.initialEdge) }
-    private static let initialEdge: UInt8 = 34
-    /// Whether this equals the initial choice, so that possibly nothing was chosen yet.
-    var isInitial: Bool { family == .last && edges[0] == Self.initialEdge }
-    /// The longest timeout of all candidates.
-    static var longest: TimeoutChoice { TimeoutChoice(.last, edge: UInt8(Family.last.edgeCount - 1)) }
-    init(_ family: Family, edge: UInt8 = 0) { (self.family, edges) = (family, .init(repeating: edge)) }
-
-    /// Lateness at which to suspect, in scales after the centre.
-    @inline(__always) func lateness(inState state: Int) -> Float {
-        let edge = edges[min(edges.count - 1, max(0, state - family.firstState))]
-        return LatenessBuckets.edge(Int(edge), early: family.early)
-    }
-}
-
-extension TimeoutChoice: BinaryCodable {
-    func write(to writer: inout BinaryWriter) {
-        writer.write(UInt8(family.rawValue))
-        for state in edges.indices { writer.write(edges[state]) }
-    }
-    init(from reader: inout BinaryReader) throws(CorruptData) {
-        guard let family = Family(rawValue: Int(try reader.integer(UInt8.self))) else {
-            throw CorruptData("unknown kind of lateness")
-        }
-        self.init(family)
-        for state in edges.indices { edges[state] = try reader.integer(in: 0...UInt8(family.edgeCount - 1)) }
     }
 }

@@ -63,6 +63,8 @@ package protocol ArrivalModel: Sendable {
     mutating func observe(_ arrival: Arrival, in group: inout GroupState)
     /// Starts the schedule anew after a silence that had another cause than the node, and is not learned.
     mutating func skip(_ arrival: Arrival)
+    /// The silence that is skipped next was shared with other nodes. Only many such gaps in a row may show a new pace.
+    mutating func noteSharedSilence(_ arrival: Arrival, in group: inout GroupState)
     /// The sender announced another interval, this many times as long, with the heartbeat that was observed last.
     mutating func scaleInterval(by factor: Float)
     /// Updates all levels of the node at once, so that work they share is done once. Call it after each `begin`, after
@@ -92,6 +94,9 @@ package protocol ArrivalModel: Sendable {
     /// Why the timeout of the first level is well above its minimum; nil if it is not. It may take a few milliseconds.
     func longTimeout(_ thresholds: Span<Threshold>, _ levelStates: [LevelState], in group: borrowing GroupState)
         -> LongTimeout?
+    /// The changes of pace, the phases, and the recurring stalls that the model has learned.
+    /// - Parameter timeout: That of the first level, in nanoseconds.
+    func lessons(underTimeout timeout: Int64) -> [Lesson]
     /// The maximum timeout of a level, in nanoseconds; nil without one.
     /// - Parameter thresholds: Those of all levels of the node.
     func maximumTimeout(atLevel level: Int, under thresholds: Span<Threshold>) -> Int64?
@@ -132,6 +137,8 @@ package enum TimeoutBasis: UInt8, Hashable, Sendable {
     /// The timeout before the last heartbeat, which arrived in time: such heartbeats never lengthen the timeout of a
     /// young node.
     case previous = 3
+    /// A stall or a slow phase that the node has had several times.
+    case habit = 4
 }
 
 /// Why a budget of mistakes cannot be met, in numbers.
@@ -194,6 +201,8 @@ extension BaselineModel {
     package static func makeGroupState(_ parameters: Parameters) -> NoGroupState { NoGroupState() }
     package mutating func observe(_ arrival: Arrival, in group: inout NoGroupState) { observe(arrival) }
     package mutating func scaleInterval(by factor: Float) {}
+    package mutating func noteSharedSilence(_ arrival: Arrival, in group: inout NoGroupState) {}
+    package func lessons(underTimeout timeout: Int64) -> [Lesson] { [] }
     package func isPhiSurelyBelowOne(after silence: Int64) -> Bool { false }
     package mutating func skip(_ arrival: Arrival) { begin(announcedInterval: 0) }
     package mutating func updateLevels(

@@ -44,6 +44,7 @@ extension Detector {
         }
         var evidence = evidence
         evidence.timeout = timeout(slot, level)
+        evidence.thresholdPhi = thresholdPhi(slot, level)
         if to == .suspected, evidence.cause == nil { evidence.cause = causeOfSuspicion(slot, level, evidence, at: now) }
         if to == .suspected, let held = nodes.coldStates[slot].heldSilence,
             held.silentSince.nanoseconds == nodes[slot].lastArrival, held.delays(level: level)

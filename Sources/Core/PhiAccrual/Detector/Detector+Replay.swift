@@ -2,6 +2,8 @@
 package struct ReplayedHeartbeat: Sendable {
     /// Suspicion at the arrival, before the heartbeat was applied.
     package var phi: Double?
+    /// The φ at which the node would have been suspected. It is computed only with `needsEveryPhi`.
+    package var thresholdPhi: Double?
     package var previousDeadline: Instant?
     package var deadline: Instant?
 }
@@ -29,6 +31,7 @@ extension Detector {
         if let slot = known {
             replayed.previousDeadline = deadline(ofSlot: slot, level: level)
             if nodes[slot].state.isWatched { replayed.phi = phi(ofSlot: slot, at: now, isExact: needsEveryPhi) }
+            if needsEveryPhi, replayed.phi != nil { replayed.thresholdPhi = thresholdPhi(slot, level) }
         }
         guard receive(heartbeat, known, at: now, into: &events).isNew else { return nil }
         // Not `??`, whose closure would copy the detector.

@@ -51,6 +51,8 @@ package struct Evidence: Hashable, Sendable {
     package var expected: Int64?
     /// Silence after which this level suspects the node.
     package var timeout: Int64?
+    /// The φ that the silence reaches at `timeout`.
+    package var thresholdPhi: Double?
     package var timeoutBasis = TimeoutBasis.rule
     /// The budget in force while the node is young; nil if the stated one is.
     package var provisionalBudget: ProvisionalBudget?

@@ -18,10 +18,12 @@ package enum StateLayout {
     static let countdowns: UInt32 = 5
     /// Version 6, of program version 0.3.0: jobs.
     package static let jobs: UInt32 = 6
-    /// Version 7: exceptional silences and their causes, heartbeats that have waited, evidence of batches, what single nodes
+    /// Version 7, of program version 0.4.0: exceptional silences and their causes, heartbeats that have waited, evidence of batches, what single nodes
     /// have contributed to their group, and the schedules and runs of jobs.
     static let outages: UInt32 = 7
-    package static let current = outages
+    /// Version 8: the evidence of a new pace, and recurring stalls and phases.
+    static let paces: UInt32 = 8
+    package static let current = paces
 
     /// What a version says after the version of the model.
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }

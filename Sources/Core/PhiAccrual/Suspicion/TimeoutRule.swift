@@ -42,7 +42,7 @@ package struct TimeoutRule: Hashable, Sendable {
     private static let shortestDefaultMaximum: Int64 = 3_000_000_000  // ns
     /// Minimum timeout of a young node, in intervals: a silence of two intervals, at any phase, and the lateness of one
     /// heartbeat are no suspicion.
-    private static let minimumOfYoung: Float = 3.2
+    static let minimumOfYoung: Float = 3.2
     /// Minimum timeout before a node's first gap. The announced interval may be wrong.
     private static let minimumWithoutGap: Int64 = 500_000_000  // ns
 
@@ -98,6 +98,10 @@ package struct TimeoutRule: Hashable, Sendable {
 
     /// Whether the timeout covers the time between two batches. A price without a minimum decides that by itself.
     @inline(__always) var coversBatches: Bool { if case .price = rule { minimum != .none } else { true } }
+
+    /// Whether the timeout covers a recurring stall, as that of the default policy does. A budget, φ, and a price without a minimum
+    /// state how rare a mistake must be, and decide that by themselves.
+    @inline(__always) var coversStalls: Bool { if case .price = rule { minimum != .none } else { false } }
 
     /// The timeout of a node whose interval is not known, in nanoseconds; nil if it depends on the interval.
     var timeoutWithoutInterval: Int64? { if case .timeout(.time(let time)) = rule { time } else { nil } }

@@ -720,6 +720,7 @@ components:
         verdict: {$ref: "#/components/schemas/Verdict"}
         since: {$ref: "#/components/schemas/Time"}
         threshold_seconds: {type: number, description: The timeout}
+        effective_phi: {type: number, description: The φ that a silence reaches when the timeout expires}
         seconds_left: {type: number}
         budget_in_force: {type: string}
         budget_schedule: {type: string}
@@ -750,6 +751,7 @@ components:
         model: {type: string, description: The algorithm with its parameters}
         levels: {type: array, items: {$ref: "#/components/schemas/Level"}}
         sentences: {$ref: "#/components/schemas/Texts"}
+        learned: {$ref: "#/components/schemas/Texts"}
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
         failure: {type: string, description: Why the last probe or run failed}
         job: {$ref: "#/components/schemas/Job"}

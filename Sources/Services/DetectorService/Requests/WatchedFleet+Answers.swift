@@ -20,6 +20,8 @@ extension WatchedFleet {
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
         answer.failure = failure(of: status)
         answer.job = status.job.map(JobAnswer.init)
+        let lessons = detector.lessons(of: status.key)
+        answer.learned = lessons.isEmpty ? nil : lessons.map(\.explanation)
         if let long = detector.longTimeout(of: status.key) {
             let silence = status.lastArrival.map { (now - $0).nanoseconds } ?? 0
             answer.levels[0].timeoutReason = long.explanation(afterSilence: silence)
@@ -31,13 +33,15 @@ extension WatchedFleet {
         zip(detector.levels, status.levels).enumerated().map { index, element in
             let (level, state) = element
             let policy = state.effectivePolicy.policy
-            return LevelPolicyStatus(
+            var answer = LevelPolicyStatus(
                 name: level.name, policy: policy.description, origin: state.effectivePolicy.origin.description,
                 state: state.state.rawValue, since: state.since.map { civilTime(of: $0) },
                 thresholdSeconds: state.timeout?.seconds,
                 secondsLeft: state.secondsLeft(at: now),
                 budgetInForce: policy.budgetInForce(state.provisionalBudget),
                 budgetSchedule: state.provisionalBudget.flatMap(policy.schedule(of:)))
+            answer.effectivePhi = detector.thresholdPhi(of: status.key, level: index)
+            return answer
         }
     }
 

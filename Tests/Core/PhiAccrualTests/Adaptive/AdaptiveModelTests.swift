@@ -140,19 +140,22 @@ import Testing
         factor: Double, jitter: Double
     ) throws {
         var random = SplitMix64(seed: 12)
-        // The control is the same node without the change: its timeout keeps falling as the model learns.
-        var (node, minConsecutive) = (IsolatedNode(Self.policies), IsolatedNode(Self.policies))
-        for number in 0..<1300 {
+        // The control is a new node that knows only the second interval.
+        var (node, control) = (IsolatedNode(Self.policies), IsolatedNode(Self.policies))
+        for number in 0..<1600 {
             let interval = number < 1000 ? 1e9 : factor * 1e9
             let gap = 1 + jitter * random.normal()
             node.observe(Int64(interval * gap))
-            minConsecutive.observe(Int64(1e9 * gap))
-            guard number >= 1050 else { continue }
+            if number >= 1000 { control.observe(Int64(1e9 * gap)) }
+            guard number >= 1060 else { continue }
+            #expect(abs(Double(try #require(node.model.expectedGap)) / interval - 1) < 0.1)
+            guard number >= 1300 else { continue }
             for level in Self.policies.indices {
                 let timeout = Double(try #require(node.timeout(level))) / interval
-                let share = timeout / (Double(try #require(minConsecutive.timeout(level))) / 1e9)
-                // A strict budget needs a timeout where bucket edges are at least a quarter apart.
-                #expect(share > 0.7 && share < (level < 4 ? 1.25 : 1.4), "\(number) \(Self.policies[level]): \(share)")
+                let share = timeout / (Double(try #require(control.timeout(level))) / 1e9)
+                // A strict budget takes turns between distant edges, and the two nodes are not in step.
+                let expected = level < 4 ? 0.7...1.25 : 0.4...1.5
+                #expect(expected.contains(share), "\(number) \(Self.policies[level]): \(share)")
             }
         }
     }
@@ -316,8 +319,8 @@ import Testing
         }
     }
 
-    @Test func `fits into 424 bytes`() {
-        #expect(MemoryLayout<AdaptiveModel>.stride <= 424)
+    @Test func `fits into 456 bytes`() {
+        #expect(MemoryLayout<AdaptiveModel>.stride <= 456)
     }
 
     private func node(_ policies: [Policy] = [], random: inout SplitMix64, gaps: Int) -> IsolatedNode {

@@ -8,7 +8,7 @@ import Testing
         let firstRare = Family.bursts.firstBucket(ofState: 7)
         var counters = BucketCounters()
         counters.change(firstRare - 1) { $0.increment(random: 0) }
-        counters.change(firstRare) { _ = $0.decrement() }
+        counters.change(firstRare) { $0 = ApproximateCounter() }
         #expect(counters.kept == 0..<firstRare)
         counters.change(firstRare) { $0.increment(random: 0) }
         #expect(counters.kept == 0..<GroupHistograms.bucketCount)

@@ -8,7 +8,7 @@ import Testing
 /// The present golden files pin the same values as those of the release. So an old entry that is read and written
 /// again must give the present one.
 @Suite struct `The golden bytes of releases` {
-    private static let layouts = ["0.2.0": StateLayout.lives, "0.3.0": StateLayout.jobs]
+    private static let layouts = ["0.2.0": StateLayout.lives, "0.3.0": StateLayout.jobs, "0.4.0": StateLayout.outages]
 
     /// By the start of an entry's name. The first match counts.
     private var types: [(name: String, type: any BinaryCodable.Type)] {
@@ -20,14 +20,14 @@ import Testing
         ]
     }
 
-    @Test(arguments: ["node.txt", "policies.txt"], ["0.2.0", "0.3.0"])
+    @Test(arguments: ["node.txt", "policies.txt"], ["0.2.0", "0.3.0", "0.4.0"])
     func `give the same parts of a state`(file: String, release: String) throws {
         let layout = try #require(Self.layouts[release])
         let entries = try GoldenEntry.all(in: file, of: release)
         let present = try presentEntries(of: file, layout: layout)
         try #require(!entries.isEmpty)
-        // A job has become another value, which the next test reads.
-        for entry in entries where entry.name != "job" {
+        // A job of 0.3.0 has become another value, which the next test reads.
+        for entry in entries where entry.name != "job" || layout > StateLayout.jobs {
             let expected = try #require(present[entry.name], "\(entry.name)")
             guard let type = types.first(where: { entry.name.hasPrefix($0.name) })?.type else {
                 #expect(entry.bytes == expected, "\(entry.name) is a raw value, which is the same in every layout")
@@ -50,7 +50,7 @@ import Testing
         #expect(reader.isAtEnd && job.hasFailed && job.terms.every == 0x1000 && job.deadline == 0x11800)
     }
 
-    @Test(arguments: ["0.2.0", "0.3.0"])
+    @Test(arguments: ["0.2.0", "0.3.0", "0.4.0"])
     func `give the same nodes, groups, and checkpoint of every detector`(release: String) throws {
         let layout = try #require(Self.layouts[release])
         let entries = try GoldenEntry.all(in: "detectors.txt", of: release)

@@ -230,4 +230,7 @@ private func expectComplete(_ line: String) throws {
     #expect(Set(keys).subtracting(object.keys) == [], "\(line)")
     let threshold = try #require(object["threshold"] as? [String: Any])
     #expect(Set(["policy", "phi", "seconds", "origin"]).subtracting(threshold.keys) == [], "\(line)")
+    if object["phi"] is Double, threshold["seconds"] is Double {
+        #expect(threshold["effective_phi"] is Double, "\(line)")
+    }
 }

@@ -29,13 +29,6 @@ struct ApproximateCounter: Hashable, Sendable {
         code &+= random & mask | (UInt32(code) + 1) >> 8 == 0 ? 1 : 0
     }
 
-    /// Subtracts one from a count that is small enough to be exact. Returns whether it did.
-    mutating func decrement() -> Bool {
-        guard code > 0, code < Self.exactBelow else { return false }
-        code -= 1
-        return true
-    }
-
     /// - Parameter roundsUp: Whether an odd count is rounded up. It toggles at each odd count: always rounding down
     ///   would erase the rarest counts.
     mutating func halve(roundsUp: inout Bool) {

@@ -59,9 +59,7 @@ struct GroupHistograms: Sendable {
     ///   - heartbeats: How many heartbeats the node has in all.
     func confirms(latenessFrom first: Int, own: Float, among heartbeats: UInt32) -> Bool {
         guard nodeCount > 1 else { return true }
-        // The counts of a group fade sooner than those of its nodes.
-        let remembered = Self.halvedAt / Float(nodeCount)
-        let ownPart = own * min(1, remembered / Float(max(1, heartbeats)))
+        let ownPart = own * rememberedShare(of: heartbeats)
         var all: Float = 0
         for bucket in first..<Family.last.bucketCount { all += counts[bucket] + unconfirmed[bucket] }
         let others = all - ownPart + Self.rounding
@@ -73,20 +71,31 @@ struct GroupHistograms: Sendable {
     /// Notes a heartbeat that is not counted, by its bucket of `last`.
     mutating func noteUnconfirmed(_ bucket: Int) { unconfirmed[bucket] += 1 }
 
-    /// Removes a node's heartbeats, which were counted in a unit that proved wrong.
+    /// Removes a node's heartbeats, which were counted in a unit that no longer fits it.
     mutating func remove(_ own: borrowing LatenessHistograms) {
         let values = own.counts.values()
+        let share = rememberedShare(of: own.total)
+        total = max(0, total - share * Float(own.total))
         for family in Family.allCases {
             for state in family.states {
                 let first = family.firstBucket(ofState: state)
+                var sum: Float = 0
                 for bucket in first..<first + family.bucketCount {
-                    let count = min(counts[bucket], values[bucket])
-                    counts[bucket] -= count
-                    totals[state] = max(0, totals[state] - count)
+                    let removed = max(share * values[bucket], min(values[bucket], Self.unfaded))
+                    // A node's counts are approximate, so what is left of a bucket could exceed the total.
+                    counts[bucket] = min(total, max(0, counts[bucket] - removed))
+                    sum += counts[bucket]
                 }
+                totals[state] = min(total, sum)
             }
         }
-        total = max(0, total - Float(own.total))
+    }
+    /// Number of a node's heartbeats in each bucket that are removed in full. The gaps that showed its change have not faded yet.
+    private static let unfaded: Float = 8
+
+    /// The share of a node's heartbeats that the group still has. The counts of a group fade sooner than those of its nodes.
+    private func rememberedShare(of heartbeats: UInt32) -> Float {
+        min(1, Self.halvedAt / Float(max(1, nodeCount)) / Float(max(1, heartbeats)))
     }
 
     mutating func noteInterval(_ interval: Float) { usualInterval.note(interval) }

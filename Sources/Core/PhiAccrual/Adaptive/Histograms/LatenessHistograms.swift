@@ -3,6 +3,19 @@ import BinaryCoding
 /// Number of heartbeats in each bucket of all families and states.
 typealias LatenessCounts = InlineArray<415, Float>
 
+extension LatenessCounts {
+    /// Moves the heartbeats in the bucket of this lateness, and in all later ones, to the last bucket of each of a family's states.
+    mutating func moveBeyondLastEdge(from lateness: Float, of family: Family) {
+        for state in family.states {
+            let last = family.firstBucket(ofState: state) + family.edgeCount
+            for bucket in family.bucket(of: lateness, inState: state)..<last {
+                self[last] += self[bucket]
+                self[bucket] = 0
+            }
+        }
+    }
+}
+
 /// Lateness of one node's heartbeats: a histogram for each family and state.
 ///
 /// A histogram of lateness counts the mistakes of every rule “suspect α scales after the centre”, for all α at once.
@@ -69,24 +82,6 @@ struct LatenessHistograms: Sendable {
         scales /= 2
     }
 
-    /// Removes the arrivals with the greatest lateness, `number` of them from each family.
-    mutating func removeMostLate(_ number: Int) {
-        for family in Family.allCases {
-            var left = number
-            for bucket in (family.firstEdge..<family.bucketCount).reversed() {
-                for state in family.states {
-                    counts.change(family.firstBucket(ofState: state) + bucket) {
-                        while left > 0, $0.decrement() { left -= 1 }
-                    }
-                }
-            }
-        }
-        let kept = Double(total - min(total, UInt32(number))) / Double(max(1, total))
-        total -= min(total, UInt32(number))
-        centres *= kept
-        scales *= kept
-    }
-
     /// Number of heartbeats in this bucket of `last`, and in all later ones.
     func count(from first: Int) -> Float {
         var sum: Float = 0
@@ -94,18 +89,6 @@ struct LatenessHistograms: Sendable {
             for bucket in first..<Family.last.bucketCount { sum += counts[bucket].value }
         }
         return sum
-    }
-
-    /// Number of gaps whose lateness, in the scale of `last`, falls into the same bucket or an adjacent one.
-    func count(near lateness: Float) -> Float {
-        let bucket = LatenessBuckets.bucket(of: lateness, early: Family.last.early)
-        var near: Float = 0
-        counts.read(from: 0) { counts in
-            for neighbour in max(0, bucket - 1)...min(Family.last.bucketCount - 1, bucket + 1) {
-                near += counts[neighbour].value
-            }
-        }
-        return near
     }
 }
 

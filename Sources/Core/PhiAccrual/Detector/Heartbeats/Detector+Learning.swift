@@ -2,7 +2,8 @@
 //
 // A silence with a known cause teaches nothing, because it is an outage and no lateness. The known causes are a restart or a goodbye of
 // the node, a reported failure, a failed domain or parent, a pause, a hold, and a pause or downtime of the detector. All other gaps go to the
-// model, which keeps a single long one apart as an `ExceptionalSilence`.
+// model, which keeps a single long one apart as an `ExceptionalSilence`. A group that slows down as a whole looks like a failed network at each
+// step, so the model also hears of the silences that nodes have shared.
 
 extension Detector {
     /// The model learns the gap that this heartbeat ends, unless the silence had a known cause.
@@ -22,6 +23,8 @@ extension Detector {
             noteAnnouncement(heartbeat.announcedInterval, slot, &node)
             updateLevels(slot, after: nil)
         } else if hasKnownCause(slot, node) || isExempt(slot, node, silence: silence) {
+            // A reported failure has a sequence number of its own.
+            if step == 1, isShared(slot, node) { nodes.noteSharedSilence(arrival, slot) }
             nodes.models[slot].skip(arrival)
             noteAnnouncement(heartbeat.announcedInterval, slot, &node)
             updateLevels(slot, after: nil)
@@ -74,6 +77,13 @@ extension Detector {
     @inline(__always) private func hasKnownCause(_ slot: Int, _ node: WatchedNode) -> Bool {
         guard node.state.isSuspectedAnywhere else { return false }
         return nodes.coldStates[slot].hasKnownCause
+    }
+
+    /// Whether a silence that is not learned was put down to a hold or a failure, and not to the operator or the detector.
+    private func isShared(_ slot: Int, _ node: WatchedNode) -> Bool {
+        guard !node.flags.contains(.paused) else { return false }
+        if hasKnownCause(slot, node) { return true }
+        return node.flags.contains(.wasHeld) || holds.publishedSince(for: node) != nil
     }
 
     /// Whether the silence between two heartbeats had another cause than the node, so that it must not be learned.

@@ -153,6 +153,27 @@ extension Detector {
         return nodes.models[slot].longTimeout(thresholds.span, levelStates, in: nodes.groups[nodes[slot].group])
     }
 
+    /// The changes of pace, the phases, and the recurring stalls that were learned of the node.
+    package func lessons(of key: NodeKey) -> [Lesson] {
+        guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched, !nodes[slot].isJob,
+            let timeout = timeout(slot, 0)
+        else { return [] }
+        return nodes.models[slot].lessons(underTimeout: timeout)
+    }
+
+    /// The node's present threshold at a level: the φ that a silence reaches when the timeout expires. Nil without a timeout or
+    /// without φ, and for a job that follows its own rule.
+    package func thresholdPhi(of key: NodeKey, level: Int) -> Double? {
+        guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched else { return nil }
+        return thresholdPhi(slot, level)
+    }
+
+    func thresholdPhi(_ slot: Int, _ level: Int) -> Double? {
+        if nodes[slot].isJob, decisivePolicy(slot, level).origin.source == .job { return nil }
+        guard let timeout = timeout(slot, level) else { return nil }
+        return nodes.models[slot].phi(after: max(0, timeout))
+    }
+
     /// Whether any node is in the group with this name.
     package func hasNodes(inGroup name: String) -> Bool {
         nodes.groups.numbersInUse.contains { number in

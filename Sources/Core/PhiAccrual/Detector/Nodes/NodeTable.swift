@@ -168,6 +168,10 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         models[slot].observe(arrival, in: &groups[group])
     }
 
+    mutating func noteSharedSilence(_ arrival: Arrival, _ slot: Int) {
+        models[slot].noteSharedSilence(arrival, in: &groups[records[slot].group])
+    }
+
     /// Updates the state of all levels of a node.
     /// - Parameters:
     ///   - thresholds: Of all plans. Not changed: `inout` saves a copy.

@@ -1,0 +1,166 @@
+import HeartbeatProtocol
+import PhiAccrual
+import TestSupport
+import Testing
+
+@Suite struct `The past of a node fades` {
+    /// The judge: in its last thousand steps, a node is treated like a new one that took the same steps.
+    private func areAlike(_ old: WatchedLife, _ new: WatchedLife) -> Bool {
+        let ratio = old.meanTimeout(in: old.last(1000)) / new.meanTimeout(in: new.last(1000))
+        return ratio <= 1.5 && old.mistakes(in: old.last(1000)) <= 2 * new.mistakes(in: new.last(1000)) + 5
+    }
+    private func expectAlike(_ old: WatchedLife, _ new: WatchedLife, _ place: SourceLocation = #_sourceLocation) {
+        let isAlike = areAlike(old, new)
+        #expect(isAlike, "\(old.timeouts.suffix(1)) instead of \(new.timeouts.suffix(1))", sourceLocation: place)
+    }
+
+    /// The stalls of a former pace can be expected for thousands of steps, so a few lives may take longer.
+    @Test func `after any changes of pace, sudden or gradual, and nearly always within 500 steps`() throws {
+        let all = seeds(120, quickly: 30)
+        var slow = 0
+        for seed in all {
+            let soon = try changingLife(seed: seed, lastSteps: 1500)
+            let cost = soon.old.mistakes(in: soon.old.last(1500).prefix(200)) - soon.new.mistakes(in: 0..<200)
+            #expect(cost <= 10, "seed \(seed)")
+            if areAlike(soon.old, soon.new) { continue }
+            slow += 1
+            let later = try changingLife(seed: seed, lastSteps: 30_000)
+            #expect(areAlike(later.old, later.new), "seed \(seed)")
+        }
+        #expect(slow <= all.count / 15)
+    }
+
+    /// A node with up to three changes, and a new node that takes only the steps after the last change.
+    private func changingLife(seed: UInt64, lastSteps: Int) throws -> (old: WatchedLife, new: WatchedLife) {
+        var draw = LifeGenerator(seed: seed)
+        let first = draw.number(0.5...4)
+        var pace = first
+        var past: [LifeStep] = []
+        for _ in 0..<draw.pick([1, 1, 2, 3]) {
+            past += draw.steps(draw.count(20...3000), at: pace, draw.pick(Spread.allCases))
+            let size = draw.number(2...50)
+            let factor = pace > 0.4 && draw.random.chance(0.5) ? 1 / size : size
+            if draw.random.chance(0.3) {
+                past += draw.steps(draw.count(50...2000), at: pace, draw.pick(Spread.bounded), drift: factor)
+            }
+            pace *= factor
+        }
+        let announced = draw.pick([0, 0, first])
+        let present = draw.steps(lastSteps, at: pace, draw.pick(Spread.smooth))
+        var life = (past + present).announcing(announced)
+        draw.addRestarts(to: &life)
+        return (try WatchedLife(life), try WatchedLife(present))
+    }
+
+    @Test(arguments: 1...2) func `if it reports several times in each slow step`(extra: Int) throws {
+        var draw = LifeGenerator(seed: 1)
+        let present = (0..<700).flatMap { _ in draw.steps(1, at: 9, .uneven) + draw.steps(extra, at: 0.25) }
+        let life = draw.steps(100, at: 0.25) + present
+        #expect(try WatchedLife(life).mistakes(in: life.indices) <= 15)
+    }
+
+    @Test(arguments: 0..<8 as Range<UInt64>) func `if it speeds up right after a stall`(seed: UInt64) throws {
+        var draw = LifeGenerator(seed: seed)
+        let past = draw.steps(300, at: 4) + [LifeStep(gap: draw.number(20...60))]
+        let present = draw.steps(1300, at: 0.1)
+        expectAlike(try WatchedLife(past + present), try WatchedLife(present))
+    }
+
+    @Test(arguments: Spread.allCases, Spread.allCases) func `after a change of spread`(from: Spread, to: Spread) throws
+    {
+        var draw = LifeGenerator(seed: 1)
+        let past = draw.steps(3000, at: 1, from)
+        let present = draw.steps(20_000, at: 1, to)
+        expectAlike(try WatchedLife(past + present), try WatchedLife(present))
+    }
+
+    /// If all of them slow down at once, each step looks like a failure of their network.
+    @Test(arguments: seeds(24, quickly: 8)) func `if its whole group changes`(seed: UInt64) throws {
+        var draw = LifeGenerator(seed: seed)
+        let pace = seed % 4 == 0 ? 1 / draw.number(2...20) : draw.number(2...60)
+        let spread = draw.pick(Spread.bounded)
+        let past = draw.steps(draw.count(100...1000), at: 1)
+        var present = (0..<draw.count(3...9)).map { _ in draw.steps(1500, at: pace, spread) }
+        let waitForEachOther = draw.random.chance(0.5)
+        if waitForEachOther { present = present.map { _ in present[0] } }
+        expectAlike(
+            try WatchedLife(past + present[0], beside: present.dropFirst().map { past + $0 }),
+            try WatchedLife(present[0], beside: Array(present.dropFirst())))
+    }
+
+    @Test(arguments: 0..<8 as Range<UInt64>) func `if it changes alone, and its neighbours keep their timeouts`(
+        seed: UInt64
+    ) throws {
+        var draw = LifeGenerator(seed: seed)
+        let pace = seed % 2 == 0 ? draw.number(2...6) : 1 / draw.number(2...6)
+        let present = draw.steps(1300, at: pace, draw.pick(Spread.bounded))
+        let life = draw.steps(300, at: 1) + present
+        let neighbours = (0..<3).map { _ in draw.steps(400 + Int(1300 * pace), at: 1) }
+        expectAlike(try WatchedLife(life, beside: neighbours), try WatchedLife(present, beside: neighbours))
+        let neighbour = try WatchedLife(neighbours[0], beside: neighbours.dropFirst() + [life])
+        #expect(neighbour.timeouts.dropFirst(200).allSatisfy { $0 < 4 })
+    }
+
+    @Test func `and the explanation names its new pace`() throws {
+        let life = Array(repeating: LifeStep(gap: 1), count: 100) + Array(repeating: LifeStep(gap: 20), count: 100)
+        #expect(try WatchedLife(Array(life.prefix(100))).lessons.isEmpty)
+        let watched = try WatchedLife(life)
+        #expect(watched.mistakes(in: life.indices) == 4)
+        #expect(
+            watched.lessons.map(\.explanation) == [
+                "Phi learned a new pace 97 heartbeats ago: a heartbeat about every 20 s, instead of every 998 ms."
+            ])
+    }
+}
+
+@Suite struct `Phases are one behaviour` {
+    @Test(arguments: seeds(48, quickly: 12)) func `whose timeout fits the slow steps, until they end`(seed: UInt64)
+        throws
+    {
+        var draw = LifeGenerator(seed: seed)
+        let spread = draw.pick(Spread.bounded)
+        let slow = draw.number(1...20)
+        let quick = slow / draw.number(3...60)
+        let quickSteps = draw.number(20...1000)
+        let slowSteps = draw.number(12...100)
+        let rounds = (0..<10).map { _ in
+            draw.steps(draw.count(quickSteps...1.5 * quickSteps), at: quick, spread)
+                + draw.steps(draw.count(slowSteps...1.5 * slowSteps), at: slow, spread)
+        }
+        var life = Array(rounds.joined())
+        draw.addRestarts(to: &life)
+        let judged = rounds.prefix(4).joined().count..<life.count
+        let roundInQuickSteps = 1.5 * (quickSteps + slowSteps * slow / quick)
+        if seed % 4 == 0 { life += draw.steps(10_000 + Int(10 * roundInQuickSteps), at: quick) }
+        let watched = try WatchedLife(life)
+        #expect(watched.mistakes(in: judged) <= 3)
+        #expect(watched.meanTimeout(in: judged) < 10 * slow)
+        if seed % 4 == 0 { #expect(watched.meanTimeout(in: watched.last(100)) < 5 * quick) }
+    }
+
+    @Test(arguments: ["price=15000,after=3.2x,within=6s", "mistakes=1/1d,within=6s", "phi=4,within=6s", "timeout=6s"])
+    func `but a stated limit holds`(policy: String) throws {
+        var draw = LifeGenerator(seed: 1)
+        var life: [LifeStep] = []
+        for _ in 0..<6 { life += draw.steps(200, at: 1) + [LifeStep(gap: 5.5)] }
+        for _ in 0..<6 { life += draw.steps(30, at: 20) + draw.steps(200, at: 1) }
+        let watched = try WatchedLife(life, policy: policy)
+        #expect(watched.lessons.contains { $0.explanation.contains("it has slowed down 6 times") })
+        #expect(watched.timeouts.dropFirst().allSatisfy { $0 <= 6 })
+    }
+}
+
+@Suite struct `The threshold of a node` {
+    @Test(arguments: [nil, "mistakes=1/1h", "timeout=5s", "phi=2"], Spread.allCases)
+    func `is the φ at which it is suspected`(policy: String?, spread: Spread) throws {
+        var draw = LifeGenerator(seed: 2)
+        var watch = try WatchedLife(draw.steps(500, at: 1, spread), policy: policy).watch
+        let shown = watch.detector.levels.indices.map { watch.detector.thresholdPhi(of: WatchedLife.key, level: $0) }
+        watch.events = []
+        watch.apply(.advance(to: Instant(nanoseconds: .hours(1))))
+        #expect(!shown.contains(nil))
+        #expect(watch.transitions.map(\.evidence.phi) == shown)
+        #expect(watch.transitions.map(\.evidence.thresholdPhi) == shown)
+        if policy == "phi=2" { #expect(abs(try #require(shown[0]) - 2) < 1e-6) }
+    }
+}
