@@ -47,6 +47,21 @@ class Runner(unittest.TestCase):
     def ran(self):
         return sorted((self.root / "ran").read_text().splitlines())
 
+    def log(self, output):
+        return Path(output.splitlines()[-2].removeprefix("Log: ")).read_text()
+
+    def last_line(self, status, tests, *options):
+        return self.output(status, tests, *options).splitlines()[-1]
+
+    def write(self, name, text=""):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def python_tests(self, *bodies):
+        self.program(".venv/bin/python", f'exec "{sys.executable}" "$@"')
+        tests = "".join(f"def test_{number}(): {body}\n" for number, body in enumerate(bodies))
+        self.write("Tests/Clients/Python/test_a.py", f"import os, pytest\n{tests}")
+
     def expect_no_child(self):
         self.assertFalse(Path("/proc", (self.root / "child").read_text()).exists())
 
@@ -54,7 +69,8 @@ class Runner(unittest.TestCase):
         tests = [unit("passes"), unit("passes", 11), "OtherTests.S/passes/A.swift:1:1", "SystemTests.S/Soaks/passes/RelayTests2.swift:1:1", *WITH_KEYS]
         output = self.output(0, [*tests, unit("skips", 2)], "--all")
         self.assertEqual(self.ran(), sorted([f"{test} False" for test in tests] + [f"{test} True" for test in WITH_KEYS]))
-        self.assertIn("Of 17 tests, 16 ran and 1 were skipped.\n      1  a reason", output)
+        self.assertIn("1 skipped: a reason", output)
+        self.assertEqual(output.splitlines()[-1], "23 passed, 0 failed, 1 skipped")  # 16 tests and 7 tools
         for job in ("tools/outside", "tools/compat", "tools/compat --self-test", "tools/pages one", "soak: packages"):
             self.assertIn(f"passed: {job},", output)
 
@@ -63,14 +79,14 @@ class Runner(unittest.TestCase):
         self.assertEqual(self.ran(), [f"{unit('a')} False"])
         self.assertIn("none of the 1 tests is selected", self.output(1, [unit("a")], "--filter", "nothing"))
 
-    def test_jobs_run_side_by_side_and_print_whole(self):
+    def test_jobs_run_side_by_side_and_are_logged_whole(self):
         output = self.output(0, ["SystemTests.S/meets-a/A.swift:1:1", "SystemTests.S/meets-b/B.swift:1:1"], "--waiting", "2")
         for name in ("meets-a", "meets-b"):
-            self.assertIn(f"{name} begins\n{name} ends\n", output)
+            self.assertIn(f"{name} begins\n{name} ends\n", self.log(output))
 
     def test_one_lane_runs_one_job_at_a_time(self):
         output = self.output(0, ["ATests.S/a/A.swift:1:1", "BTests.S/b/A.swift:1:1"], "--computing", "1")
-        self.assertLess(output.index("passed: ATests"), output.index("started: BTests"))
+        self.assertLess(self.log(output).index("passed: ATests"), self.log(output).index("started: BTests"))
 
     def test_a_test_that_does_not_pass_exactly_once_fails_the_run(self):
         for name, finding in [("fails", "1 is not 2"), ("vanishes", "ran 0 times"), ("repeats", "ran 2 times"), ("crashes", "began, and did not end")]:
@@ -86,7 +102,62 @@ class Runner(unittest.TestCase):
     def test_a_failing_check_ends_the_build_of_ci(self):
         self.program("bin/swift", "exec sleep 600")
         self.program("tools/format", "exit 1")
-        self.assertIn("Failures:\ntools/format --check", self.output(1, [unit("passes")], "--ci"))
+        self.assertIn("Failures:\nThe job 'tools/format --check'", self.output(1, [unit("passes")], "--ci"))
+
+    def test_a_run_that_passes_prints_one_line_for_each_job(self):
+        self.program("tools/setup", "echo 'setup: missing: a'; seq 1000")
+        self.program("bin/swift", "echo 'A.swift:1:2: warning: unused'; seq 1000")
+        output = self.output(0, [unit("passes", line) for line in range(200)])
+        self.assertLess(len(output.splitlines()), 15, output)
+        for part in ("UnitTests", "setup: missing: a", "warning: unused"):
+            self.assertEqual(output.count(part), 1, output)
+        self.assertEqual(self.log(output).count("passes ends"), 200)
+        self.assertEqual(self.log(output).count("\n1000\n"), 2)
+
+    def test_only_the_latest_logs_are_kept(self):
+        for year in range(2000, 2012):
+            self.write(f".build/test-logs/{year}.log")
+        self.output(0, [unit("passes")])
+        self.assertEqual(min((self.root / ".build/test-logs").iterdir()).name, "2003.log")
+
+    def test_a_failing_job_prints_its_whole_output(self):
+        output = self.output(1, [*(unit("passes", line) for line in range(2, 52)), unit("fails"), "OtherTests.S/passes/A.swift:1:1"])
+        self.assertEqual(output.count("passes begins"), 50)
+        self.assertEqual(output.splitlines()[-1], "51 passed, 1 failed, 0 skipped")
+
+    def test_a_failing_setup_prints_its_whole_output(self):
+        self.program("tools/setup", "echo no such package; exit 2")
+        self.assertIn("no such package\ntools/test: tools/setup failed with status 2", self.output(1, []))
+
+    def test_each_kind_of_failure_is_counted(self):
+        for name in ("vanishes", "repeats", "crashes"):
+            self.assertEqual(self.last_line(1, [unit(name)]), "0 passed, 1 failed, 0 skipped")
+        self.program("bin/stdbuf", 'shift; "$@"; exit 1')  # the process fails after its last test
+        self.assertEqual(self.last_line(1, [unit("passes")]), "1 passed, 1 failed, 0 skipped")
+        self.program("bin/swift", "exit 1")
+        self.assertEqual(self.last_line(1, [unit("passes")]), "0 passed, 1 failed, 0 skipped")
+
+    def test_the_tests_of_pytest_are_counted(self):
+        self.python_tests("pass", "pass", "assert False", "assert False", "pytest.skip('a reason')")
+        self.assertEqual(self.last_line(1, [unit("passes")]), "3 passed, 2 failed, 1 skipped")
+        self.python_tests("os._exit(0)")
+        self.assertEqual(self.last_line(1, [unit("passes")]), "1 passed, 1 failed, 0 skipped")
+
+    def test_the_build_shows_its_progress(self):
+        with (self.root / "tools/lib/jobs.py").open("a") as file:
+            file.write("PROGRESS_INTERVAL = 0.1\n")
+        self.program("bin/swift", "echo '[1/2] Compiling A'; exec sleep 60")
+        with self.start([]) as runner:
+            self.assertTrue(any("build: [1/2] Compiling A" in line for line in runner.stdout))
+            runner.terminate()
+            runner.communicate()
+
+    def test_no_parallel_prints_while_a_test_runs(self):
+        with self.start([unit("meets-a")], "--no-parallel") as runner:
+            self.assertIn("meets-a begins\n", runner.stdout)
+            self.write("meets-b")
+            runner.communicate()
+        self.assertEqual(runner.returncode, 0)
 
     def test_no_process_is_left_at_the_end(self):
         self.output(0, [unit("leaves")])

@@ -1,4 +1,4 @@
-"""Runs commands side by side, prints the output of each whole, and leaves no process behind. It needs Linux."""
+"""Runs commands side by side, prints the whole output of each that fails, and leaves no process behind. It needs Linux."""
 import contextlib
 import ctypes
 import enum
@@ -10,7 +10,7 @@ import struct
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -20,6 +20,8 @@ CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 MS_REC, MS_PRIVATE = 0x4000, 0x40000
 SIOCSIFFLAGS, IFF_UP = 0x8914, 0x1
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+KEPT_LOGS = 10
+PROGRESS_INTERVAL = 10  # s, at the start of a job
 
 
 class Kind(enum.Enum):
@@ -36,6 +38,7 @@ class Job:
     kind: Kind = Kind.WAITING
     environment: Mapping[str, str] = field(default_factory=dict)  # in addition to that of this process
     is_isolated: bool = False  # with its own ports and mounts, if this user may have them
+    shows_progress: bool = False  # prints its latest line now and then
 
 
 @dataclass
@@ -46,6 +49,26 @@ class Outcome:
     seconds: float
     processor_seconds: float  # also of the processes that it waited for
     output: str  # empty if it was shown while the job ran
+
+
+class Log:
+    """A new file for all that a run has to say. The oldest logs in its folder are deleted."""
+
+    def __init__(self, folder: Path) -> None:
+        folder.mkdir(parents=True, exist_ok=True)
+        self.path = folder / f"{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}-{os.getpid()}.log"
+        self.path.touch()
+        for old in sorted(folder.glob("*.log"))[:-KEPT_LOGS]:
+            old.unlink(missing_ok=True)
+
+    def write(self, text: str, is_shown: bool = False) -> None:
+        if is_shown:
+            print(text, flush=True)
+        with self.path.open("a", encoding="utf-8") as file:
+            print(text, file=file)
+
+    def show(self, text: str) -> None:
+        self.write(text, is_shown=True)
 
 
 def isolate() -> bool:
@@ -61,8 +84,10 @@ def isolate() -> bool:
 class Started:
     """A job that runs."""
 
-    def __init__(self, job: Job, output: Path | None, limit: int) -> None:
+    def __init__(self, job: Job, output: Path | None, limit: int, is_alone: bool) -> None:
         self.job, self.output, self.limit, self.time = job, output, limit, time.monotonic()
+        self.is_alone = is_alone
+        self.progress_due = self.time + PROGRESS_INTERVAL
         with output.open("wb") if output else contextlib.nullcontext() as file:
             self.process = subprocess.Popen(
                 job.command, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.STDOUT, env={**os.environ, **job.environment},
@@ -71,37 +96,64 @@ class Started:
     def prepare(self) -> None:
         if self.job.is_isolated:
             isolate()
-        if self.job.kind is Kind.COMPUTING and self.output:
+        if self.job.kind is Kind.COMPUTING and not self.is_alone:
             os.nice(10)
         signal.alarm(self.limit)  # it outlasts exec, and ends the program
 
     def text(self) -> str:
         return self.output.read_text(errors="replace") if self.output else ""
 
+    def progress(self, now: float) -> str | None:
+        """A line, if one is due. The intervals grow, so that a job of an hour prints fewer than 30 lines."""
+        if not self.job.shows_progress or now < self.progress_due:
+            return None
+        self.progress_due = now + max(PROGRESS_INTERVAL, (now - self.time) / 4)
+        latest = self.text().strip().rpartition("\n")[2]
+        return f"{self.job.name}: {latest[:120] or 'running'}"
+
 
 class Lanes:
     """Runs some jobs of each kind at a time. Use it within `no_process_left`."""
 
-    def __init__(self, counts: Mapping[Kind, int], limit: int = 0) -> None:
-        """A job is ended after `limit` seconds; with 0, never."""
-        self.counts, self.limit, self.start = counts, limit, time.monotonic()
+    def __init__(self, counts: Mapping[Kind, int], log: Log, limit: int = 0, is_live: bool = False) -> None:
+        """A job is ended after `limit` seconds; with 0, never. Live jobs run one at a time, and print directly instead of into the log."""
+        self.counts = counts
+        self.log = log
+        self.limit = limit
+        self.is_live = is_live
+        self.start = time.monotonic()
 
-    def say(self, text: str) -> None:
-        print(f"[{time.monotonic() - self.start:6.0f} s] {text}", flush=True)
+    def say(self, text: str, is_shown: bool = True) -> None:
+        self.log.write(f"[{time.monotonic() - self.start:6.0f} s] {text}", is_shown)
+
+    def has_room(self, job: Job, running: Collection[Started]) -> bool:
+        if self.is_live:
+            return not running
+        return sum(other.job.kind is job.kind for other in running) < self.counts[job.kind]
+
+    def show_progress(self, running: Collection[Started]) -> None:
+        """Returns when a process has ended, or at once if no job shows its progress."""
+        while any(started.job.shows_progress for started in running) and not os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT):
+            time.sleep(0.05)
+            for started in running:
+                if line := started.progress(time.monotonic()):
+                    self.say(line)
 
     def run(self, jobs: Sequence[Job]) -> Iterator[Outcome]:
-        """Starts the jobs in their order, and yields each when it ends. A single job prints while it runs."""
+        """Starts the jobs in their order, and yields each when it ends."""
         queue = list(enumerate(jobs))
         running: dict[int, Started] = {}
         with tempfile.TemporaryDirectory() as folder:
             try:
                 while queue or running:
                     for number, job in list(queue):
-                        if sum(other.job.kind is job.kind for other in running.values()) < self.counts[job.kind]:
+                        if self.has_room(job, running.values()):
                             queue.remove((number, job))
-                            self.say(f"started: {job.name}")
-                            started = Started(job, Path(folder, str(number)) if len(jobs) > 1 else None, self.limit)
+                            self.say(f"started: {job.name}", is_shown=self.is_live or job.shows_progress)
+                            output = None if self.is_live else Path(folder, str(number))
+                            started = Started(job, output, self.limit, is_alone=self.is_live or len(jobs) == 1)
                             running[started.process.pid] = started
+                    self.show_progress(running.values())
                     # Also the orphans of jobs: tests wait until a process is gone.
                     process, status, usage = os.wait4(-1, 0)
                     if process in running:
@@ -109,13 +161,16 @@ class Lanes:
             except KeyboardInterrupt:
                 for started in running.values():
                     self.say("\n".join([f"interrupted: {started.job.name}", *started.text().splitlines()[-10:]]))
+                    self.log.write(started.text())
                 raise
 
     def finish(self, started: Started, status: int, processor_seconds: float) -> Outcome:
         started.process.returncode = status
         outcome = Outcome(started.job, status, started.time - self.start, time.monotonic() - started.time, processor_seconds, started.text())
         result = {0: "passed", -signal.SIGALRM: "FAILED at its time limit"}.get(status, f"FAILED with status {status}")
-        self.say(f"{result}: {outcome.job.name}, {outcome.seconds:.0f} s, {processor_seconds:.0f} s of processor time\n{outcome.output}".rstrip())
+        self.say(f"{result}: {outcome.job.name}, {outcome.seconds:.0f} s, {processor_seconds:.0f} s of processor time")
+        if outcome.output:
+            self.log.write(outcome.output.rstrip(), is_shown=status != 0)
         return outcome
 
 

@@ -22,6 +22,8 @@ class Test:
 class Report:
     """What became of the tests that some processes should run."""
 
+    passed: int = 0
+    failed: int = 0  # a test counts once, however many failures it has
     durations: list[tuple[float, str]] = field(default_factory=list)  # s, name
     skipped: Counter[str] = field(default_factory=Counter)  # by reason
     failures: list[str] = field(default_factory=list)
@@ -68,10 +70,12 @@ def read(stream: Path, expected: Sequence[Test], report: Report) -> None:
     names = {test["id"]: test.get("displayName", test["name"]) for test in records(stream, "test") if test["kind"] == "function"}
     starts: dict[str, float] = {}
     ends: Counter[str] = Counter()
+    skipped: dict[str, str] = {}  # the reason of each test
+    failures: list[tuple[str, str]] = []  # test, finding
     for event in records(stream, "event"):
         test, text = event.get("testID", "outside a test"), "\n".join(message["text"] for message in event["messages"])
         if event["kind"] == "issueRecorded" and not event["issue"]["isKnown"]:
-            report.failures.append(f"{test}\n{text}")
+            failures.append((test, text))
         elif test not in names:
             continue
         elif event["kind"] == "testStarted":
@@ -81,10 +85,15 @@ def read(stream: Path, expected: Sequence[Test], report: Report) -> None:
             report.durations.append((event["instant"]["absolute"] - starts[test], names[test]))
         elif event["kind"] == "testSkipped":
             ends[test] += 1
-            report.skipped[text.partition(" skipped: ")[2].strip('"') or "without a reason"] += 1
+            skipped[test] = text.partition(" skipped: ")[2].strip('"') or "without a reason"
     wanted = Counter(test.identifier for test in expected)
     for test in sorted(wanted | ends):
         if test in starts and not ends[test]:
-            report.failures.append(f"{test}\nbegan, and did not end")
+            failures.append((test, "began, and did not end"))
         elif ends[test] != wanted[test]:
-            report.failures.append(f"{test}\nran {ends[test]} times, not {wanted[test]}")
+            failures.append((test, f"ran {ends[test]} times, not {wanted[test]}"))
+    failed = {test for test, _ in failures}
+    report.passed += len(ends.keys() - skipped.keys() - failed)
+    report.failed += len(failed)
+    report.skipped.update(reason for test, reason in skipped.items() if test not in failed)
+    report.failures += [f"{test}\n{finding}" for test, finding in failures]
