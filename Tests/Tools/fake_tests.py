@@ -12,6 +12,7 @@ arguments = sys.argv[1:]
 filters = [value for option, value in itertools.pairwise(arguments) if option == "--filter"]
 tests = [test for test in json.loads(os.environ["FAKE_TESTS"]) if not filters or any(re.search(rule, test) for rule in filters)]
 folder = Path(os.environ["FAKE_FOLDER"])
+assert "PHI_TEST_MODULES" not in os.environ, "only the build may see it"
 
 
 def write(kind, /, **payload):

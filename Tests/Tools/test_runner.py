@@ -1,6 +1,7 @@
 """Runs a copy of tools/test with stand-ins for the executable of the tests and for the other tools."""
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -9,6 +10,7 @@ import tempfile
 import time
 import unittest
 from pathlib import Path
+from unittest import mock
 
 HERE = Path(__file__).resolve().parent
 WITH_KEYS = [f"SystemTests.S/passes/{name}Tests.swift:1:1" for name in ("LifeOfNodes", "Relay", "History", "StatusCommand", "LiveControl", "Gossip")]
@@ -158,6 +160,50 @@ class Runner(unittest.TestCase):
             self.write("meets-b")
             runner.communicate()
         self.assertEqual(runner.returncode, 0)
+
+    def modules(self):
+        """Writes three test modules, and returns their tests."""
+        self.write("Tests/Core/UnitTests/Deep/WindowTests.swift", "// See SystemTests.")
+        self.write("Tests/Core/OtherTests/ClockTests.swift", "struct LongWindowTests {}")
+        self.write("Tests/Programs/SystemTests/WallClockTests.swift")
+        return ["UnitTests.S/a/WindowTests.swift:1:1", "OtherTests.LongWindowTests/a/ClockTests.swift:1:1", "SystemTests.S/a/WallClockTests.swift:1:1"]
+
+    def built(self, *options):
+        self.program("bin/swift", 'printf %s "${PHI_TEST_MODULES-everything}" >built')
+        self.output(0, self.modules(), *options)
+        return (self.root / "built").read_text()
+
+    def test_a_filter_builds_the_modules_in_which_its_name_occurs(self):
+        for rule, targets in [
+            ("UnitTests", "UnitTests"), (r"^UnitTests\.S/a", "UnitTests"), ("UnitTests|OtherTests", "OtherTests,UnitTests"),
+            ("WindowTests", "OtherTests,UnitTests"), ("SystemTests", "SystemTests,phi,phi-beat"),
+            ("ClockTests.swift", "OtherTests,SystemTests,phi,phi-beat"),
+        ]:
+            self.assertEqual(self.built("--filter", rule), targets, rule)
+        self.assertEqual(self.built("--keys", "--filter", "UnitTests"), "UnitTests,phi,phi-beat")
+        self.assertIn("no test module matches '^Typo'", self.output(1, [], "--filter", "^Typo"))
+
+    def test_any_other_filter_builds_everything(self):
+        for rule in ("/a/", "Long", "UnitTests|", "U?", "^U*", "(?i)unittests"):
+            self.assertEqual(self.built("--filter", "UnitTests", "--filter", rule), "everything", rule)
+        with mock.patch.dict(os.environ, PHI_TEST_MODULES="UnitTests"):
+            self.assertEqual(self.built(), "everything")
+
+    def test_the_python_tests_need_only_the_programs(self):
+        self.python_tests("assert 'PHI_TEST_MODULES' not in os.environ")
+        (self.root / ".build/debug/phiPackageTests.xctest").unlink()
+        self.assertEqual(self.built("--filter", "^Python/"), "phi,phi-beat")
+
+    def test_skip_build_refuses_a_build_that_lacks_a_module(self):
+        partial = self.modules()[:1]
+        self.output(0, partial, "--skip-build", "--filter", "UnitTests")
+        self.assertIn("no tests of OtherTests: run without", self.output(1, partial, "--skip-build", "--filter", "WindowTests"))
+        self.assertIn("no tests of OtherTests, SystemTests: run without", self.output(1, partial, "--skip-build"))
+
+    def test_the_folders_of_the_test_modules_are_those_of_the_manifest(self):
+        manifest = (HERE.parents[1] / "Package.swift").read_text()
+        folders = {file.relative_to(HERE.parent).parts[1] for file in HERE.parent.glob("*/*Tests/**/*.swift")}
+        self.assertEqual(folders, set(re.findall(r'\.tests\(\s*\.\w+,\s*"(\w+)"', manifest)))
 
     def test_no_process_is_left_at_the_end(self):
         self.output(0, [unit("leaves")])
