@@ -45,13 +45,13 @@ package enum Soak: String, CaseIterable, Sendable {
     /// The source of random numbers. It prints its seed; `tools/soak --seed` sets it.
     package func random() throws -> SplitMix64 { SplitMix64(seed: try seed()) }
 
-    /// The seed that was given, and else a random one. Prints it.
-    /// - Parameter short: The seed of the short form. A simulation passes one, so that a failure in CI is due to the change.
-    package func seed(short: UInt64? = nil) throws -> UInt64 {
+    /// The seed that was given. Without one, a full form draws its seed. Prints the seed.
+    /// - Parameter short: The seed of the short form. It is fixed, so that a failure in CI is due to the change.
+    package func seed(short: UInt64 = 1) throws -> UInt64 {
         let given = try Self.environment["PHI_SOAK_SEED"].map {
             try #require(UInt64($0), "a seed is a whole number of at least 0, not \"\($0)\"")
         }
-        let seed = given ?? (Self.isFull ? nil : short) ?? UInt64.random(in: 0...999_999_999)
+        let seed = given ?? (Self.isFull ? UInt64.random(in: 0...999_999_999) : short)
         print("soak \(rawValue), \(Self.isFull ? "full" : "short") form: --seed \(seed)")
         return seed
     }

@@ -63,9 +63,12 @@ class Run(contextlib.ExitStack):
         parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
         parser.add_argument("--phi", required=True, type=os.path.abspath, help="the program")
         parser.add_argument("--short", action="store_true", help="the short form, which expects nothing of the machine's speed")
-        parser.add_argument("--seed", type=int, default=random.randrange(10**9))
+        parser.add_argument("--seed", type=int, help="by default a new one for the full form of a soak, and otherwise 1")
         parser.add_argument("parts", nargs="*", help="run only these parts")
         options = parser.parse_args()
+        if options.seed is None:
+            is_full_soak = not options.short and Path(sys.argv[0]).resolve().parent == ROOT / "tools/soaks"
+            options.seed = random.randrange(10**9) if is_full_soak else 1
         self.phi, self.short, self.seed, self.parts = options.phi, options.short, options.seed, list(filter(None, options.parts))
         self.random, self.failed = random.Random(self.seed), False
         sys.stdout.reconfigure(line_buffering=True)

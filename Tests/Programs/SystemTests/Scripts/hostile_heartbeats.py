@@ -8,7 +8,7 @@ Prints the counts that the detector must report: {"malformed": {reason: count}, 
 import collections
 import hashlib
 import json
-import os
+import random
 import socket
 import struct
 import sys
@@ -107,9 +107,10 @@ def send_garbage():
     host, port = endpoint.removeprefix("tcp://").split(":")
     greeting = b"\xff" + b"\0" * 8 + b"\x7f\3\0NULL" + b"\0" * 48
     ready = b"\4\x19\5READY\x0bSocket-Type\0\0\0\3PUB"
+    chance = random.Random(1)
     for garbage in (
-        b"", b"\0", b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", b"\x16\3\1\2\0\1\0\1\xfc\3\3", os.urandom(10_000),
-        b"\xff" * 10_000, greeting, greeting + os.urandom(1000), greeting + ready + os.urandom(1000),
+        b"", b"\0", b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", b"\x16\3\1\2\0\1\0\1\xfc\3\3", chance.randbytes(10_000),
+        b"\xff" * 10_000, greeting, greeting + chance.randbytes(1000), greeting + ready + chance.randbytes(1000),
         greeting + ready + b"\2" + b"\xff" * 8, greeting + b"\4\xff" + b"A" * 254,
         # A publisher written by hand, which first sends an empty frame.
         greeting + ready + b"\0\0" + b"\0\3foo" + b"\1\0\0\0",
