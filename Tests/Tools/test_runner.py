@@ -163,9 +163,9 @@ class Runner(unittest.TestCase):
 
     def modules(self):
         """Writes three test modules, and returns their tests."""
-        self.write("Tests/Core/UnitTests/Deep/WindowTests.swift", "// See SystemTests.")
+        self.write("Tests/Core/UnitTests/Deep/WindowTests.swift", '// See SystemTests.\nlet path = "Core/OtherTests/Golden"')
         self.write("Tests/Core/OtherTests/ClockTests.swift", "struct LongWindowTests {}")
-        self.write("Tests/Programs/SystemTests/WallClockTests.swift")
+        self.write("Tests/Programs/SystemTests/WallClockTests.swift", 'func `reads "Window"`() {}')
         return ["UnitTests.S/a/WindowTests.swift:1:1", "OtherTests.LongWindowTests/a/ClockTests.swift:1:1", "SystemTests.S/a/WallClockTests.swift:1:1"]
 
     def built(self, *options):
@@ -177,7 +177,8 @@ class Runner(unittest.TestCase):
         for rule, targets in [
             ("UnitTests", "UnitTests"), (r"^UnitTests\.S/a", "UnitTests"), ("UnitTests|OtherTests", "OtherTests,UnitTests"),
             ("WindowTests", "OtherTests,UnitTests"), ("SystemTests", "SystemTests,phi,phi-beat"),
-            ("ClockTests.swift", "OtherTests,SystemTests,phi,phi-beat"),
+            ("ClockTests.swift", "OtherTests,SystemTests,phi,phi-beat"), ("OtherTests", "OtherTests"),
+            ("Window", "OtherTests,SystemTests,UnitTests,phi,phi-beat"),
         ]:
             self.assertEqual(self.built("--filter", rule), targets, rule)
         self.assertEqual(self.built("--keys", "--filter", "UnitTests"), "UnitTests,phi,phi-beat")

@@ -10,7 +10,8 @@ from pathlib import Path
 
 # A quantifier after the word could make its last letter optional.
 FIRST_WORD = re.compile(r"(\^?)([A-Za-z]\w*)(?![\w?*{])")
-COMMENT_LINE = re.compile(r"^ *//.*", re.MULTILINE)
+# Comments and paths often name another module. A name in backticks may contain quotes, so a string with a backtick later in its line stays.
+COMMENT_OR_PATH = re.compile(r'^ *//.*|"[\w./-]+(?=["\\])(?!.*`)', re.MULTILINE)
 
 
 class Modules:
@@ -46,4 +47,4 @@ class Modules:
     def mentioning(self, word: str) -> set[str]:
         return {
             module for module, files in self.files.items()
-            if any(word in COMMENT_LINE.sub("", file.read_text(encoding="utf-8")) for file in files)}
+            if any(word in COMMENT_OR_PATH.sub("", file.read_text(encoding="utf-8")) for file in files)}
