@@ -148,7 +148,7 @@ class Runner(unittest.TestCase):
     def test_the_build_shows_its_progress(self):
         with (self.root / "tools/lib/jobs.py").open("a") as file:
             file.write("PROGRESS_INTERVAL = 0.1\n")
-        self.program("bin/swift", "echo '[1/2] Compiling A'; exec sleep 60")
+        self.program("bin/swift", "printf '[1/2] Compiling A\\nremark: no news\\n'; exec sleep 60")
         with self.start([]) as runner:
             self.assertTrue(any("build: [1/2] Compiling A" in line for line in runner.stdout))
             runner.terminate()

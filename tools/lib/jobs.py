@@ -108,7 +108,8 @@ class Started:
         if not self.job.shows_progress or now < self.progress_due:
             return None
         self.progress_due = now + max(PROGRESS_INTERVAL, (now - self.time) / 4)
-        latest = self.text().strip().rpartition("\n")[2]
+        lines = [line for line in self.text().splitlines() if line and not line.startswith(("remark: ", "warning: "))]
+        latest = lines[-1] if lines else ""
         return f"{self.job.name}: {latest[:120] or 'running'}"
 
 
