@@ -325,6 +325,11 @@ let package = Package(
         .library(name: "HeartbeatPublisherLifecycle", targets: ["HeartbeatPublisherLifecycle"]),
         .library(name: "PhiClientLifecycle", targets: ["PhiClientLifecycle"]),
     ],
+    // With `traits: []`, a package that uses PhiAccrual, HeartbeatPublisher, or PhiClient fetches no other package.
+    traits: [
+        .default(enabledTraits: ["Full"]),
+        .trait(name: "Full", description: "The packages that the programs and the two Lifecycle libraries need."),
+    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.2.0"),
@@ -432,17 +437,21 @@ extension [SwiftSetting] {
 }
 
 extension Target.Dependency {
-    static var argumentParser: Self { .product(name: "ArgumentParser", package: "swift-argument-parser") }
-    static var deque: Self { .product(name: "DequeModule", package: "swift-collections") }
-    static var heap: Self { .product(name: "HeapModule", package: "swift-collections") }
-    static var httpTypes: Self { .product(name: "HTTPTypes", package: "swift-http-types") }
-    static var hummingbird: Self { .product(name: "HummingbirdCore", package: "hummingbird") }
-    static var logging: Self { .product(name: "Logging", package: "swift-log") }
-    static var nioCore: Self { .product(name: "NIOCore", package: "swift-nio") }
-    static var nioEmbedded: Self { .product(name: "NIOEmbedded", package: "swift-nio") }
-    static var nioHTTPTypes: Self { .product(name: "NIOHTTPTypes", package: "swift-nio-extras") }
-    static var nioPosix: Self { .product(name: "NIOPosix", package: "swift-nio") }
-    static var ordered: Self { .product(name: "OrderedCollections", package: "swift-collections") }
-    static var serviceLifecycle: Self { .product(name: "ServiceLifecycle", package: "swift-service-lifecycle") }
-    static var unixSignals: Self { .product(name: "UnixSignals", package: "swift-service-lifecycle") }
+    private static func fetched(_ product: String, from package: String) -> Self {
+        .product(name: product, package: package, condition: .when(traits: ["Full"]))
+    }
+
+    static var argumentParser: Self { .fetched("ArgumentParser", from: "swift-argument-parser") }
+    static var deque: Self { .fetched("DequeModule", from: "swift-collections") }
+    static var heap: Self { .fetched("HeapModule", from: "swift-collections") }
+    static var httpTypes: Self { .fetched("HTTPTypes", from: "swift-http-types") }
+    static var hummingbird: Self { .fetched("HummingbirdCore", from: "hummingbird") }
+    static var logging: Self { .fetched("Logging", from: "swift-log") }
+    static var nioCore: Self { .fetched("NIOCore", from: "swift-nio") }
+    static var nioEmbedded: Self { .fetched("NIOEmbedded", from: "swift-nio") }
+    static var nioHTTPTypes: Self { .fetched("NIOHTTPTypes", from: "swift-nio-extras") }
+    static var nioPosix: Self { .fetched("NIOPosix", from: "swift-nio") }
+    static var ordered: Self { .fetched("OrderedCollections", from: "swift-collections") }
+    static var serviceLifecycle: Self { .fetched("ServiceLifecycle", from: "swift-service-lifecycle") }
+    static var unixSignals: Self { .fetched("UnixSignals", from: "swift-service-lifecycle") }
 }

@@ -1,13 +1,13 @@
 // swift-tools-version: 6.3
 import PackageDescription
 
-// A package that sees only the products of Phi, as those of its users do.
+// A package that sees only the products of Phi, as those of its users do. `tools/outside` replaces the path with a URL and a version.
 let settings: [SwiftSetting] = [.enableUpcomingFeature("MemberImportVisibility")]
 
 let package = Package(
     name: "outside",
     platforms: [.macOS(.v26)],
-    dependencies: [.package(name: "phi", path: "../..")],
+    dependencies: [.package(name: "phi", path: "../..", traits: [])],
     targets: [
         .executableTarget(
             name: "node", dependencies: [.product(name: "HeartbeatPublisher", package: "phi")], swiftSettings: settings),
