@@ -76,6 +76,9 @@ def requests(stage: Stage) -> None:
     detector.see("nodes", "with limit", limit=1)
     detector.see("tune", "of a node", node="hasty/down")
     detector.see("what-if", policy="phi=3", level="suspect", group="lab")
+    if stage.build.since("0.4.0"):
+        # An explanation gives a reason only for a timeout that is well above its minimum.
+        detector.ask("tune", level="suspect", policy=f"{HASTY},after=1ms", node="hasty/down")
     for node in ("lab/up", "lab/resting", "lab/gone", "lab/missing", "hasty/down"):
         detector.see("explain", f"of {node}", node=node)
     for node in ("lab/resting", "hasty/down", "lab/up"):
