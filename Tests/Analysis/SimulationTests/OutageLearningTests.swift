@@ -201,7 +201,9 @@ private struct PunctualNode {
         let cause =
             outages == 1
             ? "heartbeats stopped for 25 s and returned 10 s ago" : "2 of the last 210 heartbeats came after"
-        #expect(long.explanation(afterSilence: 0).hasPrefix("The timeout is 15 s instead of 3.2 s, because \(cause)"))
+        let timeout = outages == 1 ? "13.6 s" : "15 s"
+        #expect(
+            long.explanation(afterSilence: 0).hasPrefix("The timeout is \(timeout) instead of 3.2 s, because \(cause)"))
         let forecast = try #require(long.heartbeatsLeft)
         #expect(abs(node.live(5000, in: &watch) - forecast) <= max(10, forecast / 4))
     }

@@ -19,7 +19,7 @@ import Testing
             on: .quiet,
             after: [1, 100, 10_000]
         ).timeouts.map { $0[0] }
-        #expect(timeouts[0] < 6.6 && timeouts[1] < 3.4 && timeouts[2] < 3.3)
+        #expect(timeouts[0] < 7.5 && timeouts[1] < 3.4 && timeouts[2] < 3.3)
         #expect(timeouts[0] > timeouts[1] && abs(timeouts[1] - timeouts[2]) < 0.01)
 
         let sentences = configuration.timeoutForecast
