@@ -217,6 +217,7 @@ struct DeliveryRuns: Sendable {
         guard gap >= Self.shortestSilence * Float(arrival.step) * batch.interval else { return nil }
         // A batch makes up for more of the silence than lost heartbeats can. A sender that hangs again and again sends fewer
         // heartbeats than it should.
+        // A long run must also gain time in proportion to its length, or a slightly wrong interval would make it a batch.
         let madeUp = max(1.1 * silence / Self.shortestSilence, duration / (Self.longestRun + 1))
         if madeUp + duration <= Float(steps) * stated { return batch }
         // How many that is, is not known of one that announces nothing and never was regular.

@@ -129,10 +129,13 @@ struct Habits: Sendable {
                 // One outage does not revive a habit that ended long ago.
                 if entry.count >= Self.repetitions, entry.age / 2 > entry.lifetime { entry.count = 0 }
                 if entry.count < .max { entry.count += 1 }
+                // The age is the distance between the last two silences. A short distance does not cut short what a long one promised.
                 let expected = Int64(saturating: Self.lifetimePerDistance * Double(min(entry.age, Self.horizon)))
                 entry.lifetime = max(entry.timeLeft, expected)
                 entry.age = 0
             }
+            // `length` rises quickly and falls slowly, so that the timeout covers the longer silences. `shortest` does the opposite,
+            // so that the habit still counts while some of its silences end before the maximum timeout.
             entry.length += (length - entry.length) * (length > entry.length ? 0.5 : 0.125)
             entry.shortest += (length - entry.shortest) * (length < entry.shortest ? 1 : 0.125)
             entries[index] = entry
