@@ -142,18 +142,23 @@ import Testing
         let thinned = line.thinned(tolerance: 0.2)
         #expect(thinned.count < line.count && thinned.first == line.first && thinned.last == line.last)
         for pixel in line {
-            let distances = zip(thinned, thinned.dropFirst()).map { distance(pixel, $0, $1) }
-            #expect((distances.min() ?? 0) <= 0.2 + 1e-9)
+            #expect(isNear(pixel, to: thinned, within: 0.2 + 1e-9))
         }
     }
 
-    /// Distance of a pixel from a segment, found by trying many points along the segment.
-    private func distance(_ pixel: Pixel, _ a: Pixel, _ b: Pixel) -> Double {
-        guard pixel.x >= a.x - 0.3, pixel.x <= b.x + 0.3 else { return .infinity }
-        let steps = 400
-        return (0...steps).map { step in
-            let share = Double(step) / Double(steps)
-            return hypot(pixel.x - a.x - share * (b.x - a.x), pixel.y - a.y - share * (b.y - a.y))
-        }.min() ?? .infinity
+    /// Whether a point of the line is within `tolerance` of the pixel. It tries many points along each nearby segment.
+    private func isNear(_ pixel: Pixel, to line: [Pixel], within tolerance: Double) -> Bool {
+        let steps = 400.0
+        for (a, b) in zip(line, line.dropFirst()) where pixel.x >= a.x - 0.3 && pixel.x <= b.x + 0.3 {
+            // Without optimisation, a loop over a range costs far more than this arithmetic.
+            var step = 0.0
+            while step <= steps {
+                let share = step / steps
+                let distance = hypot(pixel.x - a.x - share * (b.x - a.x), pixel.y - a.y - share * (b.y - a.y))
+                if distance <= tolerance { return true }
+                step += 1
+            }
+        }
+        return false
     }
 }

@@ -62,8 +62,9 @@ import Traces
         MadeTable("time,host,\(name)") { "\($0.iso),\($0.name),\($0.number < 30 ? good : bad)" }
     }
     @Test(arguments: checks) func `may mark failed checks, which are no heartbeats`(table: MadeTable) {
-        table.read().expect(Beat.all.filter { $0.number < 30 })
-        #expect(table.read().summary?.dropped == [.failedCheck: 30])
+        let reading = table.read()
+        reading.expect(Beat.all.filter { $0.number < 30 })
+        #expect(reading.summary?.dropped == [.failedCheck: 30])
         table.read(TraceOptions(statusColumn: "none")).expect()
     }
 

@@ -7,13 +7,15 @@ import Traces
         Beat.all.sorted { $0.row * 7919 % 127 < $1.row * 7919 % 127 },
     ]
 
+    private static let rowsInOrder = MadeTable("time,host") { "\($0.seconds),\($0.name)" }.read().rows
+
     @Test(arguments: orders.indices, [1, 7, 120, 1000]) func `may come in any order, in memory and on disk`(
         order: Int, rowsInMemory: Int
     ) {
         let table = MadeTable("time,host,seq", Self.orders[order]) { "\($0.seconds),\($0.name),\($0.number)" }
         let reading = withFile(of: Array(table.text.utf8)) { Reading(path: $0, rowsInMemory: rowsInMemory) }
         #expect(reading.nodes == ["unit-1", "unit-2", "unit-3"])
-        #expect(reading.rows == MadeTable("time,host") { "\($0.seconds),\($0.name)" }.read().rows)
+        #expect(reading.rows == Self.rowsInOrder)
         #expect(reading.summary?.wasSorted == (order > 0))
     }
     @Test(arguments: [5, 1000]) func `with equal times are reversed with a file that has the newest first`(

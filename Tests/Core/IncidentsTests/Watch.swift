@@ -45,7 +45,8 @@ struct Watch {
 
     /// The incident that has the node, unless that is about its group.
     func incident(of name: String) -> Incident? {
-        states.values.first { $0.incident.kind != .group && $0.members.contains { $0.identity == identity(name) } }?
+        let node = identity(name)
+        return states.values.first { $0.incident.kind != .group && $0.members.contains { $0.identity == node } }?
             .incident
     }
 

@@ -33,7 +33,9 @@ struct Mutator {
         case 2: input.insert(pick(Array("\0\t\n\r \"#*,-./:;=[]{}\\".utf8)), at: start)
         case 3: input.removeSubrange(part)
         case 4: input.removeSubrange(start...)
-        case 5: input.insert(contentsOf: repeatElement(input[part], count: pick([1, 2, 40])).joined(), at: start)
+        case 5:
+            let copies = repeatElement(input[part], count: pick([1, 2, 40])).flatMap { $0 }
+            input.insert(contentsOf: copies, at: start)
         case 6:
             let other = pick(seeds)
             input.replaceSubrange(part, with: other.dropFirst(pick(0...other.count)).prefix(pick([4, 16, 200])))

@@ -133,9 +133,9 @@ import Testing
         let history = HistoryBounds(size: 1_000_000)
         let store = try StateStore.open(in: scratch.path, keeping: 200, history: history, boot: "one", at: 1000).store
         var sequence: UInt64 = 0
+        let json = String(repeating: "x", count: 3000)
         func append(_ count: Int) throws {
             for _ in 0..<count {
-                let json = String(repeating: "x", count: 3000)
                 try store.append(
                     (1...4).map { .transition(sequence + $0, of: "n\((sequence + $0) % 50)", json: json) })
                 sequence += 4

@@ -47,7 +47,8 @@ private struct StoredNodes<Model: ArrivalModel> {
     private var models: [Model]
     private var group: Model.GroupState
     private var levelStates: [[Model.LevelState]]
-    private static var thresholds: [Model.Threshold] {
+    private let thresholds = Self.supportedThresholds
+    private static var supportedThresholds: [Model.Threshold] {
         let policies: [Policy] = [
             .phi(8), .phi(0.5), .price(100), .mistakes(MistakeBudget(.perHeartbeat(0.001))),
             .mistakes(MistakeBudget(.every(1e13)), within: .time(.milliseconds(150))),
@@ -58,7 +59,7 @@ private struct StoredNodes<Model: ArrivalModel> {
     init(_ parameters: Model.Parameters) {
         models = [Model(parameters), Model(parameters)]
         group = Model.makeGroupState(parameters)
-        levelStates = models.map { _ in Self.thresholds.map(Model.levelState(of:)) }
+        levelStates = models.map { _ in Self.supportedThresholds.map(Model.levelState(of:)) }
     }
 
     init(_ parameters: Model.Parameters, reading bytes: [UInt8]) throws(CorruptData) {
@@ -68,7 +69,7 @@ private struct StoredNodes<Model: ArrivalModel> {
         levelStates = []
         for _ in 0..<2 {
             var levels: [Model.LevelState] = []
-            for _ in Self.thresholds { levels.append(try reader.state()) }
+            for _ in thresholds { levels.append(try reader.state()) }
             levelStates.append(levels)
         }
         guard reader.isAtEnd else { throw CorruptData("there is more than was written") }
@@ -96,7 +97,7 @@ private struct StoredNodes<Model: ArrivalModel> {
     private mutating func updateLevels(_ node: Int, after arrival: Arrival?) {
         var levels = levelStates[node]
         var span = levels.mutableSpan
-        let thresholds = Self.thresholds
+        let thresholds = self.thresholds
         models[node].updateLevels(
             thresholds.span, &span, after: arrival, timestampUncertainty: 1000, hasBacklog: false,
             in: &group)
@@ -115,7 +116,7 @@ private struct StoredNodes<Model: ArrivalModel> {
             for silence in [0, 1, 1_000_000, 123_456_789, Int64.seconds(3), .days(1), .max] {
                 answers.append(.phi(model.phi(after: silence)?.bitPattern))
             }
-            for (level, threshold) in Self.thresholds.enumerated() {
+            for (level, threshold) in thresholds.enumerated() {
                 answers.append(.time(model.timeout(until: threshold, in: levelStates[node][level])))
                 let levelState = levelStates[node][level]
                 answers.append(

@@ -40,9 +40,13 @@ import Testing
         private func ofSecond(_ group: String, _ node: Int, of count: Int) -> [Beat] {
             let interval = every(node)
             let phase = Int64(Double(node) / Double(count) * Double(interval))
-            let first = max(0, (.seconds(second) - phase + interval - 1) / interval)
-            return (first...).lazy.map { ($0, phase + $0 * interval) }.prefix { $0.1 < .seconds(second + 1) }
-                .map { (group, node, UInt32($0), $1) }
+            var sequence = max(0, (.seconds(second) - phase + interval - 1) / interval)
+            var beats: [Beat] = []
+            while phase + sequence * interval < Int64.seconds(second + 1) {
+                beats.append((group, node, UInt32(sequence), phase + sequence * interval))
+                sequence += 1
+            }
+            return beats
         }
         mutating func emitted(by now: Int64) { emitted += watch.advanceIdeally(before: now) }
         mutating func clearEmitted() { emitted = [] }

@@ -121,14 +121,17 @@ import Testing
     }
     /// The first instant at which some node changes, found by a search over all nodes.
     private func firstDeadline(_ watch: Watch) -> Int64? {
-        watch.detector.statuses(from: 0, limit: .max, at: Instant(nanoseconds: 0)).page.flatMap { status in
+        var first: Int64?
+        func note(_ deadline: Int64) { first = min(first ?? deadline, deadline) }
+        for status in watch.detector.statuses(from: 0, limit: .max, at: Instant(nanoseconds: 0)).page {
+            for level in status.levels where level.verdict != .suspected {
+                if let deadline = level.deadline { note(deadline.nanoseconds) }
+            }
             // Retention begins with the suspicion at the last level.
-            [
-                status.levels.last.flatMap {
-                    $0.verdict == .suspected ? $0.deadline.map { $0.nanoseconds + .days(7) } : nil
-                }
-            ]
-                + status.levels.filter { $0.verdict != .suspected }.map { $0.deadline?.nanoseconds }
-        }.compactMap(\.self).min()
+            if let last = status.levels.last, last.verdict == .suspected, let deadline = last.deadline {
+                note(deadline.nanoseconds + .days(7))
+            }
+        }
+        return first
     }
 }
