@@ -211,7 +211,9 @@ let tests: [Target] = [
     .tests(.base, "EventLoopTests", ["EventLoop", "PhiAccrual", "SocketTestSupport", "ZeroMQ"]),
     .tests(.base, "PlainTextTests", ["PlainText"]),
     .tests(.base, "ZeroMQTests", ["EventLoop", "Platform", "SocketTestSupport", "ZeroMQ"]),
-    .tests(.core, "GossipTests", ["Gossip", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Simulation"]),
+    .tests(
+        .core, "GossipTests",
+        ["Gossip", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Simulation", "TestSupport"]),
     .tests(.core, "HeartbeatProtocolTests", ["HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
     .tests(
         .core, "IncidentsTests",
@@ -229,8 +231,10 @@ let tests: [Target] = [
         ["ChildProcesses", "EventHooks", "HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
     .tests(.clients, "HeartbeatPublisherTests", ["HeartbeatPublisher"]),
     .tests(.clients, "LoadGeneratorTests", ["LoadGenerator", "PhiAccrual"]),
-    .tests(.clients, "NotificationsTests", ["Curl", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual"]),
-    .tests(.clients, "PhiClientTests", ["HeartbeatProtocol", "PhiAccrual", "PhiClient"]),
+    .tests(
+        .clients, "NotificationsTests",
+        ["Curl", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual", "TestSupport"]),
+    .tests(.clients, "PhiClientTests", ["HeartbeatProtocol", "PhiAccrual", "PhiClient", "TestSupport"]),
     .tests(.analysis, "ChartsTests", ["Charts", "PhiAccrual", "TestSupport"]),
     .tests(
         .analysis, "ComparisonReportTests",
@@ -250,7 +254,7 @@ let tests: [Target] = [
         .analysis, "SimulationTests",
         ["HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "Simulation", "TestSupport"],
         exclude: ["Scenarios"]),
-    .tests(.analysis, "TracesTests", ["CZlib", "Traces"], exclude: ["Fixtures"]),
+    .tests(.analysis, "TracesTests", ["CZlib", "TestSupport", "Traces"], exclude: ["Fixtures"]),
     .tests(
         .services, "ConfigurationTests",
         [

@@ -27,5 +27,16 @@ extension Trait where Self == SlowTestsOnRequest {
 
 /// Seeds for a test that takes long with many of them: all with `tools/test --all`, and else only the first ones.
 package func seeds(_ all: UInt64, quickly few: UInt64) -> Range<UInt64> {
-    0..<(SlowTestsOnRequest.areAllAskedFor ? all : few)
+    0..<inFull(all, quickly: few)
+}
+
+/// A count or a list that decides how long a test takes: `full` with `tools/test --all`, and else `quick`.
+package func inFull<Value>(_ full: Value, quickly quick: Value) -> Value {
+    SlowTestsOnRequest.areAllAskedFor ? full : quick
+}
+
+/// Cases for a test that takes long with many of them: all with `tools/test --all`, and else one in `step`, from the first on.
+package func cases<Case>(_ all: some Sequence<Case>, quicklyOneIn step: Int) -> [Case] {
+    let step = inFull(1, quickly: step)
+    return all.enumerated().filter { $0.offset.isMultiple(of: step) }.map(\.element)
 }

@@ -87,7 +87,9 @@ import Traces
 /// Replays all available recordings. They are not part of the repository.
 @Suite(.enabled(if: !recordings.isEmpty, "no recordings: set PHI_TRACES to a directory of *.csv.gz"))
 struct `Replays of real recordings` {
-    @Test(arguments: recordings) func `end without an error, with valid deadlines`(path: String) throws {
+    @Test(arguments: cases(recordings, quicklyOneIn: 5)) func `end without an error, with valid deadlines`(path: String)
+        throws
+    {
         var replay = TraceReplay<NormalModel>(levels: [.suspect()], model: .init())
         var (steps, invalid) = (0, 0)
         try replay.run(TraceFile(path: path)) { step in

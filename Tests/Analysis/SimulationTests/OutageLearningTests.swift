@@ -155,7 +155,7 @@ private struct PunctualNode {
     }
 
     /// The second outage begins before the queue of the first one has drained.
-    @Test(arguments: 0..<150 as Range<UInt64>) func `two are no batches`(seed: UInt64) throws {
+    @Test(arguments: seeds(150, quickly: 30)) func `two are no batches`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         var watch = try DefaultDetector()
         let interval = [.milliseconds(50), .milliseconds(200), Int64.seconds(1)][Int(seed % 3)]

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 import Traces
 
@@ -49,7 +50,7 @@ private struct Congruential {
 }
 
 @Suite struct `The report on a trace` {
-    @Test(arguments: 0..<40 as Range<UInt64>)
+    @Test(arguments: seeds(40, quickly: 8))
     func `accounts for each row, and counts no failed check as a heartbeat without a warning`(seed: UInt64) throws {
         let made = MadeChecks(seed: seed)
         let reading = Reading(made.text)

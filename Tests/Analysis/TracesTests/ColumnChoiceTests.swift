@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 import Traces
 
@@ -61,7 +62,9 @@ import Traces
     ].map { (name: String, good: String, bad: String) in
         MadeTable("time,host,\(name)") { "\($0.iso),\($0.name),\($0.number < 30 ? good : bad)" }
     }
-    @Test(arguments: checks) func `may mark failed checks, which are no heartbeats`(table: MadeTable) {
+    @Test(arguments: cases(checks, quicklyOneIn: 3)) func `may mark failed checks, which are no heartbeats`(
+        table: MadeTable
+    ) {
         let reading = table.read()
         reading.expect(Beat.all.filter { $0.number < 30 })
         #expect(reading.summary?.dropped == [.failedCheck: 30])

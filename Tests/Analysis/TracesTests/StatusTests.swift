@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 import Traces
 
@@ -37,7 +38,9 @@ import Traces
         (log("status=bien", "status=mal"), "bien"), (log("ok", "mal"), "ok"),
         (table("note", "Site is up", "Could not connect"), "Site is up"), (table("check", "Good", "Bad"), "Good"),
     ]
-    @Test(arguments: unknown) func `needs an option if Phi does not know its words`(table: MadeTable, success: String) {
+    @Test(arguments: cases(unknown, quicklyOneIn: 3)) func `needs an option if Phi does not know its words`(
+        table: MadeTable, success: String
+    ) {
         table.read().expect(warning: "--success-values")
         table.read(TraceOptions(successValues: [success])).expect(Self.early)
         table.read(TraceOptions(statusColumn: "none")).expect()

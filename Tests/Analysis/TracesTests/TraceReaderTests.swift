@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 import Traces
 
@@ -91,7 +92,7 @@ struct `The recordings` {
         let files = try FileManager.default.contentsOfDirectory(atPath: try #require(recordings).path)
         let traces = files.filter { $0.hasSuffix(".csv.gz") }
         #expect(!traces.isEmpty)
-        for name in traces {
+        for name in cases(traces.sorted(), quicklyOneIn: 5) {
             let reading = Reading(path: try #require(recordings).appendingPathComponent(name).path)
             #expect(reading.error == nil)
             #expect(reading.rows.count > 0 && !reading.nodes.isEmpty, "\(name)")

@@ -1,5 +1,6 @@
 import Incidents
 import PhiAccrual
+import TestSupport
 import Testing
 
 @testable import Notifications
@@ -20,7 +21,7 @@ import Testing
         }
     }
 
-    @Test(arguments: kinds, 0..<8 as Range<UInt64>)
+    @Test(arguments: kinds, inFull(0..<8 as Range<UInt64>, quickly: 1..<3))
     func `sends what is firing first and within ten seconds of a return, whatever has piled up`(
         kind: Receiver.Kind, seed: UInt64
     ) throws {
@@ -80,7 +81,7 @@ import Testing
         #expect(bench.state.pending == refused.count && bench.state.failure == "status 500")
     }
 
-    @Test(arguments: kinds, failures) func `tries a receiver that is away at a modest rate`(
+    @Test(arguments: cases(kinds, quicklyOneIn: 3), failures) func `tries a receiver that is away at a modest rate`(
         kind: Receiver.Kind, failure: Outcome
     ) {
         var bench = Bench(kind)

@@ -1,5 +1,6 @@
 import Incidents
 import PhiAccrual
+import TestSupport
 import Testing
 
 @testable import Notifications
@@ -208,7 +209,7 @@ import Testing
     }
 
     /// Answers get lost, too, so a failed attempt may have arrived.
-    @Test(arguments: [Receiver.Kind.alertmanager, .pagerduty, .webhook, .slack], 0..<25 as Range<UInt64>)
+    @Test(arguments: [Receiver.Kind.alertmanager, .pagerduty, .webhook, .slack], seeds(25, quickly: 6))
     func `ends up believing what is true, whatever fails`(kind: Receiver.Kind, seed: UInt64) throws {
         let receiver = Receiver(kind, "http://receiver.invalid")
         var (bench, random, open) = (Bench([receiver]), SplitMix64(seed: seed), [String: Incident]())

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import PhiClient
@@ -149,12 +150,13 @@ private struct Transcript {
 
     @Test func `has no verdict without a quorum, and each death that a quorum sees`() throws {
         var suspicions = 0
-        for seed in 0..<1000 as Range<UInt64> {
+        let all = seeds(1000, quickly: 90)
+        for seed in all {
             let transcript = try run(seed: seed)
             #expect(Set(transcript.faults) == [], "seed \(seed)")
             suspicions += transcript.published.count
         }
-        #expect(suspicions > 1000)
+        #expect(suspicions > all.count)
     }
 
     @Test(arguments: [(-1, "without a quorum"), (1, "missed")])

@@ -3,12 +3,14 @@ import Gossip
 import NetworkProfiles
 import PhiAccrual
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct `A cluster that gossips for long` {
     private static let second: Int64 = 1_000_000_000
     /// `PHI_GOSSIP_LIVES` asks for more.
-    private static let lives = ProcessInfo.processInfo.environment["PHI_GOSSIP_LIVES"].flatMap { UInt64($0) } ?? 20
+    private static let lives =
+        ProcessInfo.processInfo.environment["PHI_GOSSIP_LIVES"].flatMap { UInt64($0) } ?? inFull(20, quickly: 6)
 
     private static func cluster(
         of size: Int, clockError: Int64 = 10_000_000, retention: Int64 = 86_400, maxBytes: Int = 20_000

@@ -200,7 +200,7 @@ import Testing
 
     @Test func `is not made by independent crashes, or by a rolling deploy`() {
         let (start, names) = (Watch(datacenter), datacenter.keys.sorted())
-        for seed in seeds(1000, quickly: 100) {
+        for seed in seeds(1000, quickly: 60) {
             var (watch, random) = (start, SplitMix64(seed: seed))
             var steps: [(at: Double, name: String, verdict: Verdict, isDeploy: Bool)] = []
             for name in names.shuffled(using: &random).prefix(.random(in: 3...30, using: &random)) {

@@ -2,6 +2,7 @@ import Incidents
 import NetworkProfiles
 import PhiAccrual
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct `Incidents of the real detector` {
@@ -96,7 +97,7 @@ private struct Coverage {
 }
 
 @Suite struct `Incidents of any history` {
-    @Test(arguments: 0..<30 as Range<UInt64>) func `cover each node that stays down, and each ends once`(seed: UInt64)
+    @Test(arguments: seeds(30, quickly: 8)) func `cover each node that stays down, and each ends once`(seed: UInt64)
         throws
     {
         var random = SplitMix64(seed: seed)

@@ -7,7 +7,8 @@ import Testing
 
 struct `A prober with its detector` {
     /// `PHI_PROBER_LIVES=2000` runs more.
-    private static let lives = ProcessInfo.processInfo.environment["PHI_PROBER_LIVES"].flatMap(UInt64.init) ?? 32
+    private static let lives =
+        ProcessInfo.processInfo.environment["PHI_PROBER_LIVES"].flatMap(UInt64.init) ?? inFull(32, quickly: 6)
 
     @Test(arguments: 0..<lives) func `shows each dead target, blames no living one, and invents no recovery`(
         seed: UInt64

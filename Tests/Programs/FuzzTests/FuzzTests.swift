@@ -20,7 +20,8 @@ struct `Every parser` {
         let seed = ProcessInfo.processInfo.environment["PHI_SOAK_SEED"].flatMap { UInt64($0) } ?? 1
         let seeds = try target.seeds()
         var mutator = Mutator(of: seeds, seed: seed)
-        for _ in 0..<(Self.count ?? min(100 * max(2, seeds.count), 2000)) {
+        let fullCount = min(100 * max(2, seeds.count), 2000)
+        for _ in 0..<(Self.count ?? inFull(fullCount, quickly: fullCount / 8)) {
             let input = Array(mutator.next().prefix(target.maxSize))
             do { _ = try target.refusal(of: input) } catch {
                 Issue.record("this does not hold: \(error.property); in Base64: \(Data(input).base64EncodedString())")

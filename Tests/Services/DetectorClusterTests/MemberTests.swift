@@ -1,6 +1,7 @@
 import DetectorService
 import HeartbeatProtocol
 import PhiAccrual
+import TestSupport
 import Testing
 
 @testable import DetectorCluster
@@ -298,7 +299,7 @@ import Testing
 }
 
 @Suite struct `Three detectors whose transactions are late or lost` {
-    @Test(arguments: 0..<60 as Range<UInt64>) func `publish no verdict without a majority, and agree in the end`(
+    @Test(arguments: seeds(60, quickly: 15)) func `publish no verdict without a majority, and agree in the end`(
         seed: UInt64
     ) throws {
         var (random, cluster) = (SplitMix64(seed: seed), SimulatedCluster(["a", "b", "c"]))

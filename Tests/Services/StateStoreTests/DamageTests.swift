@@ -1,6 +1,7 @@
 import Foundation
 import HeartbeatProtocol
 import PhiAccrual
+import TestSupport
 import Testing
 
 @testable import StateStore
@@ -81,7 +82,8 @@ import Testing
         #expect(try scratch.open(at: 5000).found.epoch == 5000)
     }
 
-    @Test(arguments: 1...60 as ClosedRange<UInt64>) func `never yields data that was not written`(seed: UInt64) throws {
+    @Test(arguments: cases(1...60 as ClosedRange<UInt64>, quicklyOneIn: 4))
+    func `never yields data that was not written`(seed: UInt64) throws {
         let scratch = try prepared()
         var random = SplitMix64(seed: seed)
         try scratch.corrupt { bytes in

@@ -35,7 +35,7 @@ private struct StallingLife {
 }
 
 @Suite struct `A mistake is not repeated for ever` {
-    @Test(arguments: seeds(36, quickly: 9)) func `the fourth stall is covered, until some time after the last`(
+    @Test(arguments: seeds(36, quickly: 6)) func `the fourth stall is covered, until some time after the last`(
         seed: UInt64
     ) throws {
         var draw = LifeGenerator(seed: seed)
@@ -133,7 +133,7 @@ private struct StallingLife {
         expectShortTimeout(try WatchedLife(life.announcing(draw.pick([0, 1]))), 1)
     }
 
-    @Test(arguments: 0..<8 as Range<UInt64>) func `from a rack that fails again and again`(seed: UInt64) throws {
+    @Test(arguments: seeds(8, quickly: 2)) func `from a rack that fails again and again`(seed: UInt64) throws {
         var draw = LifeGenerator(seed: seed)
         let life = StallingLife(stalls: 12, lengths: 6...12, distances: 150...300, &draw)
         expectShortTimeout(try WatchedLife(life.steps, beside: Array(repeating: life.steps, count: 5)), life.interval)

@@ -20,7 +20,9 @@ import Testing
         emitted.sorted { a, b in (instant(a), "\(a)") < (instant(b), "\(b)") }
     }
 
-    @Test(arguments: 0..<24 as Range<UInt64>) func `a detector emits what a naive one emits`(seed: UInt64) {
+    @Test(arguments: cases(0..<24 as Range<UInt64>, quicklyOneIn: 5)) func `a detector emits what a naive one emits`(
+        seed: UInt64
+    ) {
         let retention: Int64? = [nil, .seconds(300), .seconds(2)][Int(seed % 3)]
         let isPunctual = seed % 2 == 0
         var watch = watch(retention: retention)

@@ -17,7 +17,9 @@ import Testing
         return violations.isEmpty ? nil : (["seed \(seed)"] + violations + life.story).joined(separator: "\n")
     }
 
-    @Test(arguments: kept) func `keep their promises where they once broke them`(seed: UInt64) throws {
+    @Test(arguments: cases(kept, quicklyOneIn: 6)) func `keep their promises where they once broke them`(seed: UInt64)
+        throws
+    {
         if let failure = try Self.failure(seed: seed) { Issue.record("\(failure)") }
     }
 

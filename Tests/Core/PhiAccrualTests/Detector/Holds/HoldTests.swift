@@ -236,7 +236,9 @@ import Testing
         #expect(crowd.suspicions.count == 50)
         #expect(instants == instants.sorted())
     }
-    @Test(arguments: 0..<20) func `of one of two equal groups concerns only that group`(seconds: Int) {
+    @Test(arguments: cases(0..<20, quicklyOneIn: 7)) func `of one of two equal groups concerns only that group`(
+        seconds: Int
+    ) {
         var crowd = Crowd(["a": 100, "b": 100])
         crowd.live(seconds: 60 + seconds)
         crowd.clearEmitted()

@@ -99,7 +99,7 @@ import Testing
 }
 
 @Suite struct `The next deadline` {
-    @Test(arguments: 0..<20 as Range<UInt64>) func `is never after the first change, and is reached in a few steps`(
+    @Test(arguments: seeds(20, quickly: 4)) func `is never after the first change, and is reached in a few steps`(
         seed: UInt64
     ) throws {
         var random = SplitMix64(seed: seed)

@@ -52,7 +52,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
         #expect(try #require(job.timeouts[0]) < 1.1 * day)
     }
 
-    @Test(arguments: 0..<40 as Range<UInt64>) func `that gets worse does not silence its alarm`(seed: UInt64) throws {
+    @Test(arguments: seeds(40, quickly: 10)) func `that gets worse does not silence its alarm`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         var job = try RunningJob()
         let runs = (0..<400).filter { $0 < 30 || Int.random(in: 0..<3, using: &random) > 0 }
@@ -340,7 +340,7 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
     /// The job starts at three by a clock with daylight saving time. Its duration is log-normal around half an hour, and two hours
     /// longer on Sundays. One ping in five is repeated. The detector is killed once a week, at any time, for half a minute,
     /// which curl bridges with its retries.
-    @Test(arguments: [0, day], 0..<40 as Range<UInt64>)
+    @Test(arguments: [0, day], seeds(40, quickly: 6))
     func `that runs daily for a year has at most three false suspicions, and each missed run is found`(
         every: Double, seed: UInt64
     ) throws {

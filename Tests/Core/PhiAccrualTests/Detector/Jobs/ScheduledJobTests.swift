@@ -20,7 +20,7 @@ private func terms(_ cron: String, grace: Double? = nil) throws -> JobTerms {
     /// send a burst of pings, and some are repeated by hand. The detector restarts now and then, up to four times within seconds.
     @Test(
         arguments: ["0 6 * * 1-5", "0 9-17 * * mon-fri", "30 2 * * *", "*/20 * * * *", "0 4 * * 1,3", "@monthly"],
-        0..<10 as Range<UInt64>)
+        seeds(10, quickly: 2))
     func `is suspected soon after each missed run, and at no other time`(cron: String, seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         var job = try RunningJob()
