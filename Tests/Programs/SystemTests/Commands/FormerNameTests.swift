@@ -71,7 +71,7 @@ extension SystemTests {
             }
         }
 
-        @Test func `finds its flags and keys in the analysis of traces`() async throws {
+        @Test(.tags(.slow)) func `finds its flags and keys in the analysis of traces`() async throws {
             try await TestBed.run { bed in
                 for (name, step) in [("a", 7), ("b", 11)] {
                     let rows = (0..<1100).map { "n,\($0),,\(($0 * 1000 + $0 * $0 * step % 97) * 1_000_000)\n" }

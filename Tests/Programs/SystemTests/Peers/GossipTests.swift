@@ -39,7 +39,9 @@ extension SystemTests {
             }
         }
 
-        @Test func `keep their addresses, find a member that is dead, and say that none answers`() async throws {
+        @Test(.tags(.slow)) func `keep their addresses, find a member that is dead, and say that none answers`()
+            async throws
+        {
             try await TestBed.run { bed in
                 let options = ["--state", bed.path("state"), "--join-within", "2s"]
                 let (seed, dead) = (try await bed.agent("a"), try await bed.agent("dead", joining: "a"))

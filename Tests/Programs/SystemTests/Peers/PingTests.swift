@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension SystemTests {
@@ -8,7 +9,9 @@ extension SystemTests {
         private static func has(_ paths: String...) -> Bool { paths.allSatisfy(FileManager.default.fileExists) }
 
         @Test func `are admitted, limited, recorded, and persisted`() async throws {
-            try await TestBed.run("web/pings", parts: ["rights", "bodies", "kill", "once", "niceness"])
+            try await TestBed.run(
+                "web/pings",
+                parts: inFull(["rights", "bodies", "kill", "once", "niceness"], quickly: ["rights", "kill"]))
         }
 
         @Test func `have schedules and runs`() async throws {
@@ -21,10 +24,10 @@ extension SystemTests {
                     && TestBed.hasPythonProgram("borgmatic"),
                 missing))
         func `come from clients that know nothing of Phi`() async throws {
-            try await TestBed.run("web/pings", parts: ["shell", "borgmatic", "watchdog"])
+            try await TestBed.run("web/pings", parts: inFull(["shell", "borgmatic", "watchdog"], quickly: ["shell"]))
         }
 
-        @Test(.enabled(if: has("/usr/bin/etcd"), missing))
+        @Test(.tags(.slow), .enabled(if: has("/usr/bin/etcd"), missing))
         func `reach their owners through any detector of a cluster`() async throws {
             try await TestBed.run("web/pings", parts: ["cluster"])
         }

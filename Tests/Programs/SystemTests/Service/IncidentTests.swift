@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension SystemTests {
@@ -6,7 +7,9 @@ extension SystemTests {
     @Suite(.enabled(if: TestBed.hasPython, TestBed.withoutPython))
     struct `The incidents of a detector` {
         @Test func `reach their receivers through restarts, reloads, and a lost state store`() async throws {
-            try await TestBed.run("receivers/incidents", parts: ["life", "down_already", "reloads", "lost_store"])
+            try await TestBed.run(
+                "receivers/incidents",
+                parts: inFull(["life", "down_already", "reloads", "lost_store"], quickly: ["life"]))
         }
 
         @Test func `have keys that only the subscribers of one source share`() async throws {
@@ -14,10 +17,11 @@ extension SystemTests {
         }
 
         @Test func `keep a dropped node down until an operator forgets it`() async throws {
-            try await TestBed.run("receivers/alerts", parts: ["dropped", "dropped_by_quorum"])
+            try await TestBed.run(
+                "receivers/alerts", parts: inFull(["dropped", "dropped_by_quorum"], quickly: ["dropped"]))
         }
 
-        @Test(.enabled(if: has("/usr/bin/etcd"), "needs etcd: run tools/setup --all-tests"))
+        @Test(.tags(.slow), .enabled(if: has("/usr/bin/etcd"), "needs etcd: run tools/setup --all-tests"))
         func `keep a node down that a cluster has dropped`() async throws {
             try await TestBed.run("receivers/alerts", parts: ["dropped_by_cluster"])
         }

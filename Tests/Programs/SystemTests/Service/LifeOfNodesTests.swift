@@ -168,7 +168,7 @@ extension SystemTests {
                 let abandoned = try bed.beat("abandoned", to: detector)
                 try await watch.transition(of: "abandoned", to: .trusted)
                 // The port for events, and one where nothing is.
-                for endpoint in [detector.events, "tcp://127.0.0.1:9"] {
+                for endpoint in inFull([detector.events, "tcp://127.0.0.1:9"], quickly: [detector.events]) {
                     let beat = try bed.phi(
                         "beat", "--to", endpoint, "--group", "lab", "--node", "n", "--every", "300ms")
                     let note = try await beat.note("the missing detector") { $0.hasPrefix("no detector receives") }

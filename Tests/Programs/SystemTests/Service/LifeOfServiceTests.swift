@@ -24,7 +24,9 @@ extension SystemTests {
             }
         }
 
-        @Test(arguments: [true, false]) func `goes on although its log is not read`(isOpen: Bool) async throws {
+        @Test(arguments: inFull([true, false], quickly: [true])) func `goes on although its log is not read`(
+            isOpen: Bool
+        ) async throws {
             try await TestBed.run { bed in
                 let log = bed.path("log")
                 #expect(mkfifo(log, 0o600) == 0)

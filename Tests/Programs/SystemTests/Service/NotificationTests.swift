@@ -21,10 +21,10 @@ extension SystemTests {
         }
 
         @Test func `of a reader survive its restart, and report a lost detector or quorum`() async throws {
-            try await run("reader", "quorum")
+            try await run(parts: inFull(["reader", "quorum"], quickly: ["reader"]))
         }
 
-        @Test(.enabled(if: has("/usr/bin/etcd"), "needs etcd: run tools/setup --all-tests"))
+        @Test(.tags(.slow), .enabled(if: has("/usr/bin/etcd"), "needs etcd: run tools/setup --all-tests"))
         func `of a reader report a cluster without detectors`() async throws { try await run("cluster") }
 
         @Test func `need their secrets, except in the check before a reload by systemd`() async throws {
@@ -32,7 +32,7 @@ extension SystemTests {
         }
 
         #if os(Linux)
-            @Test(.enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
+            @Test(.tags(.slow), .enabled(if: SmallDisk.mayMount, "only root may make a small disk"))
             func `end after a restart what began on a full disk`() async throws {
                 let disk = try #require(SmallDisk(mebibytes: 8))
                 try await TestBed.run { bed in
@@ -44,7 +44,9 @@ extension SystemTests {
             }
         #endif
 
-        private func run(_ parts: String...) async throws {
+        private func run(_ parts: String...) async throws { try await run(parts: parts) }
+
+        private func run(parts: [String]) async throws {
             try await TestBed.run { bed in
                 let scripts = try parts.map {
                     try bed.python(.own("receivers/notifications"), "--phi", try TestBed.phi, $0)
