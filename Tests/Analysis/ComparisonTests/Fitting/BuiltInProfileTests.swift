@@ -19,7 +19,7 @@ import Testing
         .enabled(
             if: FileManager.default.fileExists(atPath: folder),
             "no recordings beside the package, nor in the directory that PHI_TRACES names"),
-        arguments: cases(NetworkProfile.builtInNames, quicklyOneIn: 3))
+        arguments: inFull(NetworkProfile.builtInNames, quickly: ["lan", "satellite"]))
     func `matches a new fit of its recordings`(name: String) throws {
         let profile = try #require(try NetworkProfile.builtIn(name))
         let fitted = try #require(profile.provenance).map { source in
