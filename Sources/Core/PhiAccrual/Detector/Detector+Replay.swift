@@ -15,14 +15,13 @@ extension Detector {
     /// - Returns: Nil if the heartbeat is not new.
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
-    @specialized(where Model == FixedModel)
-    @specialized(where Model == LogisticModel)
-    @specialized(where Model == ExponentialModel)
-    @specialized(where Model == ChenModel)
-    @specialized(where Model == BertierModel)
-    @specialized(where Model == TwoWindowModel)
-    @specialized(where Model == EmpiricalModel)
-    @specialized(where Model == SelfTuningModel)
+    #if !DEBUG
+        @specialized(where Model == FixedModel)@specialized(where Model == LogisticModel)@specialized(
+            where Model == ExponentialModel
+        )@specialized(where Model == ChenModel)@specialized(where Model == BertierModel)@specialized(
+            where Model == TwoWindowModel
+        )@specialized(where Model == EmpiricalModel)@specialized(where Model == SelfTuningModel)
+    #endif
     package mutating func replay(
         _ heartbeat: Heartbeat, at now: Instant, level: Int = 0, needsEveryPhi: Bool = true, into events: inout [Event]
     ) -> ReplayedHeartbeat? {

@@ -108,14 +108,13 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     /// Applies heartbeats that all arrived at one instant, in order.
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
-    @specialized(where Model == FixedModel)
-    @specialized(where Model == LogisticModel)
-    @specialized(where Model == ExponentialModel)
-    @specialized(where Model == ChenModel)
-    @specialized(where Model == BertierModel)
-    @specialized(where Model == TwoWindowModel)
-    @specialized(where Model == EmpiricalModel)
-    @specialized(where Model == SelfTuningModel)
+    #if !DEBUG
+        @specialized(where Model == FixedModel)@specialized(where Model == LogisticModel)@specialized(
+            where Model == ExponentialModel
+        )@specialized(where Model == ChenModel)@specialized(where Model == BertierModel)@specialized(
+            where Model == TwoWindowModel
+        )@specialized(where Model == EmpiricalModel)@specialized(where Model == SelfTuningModel)
+    #endif
     package mutating func receive(_ batch: Span<Heartbeat>, at now: Instant, into events: inout [Event]) {
         // Nodes lie far apart in memory. While one heartbeat is applied, the processor fetches the node of a later one, and the
         // place of the key of one that is later still. It would drop most prefetches if they came all at once.
@@ -142,14 +141,16 @@ package struct Detector<Model: ArrivalModel>: Sendable {
 
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
-    @specialized(where Model == FixedModel)
-    @specialized(where Model == LogisticModel)
-    @specialized(where Model == ExponentialModel)
-    @specialized(where Model == ChenModel)
-    @specialized(where Model == BertierModel)
-    @specialized(where Model == TwoWindowModel)
-    @specialized(where Model == EmpiricalModel)
-    @specialized(where Model == SelfTuningModel)
+    #if !DEBUG
+        @specialized(where Model == FixedModel)
+        @specialized(where Model == LogisticModel)
+        @specialized(where Model == ExponentialModel)
+        @specialized(where Model == ChenModel)
+        @specialized(where Model == BertierModel)
+        @specialized(where Model == TwoWindowModel)
+        @specialized(where Model == EmpiricalModel)
+        @specialized(where Model == SelfTuningModel)
+    #endif
     @discardableResult
     package mutating func receive(_ heartbeat: Heartbeat, at now: Instant, into events: inout [Event])
         -> HeartbeatOutcome
@@ -181,14 +182,13 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     /// Handles every deadline up to and including `now`, in the order of the deadlines.
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
-    @specialized(where Model == FixedModel)
-    @specialized(where Model == LogisticModel)
-    @specialized(where Model == ExponentialModel)
-    @specialized(where Model == ChenModel)
-    @specialized(where Model == BertierModel)
-    @specialized(where Model == TwoWindowModel)
-    @specialized(where Model == EmpiricalModel)
-    @specialized(where Model == SelfTuningModel)
+    #if !DEBUG
+        @specialized(where Model == FixedModel)@specialized(where Model == LogisticModel)@specialized(
+            where Model == ExponentialModel
+        )@specialized(where Model == ChenModel)@specialized(where Model == BertierModel)@specialized(
+            where Model == TwoWindowModel
+        )@specialized(where Model == EmpiricalModel)@specialized(where Model == SelfTuningModel)
+    #endif
     package mutating func advance(to now: Instant, into events: inout [Event]) {
         if nodes.hasExcess { releaseExcess() }
         if isChangingPolicies {
