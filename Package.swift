@@ -87,7 +87,7 @@ let clients: [Target] = [
 ]
 
 let analysis: [Target] = [
-    .module(.analysis, "Traces", ["Basics", "CivilTime", "CZlib", "PlainText", "Platform"]),
+    .module(.analysis, "Traces", ["Basics", "CivilTime", "CZlib", "PlainText", "Platform"], settings: .computing),
     .module(.analysis, "Recordings", ["BinaryCoding", "CZlib", "PhiAccrual", "PlainText", "Platform", "Traces"]),
     .module(
         .analysis, "Evaluation", ["BinaryCoding", "CMath", "PhiAccrual", "Platform", "Recordings", "Traces"],
@@ -278,9 +278,9 @@ let tests: [Target] = [
         .services, "DetectorServiceTests",
         [
             "ArrivalReport", "BinaryCoding", "DetectorService", "Evaluation", "EventLoop", "HeartbeatProtocol",
-            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "PhiAccrual", "PhiClient", "PhiClientLifecycle",
-            "PhiConfiguration", "Platform", "ReceivingService", "Recordings", "Roles", "StateStore", "TestSupport",
-            "ZeroMQ", .logging, .serviceLifecycle,
+            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "NetworkProfiles", "PhiAccrual", "PhiClient",
+            "PhiClientLifecycle", "PhiConfiguration", "Platform", "ReceivingService", "Recordings", "Roles",
+            "Simulation", "StateStore", "TestSupport", "ZeroMQ", .logging, .serviceLifecycle,
         ]),
     .tests(
         .services, "HeartbeatRelayTests",

@@ -5,8 +5,6 @@
 final class DeliveryStream {
     private(set) var world: SimulatedWorld
     private let end: Int64
-    private let lateness: [Int64]
-    private var named = 0
     private var deliveries: [SimulatedWorld.Delivery] = []
     /// The position of the first one that is kept.
     private var first = 0
@@ -16,9 +14,9 @@ final class DeliveryStream {
     /// A turn of a detector reads fewer.
     private static let turn = 1 << 13
 
-    /// - Parameter lateness: Nanoseconds that are added to the arrivals of the first heartbeats of named nodes.
-    init(_ world: SimulatedWorld, until end: Int64, lateness: [Int64]) {
-        (self.world, self.end, self.lateness) = (world, end, lateness)
+    init(_ world: SimulatedWorld, until end: Int64) {
+        self.world = world
+        self.end = end
     }
 
     /// Nil after the last one.
@@ -34,13 +32,9 @@ final class DeliveryStream {
         deliveries.removeFirst(min(deliveries.count, position - first))
         first = position
         while !isComplete, deliveries.count < Self.capacity {
-            guard var next = world.next(until: end) else {
+            guard let next = world.next(until: end) else {
                 isComplete = true
                 return
-            }
-            if case .heartbeat(_, _?) = next.content {
-                if named < lateness.count { next.at = next.at.addingSaturated(lateness[named]) }
-                named += 1
             }
             deliveries.append(next)
         }

@@ -53,24 +53,22 @@ package struct Simulation: Sendable {
 
     package init(_ scenario: Scenario, seed: UInt64) { (self.scenario, self.seed) = (scenario, seed) }
 
-    /// - Parameters:
-    ///   - lateness: By how many nanoseconds each of `deliveries()` arrives late, as measured in a live run; 0 for those missing here.
-    ///   - onEvent: Called for each event of the detector after the time in which it learns, with nanoseconds since then.
+    /// - Parameter onEvent: Called for each event of the detector after the time in which it learns, with nanoseconds since then.
     /// - Throws: `InvalidScenario`, or `InvalidPolicy` if the detector refuses a policy.
     package func run(
-        _ settings: Settings, lateness: [Int64] = [], onEvent: @escaping (Event, _ at: Int64) -> Void = { _, _ in }
+        _ settings: Settings, onEvent: @escaping (Event, _ at: Int64) -> Void = { _, _ in }
     ) throws -> SimulationOutcome {
-        try run([settings], lateness: lateness, onEvent: onEvent)[0]
+        try run([settings], onEvent: onEvent)[0]
     }
 
     /// Runs several detectors in the same world. Each decides as it would alone.
     /// - Parameter onEvent: Called for the events of the first one.
     /// - Parameter onStep: Called for all its steps, with nanoseconds since the start of the simulation.
     package func run(
-        _ settings: [Settings], lateness: [Int64] = [], onEvent: @escaping (Event, _ at: Int64) -> Void = { _, _ in },
+        _ settings: [Settings], onEvent: @escaping (Event, _ at: Int64) -> Void = { _, _ in },
         onStep: ((Step, _ at: Int64) -> Void)? = nil
     ) throws -> [SimulationOutcome] {
-        let stream = DeliveryStream(try SimulatedWorld(scenario, seed: seed), until: end, lateness: lateness)
+        let stream = DeliveryStream(try SimulatedWorld(scenario, seed: seed), until: end)
         let runs = try settings.enumerated().map { index, settings in
             var start = Start(
                 simulation: self, settings: settings, stream: stream, onEvent: index == 0 ? onEvent : { _, _ in },

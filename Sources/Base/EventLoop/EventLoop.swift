@@ -10,20 +10,24 @@ package struct EventLoop: ~Copyable {
     private let stopSlot: Int
     private var timer: DeadlineTimer?
     private var timerSlot: Int?
+    /// Nil with the system's clock.
+    private var virtualWaiter: (any VirtualWaiter)?
 
     /// Waits to the next millisecond after an instant, which needs no further file descriptor.
     ///
     /// - Parameter stop: Ends every wait once it is signalled.
-    package init(until stop: WakeUp) {
+    package init(until stop: WakeUp, clock: LoopClock = .system) {
         stopSlot = poller.add(stop)
         timer = nil
+        virtualWaiter = clock.virtual?.makeWaiter(for: &poller)
     }
 
     /// Waits until the exact instants of a timer.
-    package init(until stop: WakeUp, timer: consuming DeadlineTimer) {
+    package init(until stop: WakeUp, timer: consuming DeadlineTimer, clock: LoopClock = .system) {
         stopSlot = poller.add(stop)
         timerSlot = poller.add(fileDescriptor: timer.fileDescriptor)
         self.timer = consume timer
+        virtualWaiter = clock.virtual?.makeWaiter(for: &poller)
     }
 
     /// - Returns: The slot to pass to `isReadable(_:)`.
@@ -48,6 +52,7 @@ package struct EventLoop: ~Copyable {
     /// - Parameter rest: Until then, the sockets that were just emptied do not end the wait. Everything else does.
     /// - Throws: `poll`, which `isTerminated` if the context of one of the sockets was shut down.
     package mutating func wait(until instant: Instant?, restingUntil rest: Instant? = nil) throws(ZeroMQError) {
+        if let virtualWaiter { return try virtualWaiter.wait(until: instant, in: &poller) }
         if let timerSlot {
             // Only now, and not when it fired: callers read the clock first when a wait ends.
             if poller.isReadable(timerSlot) { timer?.clear() }

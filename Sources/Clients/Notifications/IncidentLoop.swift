@@ -35,6 +35,7 @@ package struct IncidentLoop: ~Copyable {
     /// After work that grows with the number of incidents, it is not repeated for so many times as long, or for a tick.
     private static let restFactor = 10
 
+    private let clock: LoopClock
     private var loop: EventLoop
     private var tracker: IncidentTracker
     private let inputs: Mailbox<Input>
@@ -44,43 +45,49 @@ package struct IncidentLoop: ~Copyable {
     private let host: any IncidentHost
     private var isSaved = true
     private var hasSaveFailed = false
-    private var nextSave = MonotonicClock.now
-    private var nextTick = MonotonicClock.now
-    private var lastFromSource = MonotonicClock.now
+    private var nextSave: Instant
+    private var nextTick: Instant
+    private var lastFromSource: Instant
     private var requests: [@Sendable (Result<[UInt8], any Error>) -> Void] = []
-    private var nextAnswer = MonotonicClock.now
+    private var nextAnswer: Instant
     /// The `droppedRevision` that the host knows.
     private var reportedDrops = 0
-    private var nextDropReport = MonotonicClock.now
+    private var nextDropReport: Instant
 
     /// - Parameter files: Nil without a state folder.
     package init(
         _ settings: IncidentSettings, files: AlertFiles?, inputs: Mailbox<Input>,
-        notifier: Notifier, host: any IncidentHost, stop: WakeUp
+        notifier: Notifier, host: any IncidentHost, clock: LoopClock = .system, stop: WakeUp
     ) {
         var tracker = IncidentTracker(settings)
-        let now = MonotonicClock.now
+        let now = clock.now
         do {
             if let saved = try files?.readIncidents() {
                 tracker = try IncidentTracker(settings, restoring: saved, at: now, time: host.time(of: now))
             }
         } catch { host.warn("cannot restore the incidents, and opens them anew: \(error)") }
-        loop = EventLoop(until: stop)
+        loop = EventLoop(until: stop, clock: clock)
         loop.add(inputs)
         self.tracker = tracker
         self.inputs = inputs
         file = files?.incidents
         self.notifier = notifier
         self.host = host
+        self.clock = clock
+        nextSave = now
+        nextTick = now
+        lastFromSource = now
+        nextAnswer = now
+        nextDropReport = now
     }
 
     /// Open incidents stay open when it stops: that says nothing about their nodes.
     package mutating func run() throws(ZeroMQError) {
         notifier.synchronize(open: tracker.open, closed: tracker.recentlyClosed)
-        host.publish([], of: tracker, at: MonotonicClock.now)
+        host.publish([], of: tracker, at: clock.now)
         while !loop.isStopped {
             applyInputs()
-            if MonotonicClock.now >= nextTick { checkSource(at: MonotonicClock.now) }
+            if clock.now >= nextTick { checkSource(at: clock.now) }
             advance()
             reportDroppedNodes()
             answerRequests()
@@ -95,13 +102,13 @@ package struct IncidentLoop: ~Copyable {
             reportedDrops == tracker.droppedRevision ? nil : nextDropReport,
         ]
         let due = work.compactMap(\.self).reduce(nextTick, min)
-        let end = max(due, MonotonicClock.now)
+        let end = max(due, clock.now)
         try loop.wait(until: due)
         // The process was paused. Heartbeats that waited meanwhile may end suspicions, so the other threads get time first.
-        guard MonotonicClock.now - end > Self.tick else { return }
-        let resumption = MonotonicClock.now + Self.tick
+        guard clock.now - end > Self.tick else { return }
+        let resumption = clock.now + Self.tick
         lastFromSource = resumption
-        while !loop.isStopped, MonotonicClock.now < resumption {
+        while !loop.isStopped, clock.now < resumption {
             applyInputs()
             try loop.wait(until: resumption)
         }
@@ -110,7 +117,7 @@ package struct IncidentLoop: ~Copyable {
     private mutating func applyInputs() {
         for input in inputs.drain() {
             switch input {
-            case .tracker(let input): apply(input, at: MonotonicClock.now)
+            case .tracker(let input): apply(input, at: clock.now)
             case .request(let reply): requests.append(reply)
             }
         }
@@ -133,7 +140,7 @@ package struct IncidentLoop: ~Copyable {
     }
 
     private mutating func advance() {
-        let now = MonotonicClock.now
+        let now = clock.now
         let update = tracker.advance(to: now, time: host.time(of: now))
         if !update.isEmpty { isSaved = false }
         if !isSaved, now >= nextSave { save() }
@@ -143,12 +150,12 @@ package struct IncidentLoop: ~Copyable {
     }
 
     private mutating func save() {
-        let start = MonotonicClock.now
+        let start = clock.now
         do {
             try file?.write(tracker.saved(at: start, time: host.time(of: start)))
             isSaved = true
             hasSaveFailed = false
-            nextSave = Self.endOfRest(afterWorkSince: start)
+            nextSave = endOfRest(afterWorkSince: start)
         } catch {
             if !hasSaveFailed { host.warn("\(error); incidents go on, and a restart may open some anew") }
             hasSaveFailed = true
@@ -157,27 +164,27 @@ package struct IncidentLoop: ~Copyable {
     }
 
     private mutating func reportDroppedNodes() {
-        let start = MonotonicClock.now
+        let start = clock.now
         guard reportedDrops != tracker.droppedRevision, start >= nextDropReport else { return }
         host.note(droppedNodes: tracker.droppedNodes(at: start, time: host.time(of: start)))
         reportedDrops = tracker.droppedRevision
-        nextDropReport = Self.endOfRest(afterWorkSince: start)
+        nextDropReport = endOfRest(afterWorkSince: start)
     }
 
     /// All requests that wait share one answer.
     private mutating func answerRequests() {
-        let start = MonotonicClock.now
+        let start = clock.now
         guard !requests.isEmpty, start >= nextAnswer else { return }
         var answer = IncidentsAnswer(open: tracker.open, closed: tracker.recentlyClosed)
         let dropped = tracker.droppedNodes(at: start, time: host.time(of: start))
         answer.dropped = dropped.isEmpty ? nil : dropped
         let json = Result { [answer] in try WireJSON.encode(answer) }
         for reply in exchange(&requests, with: []) { reply(json) }
-        nextAnswer = Self.endOfRest(afterWorkSince: start)
+        nextAnswer = endOfRest(afterWorkSince: start)
     }
 
-    private static func endOfRest(afterWorkSince start: Instant) -> Instant {
-        let now = MonotonicClock.now
-        return now + min((now - start) * restFactor, tick)
+    private func endOfRest(afterWorkSince start: Instant) -> Instant {
+        let now = clock.now
+        return now + min((now - start) * Self.restFactor, Self.tick)
     }
 }

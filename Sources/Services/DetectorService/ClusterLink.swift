@@ -57,13 +57,13 @@ package final class ClusterLink: Sendable {
         current = Mutex(status)
     }
 
-    package var listening: Listening { links.report.turn(at: MonotonicClock.now).listening }
+    package var listening: Listening { links.report.turn(at: links.now).listening }
     /// Nil stands for all groups.
-    package var heldGroups: [String?] { links.report.turn(at: MonotonicClock.now).heldGroups }
+    package var heldGroups: [String?] { links.report.turn(at: links.now).heldGroups }
     package var status: ClusterStatus { current.withLock { $0 } }
 
     package func update(_ change: (inout ClusterStatus) -> Void) { current.withLock { change(&$0) } }
-    package func publish(_ notice: ServiceNotice) { links.publisher.put(.notice(notice, at: MonotonicClock.now)) }
+    package func publish(_ notice: ServiceNotice) { links.publisher.put(.notice(notice, at: links.now)) }
 
     /// Passes on what other detectors have received.
     package func apply(_ pings: [Ping]) { links.pings.put(shared: pings) }

@@ -23,7 +23,7 @@ package final class DetectorService: Service {
     private let detectorLoop: SocketThread
     private let publisher: SocketThread
     private let stopDetectorLoop: WakeUp
-    private let stopPublisher: WakeUp
+    let stopPublisher: WakeUp
     private let incidents: IncidentService
     private let failure: ThreadFailure
     let requests: Mailbox<DetectorLoopInput>
@@ -49,14 +49,14 @@ package final class DetectorService: Service {
         queueReader: SystemQueueReader = .system, logger: Logger
     ) throws {
         // Before any socket is bound: of two services on one folder, only one may receive heartbeats.
-        let recovered = try RecoveredState(of: configuration, logger: logger)
+        let recovered = try RecoveredState(of: configuration, clocks: clocks, logger: logger)
         let (context, delivered) = (try source?.context ?? Context(), source?.agent?.delivered ?? DeliveredBytes())
         authenticator = try Authenticator(for: access, in: context)
         let eventSockets = try EventSockets(
             events: configuration.events, control: configuration.control, replies: configuration.limits.replies,
             delivered: delivered, access: access, in: context)
         let (requests, inputs) = (try Mailbox<DetectorLoopInput>(), try Mailbox<EventPublisherInput>())
-        for notice in recovered.notices { inputs.put(.notice(notice, at: MonotonicClock.now)) }
+        for notice in recovered.notices { inputs.put(.notice(notice, at: clocks.now)) }
         let (stopDetectorLoop, stopPublisher, failure) = (try WakeUp(), try WakeUp(), ThreadFailure())
         (self.stopDetectorLoop, self.stopPublisher, self.failure, self.requests) = (
             stopDetectorLoop, stopPublisher, failure, requests
@@ -64,7 +64,7 @@ package final class DetectorService: Service {
 
         let restoredLog = try recovered.restoringLog(of: configuration)
         let links = ServiceLinks(
-            requests: requests, pings: try PingInbox(), publisher: inputs, report: LoopReport(at: MonotonicClock.now),
+            requests: requests, pings: try PingInbox(), publisher: inputs, report: LoopReport(at: clocks.now),
             limits: LimitLedger(configuration.limits), delivered: delivered, access: access, clocks: clocks,
             logger: logger)
         let feed = FeedReport(levels: configuration.levels.count)
@@ -81,7 +81,7 @@ package final class DetectorService: Service {
             queueReader: queueReader, links: links, stop: stopDetectorLoop, failure: failure)
         let (detectorLoop, bound) = try configuration.model.open(&start)
         self.detectorLoop = detectorLoop
-        access.audit.publish { inputs.put(.notice(.access($0), at: MonotonicClock.now)) }
+        access.audit.publish { inputs.put(.notice(.access($0), at: clocks.now)) }
         let endpoints = ServiceEndpoints(
             heartbeats: bound, connect: configuration.connect, events: eventSockets.boundEvents,
             control: eventSockets.boundControl, http: http)

@@ -140,7 +140,8 @@ extension ConnectionWatch {
             ports,
             ConnectionGuard(maxConnections: limits.connectionLimit, maxSubscriptions: limits.subscriptionLimit),
             delivered: links.delivered, memoryLimit: { limits.currentMemoryLimit(connections: $0) }
-        ) { report, now in
+        ) { report, _ in
+            let now = links.now
             limits.note(report, at: now)
             switch report.reset {
             case .heartbeats: links.requests.put(.reset)

@@ -2,16 +2,21 @@ import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
 
-/// The clocks that may jump. Verdicts rest only on the monotonic clock.
+/// The clocks of a service, which tests can replace. Verdicts rest only on the monotonic clock, because the others may jump.
+///
+/// The threads that wait for the disk, for receivers of alerts, and for the system's connections keep the system's clocks.
 struct ServiceClocks: Sendable {
+    var monotonic = LoopClock.system
     var boot: @Sendable () -> Instant
     /// Unix nanoseconds.
     var wall: @Sendable () -> Int64
 
     static let system = ServiceClocks(boot: { BootClock.now }, wall: { WallClock.now })
 
+    var now: Instant { monotonic.now }
+
     /// Present offset from the monotonic clock to civil time, in nanoseconds.
-    var civilOffset: Int64 { wall().subtractingSaturated(MonotonicClock.now.nanoseconds) }
+    var civilOffset: Int64 { wall().subtractingSaturated(now.nanoseconds) }
 
     func civilTime(of instant: Instant) -> Timestamp {
         Timestamp(unixNanoseconds: instant.nanoseconds.addingSaturated(civilOffset))
@@ -19,8 +24,8 @@ struct ServiceClocks: Sendable {
 
     /// All clocks at one moment; nil if the thread was held up between two readings, which would look like a jump.
     var reading: ClockReading? {
-        let start = MonotonicClock.now
+        let start = now
         let reading = ClockReading(monotonic: start, boot: boot(), wall: wall())
-        return MonotonicClock.now - start < .milliseconds(2) ? reading : nil
+        return now - start < .milliseconds(2) ? reading : nil
     }
 }

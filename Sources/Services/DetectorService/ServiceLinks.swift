@@ -1,5 +1,6 @@
 import EventLoop
 import Logging
+import PhiAccrual
 import ReceivingService
 
 /// What the threads of a service share.
@@ -16,4 +17,6 @@ struct ServiceLinks: Sendable {
     let clocks: ServiceClocks
     let logger: Logger
     let downNodes = DownNodes()
+
+    var now: Instant { clocks.now }
 }

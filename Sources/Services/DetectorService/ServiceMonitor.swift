@@ -22,7 +22,7 @@ package struct ServiceMonitor: Sendable {
     private static let requestTimeout: Duration = .seconds(60)
 
     /// When the detection loop last turned.
-    package var lastTurn: Instant { links.report.turn(at: MonotonicClock.now).at }
+    package var lastTurn: Instant { links.report.turn(at: links.now).at }
     /// Number of nodes by their verdict at the first level, at most a second old.
     package var verdicts: [Verdict: Int] { feed.statistics.withLock(\.verdicts) }
 
@@ -33,7 +33,7 @@ package struct ServiceMonitor: Sendable {
     package func measure() async -> ServiceMeasurements {
         let census = NodeCensus(maxGroups: bounds.groups, maxNodes: bounds.nodeMetrics)
         let detector = await reply { links.requests.put(.census(PendingCensus(census: census, deliver: $0))) }
-        let now = MonotonicClock.now
+        let now = links.now
         let turn = links.report.turn(at: now)
         var feed = feed.statistics.withLock { $0 }
         feed.pending += links.publisher.count
@@ -44,11 +44,11 @@ package struct ServiceMonitor: Sendable {
     }
 
     /// Why verdicts are delayed at present, one sentence each.
-    package var warnings: [String] { links.report.turn(at: MonotonicClock.now).warnings }
+    package var warnings: [String] { links.report.turn(at: links.now).warnings }
 
     /// How many file descriptors the connections of nodes and subscribers leave, beyond the reserve of the service.
     package var spareDescriptors: Int {
-        let used = links.limits.status(at: MonotonicClock.now).first { $0.name == ServiceLimit.connections.rawValue }?
+        let used = links.limits.status(at: links.now).first { $0.name == ServiceLimit.connections.rawValue }?
             .used
         return ConnectionWatch.maxConnections - (used ?? 0)
     }
@@ -107,7 +107,7 @@ package struct ServiceMonitor: Sendable {
         to send: (@escaping @Sendable (Value) -> Void) -> Void
     ) async -> Value? {
         // Requests would accumulate before a loop that hangs.
-        guard !needsLoop || links.report.turn(at: MonotonicClock.now).listening != .stalled else { return nil }
+        guard !needsLoop || links.report.turn(at: links.now).listening != .stalled else { return nil }
         let (replies, continuation) = AsyncStream<Value>.makeStream()
         send { continuation.yield($0) }
         let timer = Task {

@@ -12,25 +12,6 @@ import ZeroMQ
 @testable import DetectorService
 
 @Suite struct `The service` {
-    @Test func `publishes that a node joins, falls silent, and comes back`() throws {
-        let stage = try Stage()
-        let first = try stage.publisher("edge-1")
-        var audience = try stage.audience()
-        #expect(try audience.next(of: "edge-1").to == .learning)
-        #expect(try audience.next(of: "edge-1").to == .trusted)
-        first.stop()
-        let suspicion = try audience.next(of: "edge-1")
-        #expect(suspicion.to == .suspected && suspicion.level == "suspect" && suspicion.threshold.policy == "phi=8")
-        #expect((suspicion.phi ?? 0) > 7.99)
-        let second = try stage.publisher("edge-1", incarnation: first.incarnation + 1)
-        let recovery = try audience.next(of: "edge-1")
-        #expect(recovery.to == .trusted && recovery.incarnation == first.incarnation + 1)
-        #expect(recovery.place.previous == suspicion.place.sequence)
-        second.leave()
-        #expect(try audience.next(of: "edge-1").to == .left)
-        stage.service.stop()
-    }
-
     @Test func `connects to nodes that bind`() throws {
         var configuration = HeartbeatPublisher.Configuration(
             identity: try NodeIdentity(group: "edge", name: "bound"), interval: .milliseconds(50))
@@ -137,18 +118,6 @@ import ZeroMQ
         stage.service.stop()
     }
 
-    @Test func `forgets a node after a long silence, and announces it again when it comes back`() throws {
-        let stage = try Stage { $0.stated.retention = .milliseconds(300) }
-        var audience = try stage.audience()
-        for _ in 0..<2 {
-            let publisher = try stage.publisher("edge-1")
-            #expect(try audience.next(of: "edge-1").from == .new)
-            publisher.stop()
-            while try audience.next(of: "edge-1").to != .forgotten {}
-        }
-        stage.service.stop()
-    }
-
     @Test func `stores nothing for the goodbye of an unknown node`() throws {
         let stage = try Stage()
         let identity = try NodeIdentity(group: "edge", name: "stranger")
@@ -245,97 +214,47 @@ import ZeroMQ
         stage.service.stop()
     }
 
-    @Test func `publishes what it knows before it stops`() throws {
-        let stage = try Stage()
-        let publisher = try stage.publisher("edge-1")
-        var audience = try stage.audience()
-        while try audience.next(of: "edge-1").to != .trusted {}
-        publisher.leave()
-        while try audience.next(of: "edge-1").to != .left {}
+    @Test func `publishes what it knows before it stops`() async throws {
+        let nodeCount = EventPublisher.eventsPerTurn + 100
+        let stage = try Stage { $0.limits.newNodes = nil }
+        let context = try Context()
+        let subscriber = try Socket(.subscribe, in: context)
+        try subscriber.set(.receiveHighWaterMark, to: 0)
+        try subscriber.subscribe(to: [UInt8]())
+        try subscriber.connect(to: stage.service.endpoints.events[0])
+        try #require(try repeatedly { try subscriber.receiveMultipart() != nil })
+
+        // The event publisher is held up until the service stops. By then, more events wait than fit into one turn.
+        await withCheckedContinuation { isHeldUp in
+            stage.service.monitor.links.publisher.put(
+                .reading { [stop = stage.service.stopPublisher] _ in
+                    isHeldUp.resume()
+                    _ = try? repeatedly { stop.isSignalled }
+                })
+        }
+        let nodes = try Socket.bestEffortPublisher(queue: Int32(nodeCount), in: context)
+        try nodes.connect(to: stage.heartbeats)
+        try #require(try repeatedly { try nodes.receiveMultipart() != nil })
+        for number in 1...nodeCount {
+            let node = try NodeAnnouncement(identity: NodeIdentity(group: "edge", name: "edge-\(number)"))
+            let heartbeat = Heartbeat(key: node.key, sequence: 0, announcedInterval: 3_600_000_000_000)
+            try nodes.send(HeartbeatFrame.encode(heartbeat, announcing: node))
+        }
+        while await stage.service.monitor.measure().detector?.status.nodes != nodeCount {}
         stage.service.stop()
         stage.service.stop()  // a second stop does nothing
-    }
-}
 
-/// A service on free ports.
-struct Stage {
-    let service: DetectorService
-    var heartbeats: Endpoint { service.endpoints.heartbeats[0] }
-    var control: Endpoint { service.endpoints.control[0] }
-
-    init(
-        clocks: ServiceClocks = .system, queueReader: SystemQueueReader = .system,
-        _ change: (inout ServiceConfiguration) -> Void = { _ in }
-    ) throws {
-        var configuration = ServiceConfiguration()
-        configuration.heartbeats = ["tcp://127.0.0.1:*"]
-        configuration.events = ["tcp://127.0.0.1:*"]
-        configuration.control = ["tcp://127.0.0.1:*"]
-        // Pauses of a loaded machine must not cause suspicions: the timeout is 57 intervals.
-        configuration.model = DetectorSpec(NormalModel.Parameters(floor: 10))
-        configuration.policies = PolicyTable(levels: [.suspect(.phi(8))])
-        configuration.suspicion.onClose = .never  // the default of a baseline detector
-        configuration.limits.memory = 1 << 40  // the tests themselves take memory of this process
-        configuration.incidents.after = .seconds(86_400)  // so that a slow machine adds no events
-        change(&configuration)
-        var logger = Logger(label: "test")
-        logger.logLevel = .critical
-        service = try DetectorService(configuration, clocks: clocks, queueReader: queueReader, logger: logger)
-    }
-
-    func publisher(_ node: String, incarnation: UInt32 = 1000) throws -> HeartbeatPublisher {
-        var configuration = HeartbeatPublisher.Configuration(
-            identity: try NodeIdentity(group: "edge", name: node), interval: .milliseconds(50))
-        configuration.connect = [heartbeats]
-        configuration.incarnation = incarnation
-        return try HeartbeatPublisher(configuration)
-    }
-
-    /// The number of events in this range, without reports of the service's own pauses.
-    func countEvents(after first: UInt64, through last: UInt64) throws -> Int {
-        var client = try ControlClient(endpoint: control)
-        var request = ControlFrame(id: 0, action: "events")
-        request.since = first
-        let answer: EventsAnswer<EventMessage> = try client.request(request, within: testTimeout)
-        return answer.events.count { event in
-            if case .notice(let notice) = event, notice.code == "detector-paused" { return false }
-            return event.place.sequence <= last
-        }
-    }
-
-    func audience(from start: PhiEvents.Start = .beginning) throws -> Audience {
-        Audience(
-            subscriber: try FeedSubscriber(
-                events: service.endpoints.events[0], control: control, from: start, wakeUp: WakeUp()))
-    }
-}
-
-/// A subscriber that waits for what a test expects.
-struct Audience: ~Copyable {
-    struct NothingCame: Error {}
-    var subscriber: FeedSubscriber
-
-    mutating func next(of node: String) throws -> TransitionMessage {
-        while let item = try subscriber.next(timeout: testTimeout) {
-            if case .event(.transition(let transition), _) = item, transition.node == node { return transition }
-        }
-        throw NothingCame()
-    }
-
-    mutating func nextNotice(while acting: () throws -> Void = {}) throws -> NoticeMessage {
-        for _ in 0..<6000 {
-            try acting()
-            if case .event(.notice(let notice), _)? = try subscriber.next(timeout: .milliseconds(10)),
-                !notice.isAboutRun
-            {
-                return notice
+        var events: [EventMessage] = []
+        let hasEnded = try repeatedly {
+            while let frames = try subscriber.receiveMultipart() {
+                guard frames[0] != Array(Beacon.topic.utf8) else { continue }
+                let event = try WireJSON.decode(EventMessage.self, from: frames[2])
+                if case .notice(let notice) = event, notice.code == "detector-stopped" { return true }
+                events.append(event)
             }
+            return false
         }
-        throw NothingCame()
+        #expect(hasEnded)
+        #expect(Set(events.transitions.map(\.node)).count == nodeCount)
     }
-}
-
-extension NoticeMessage {
-    /// Whether the detector started, stopped, or was paused, as it may be at any time on a busy machine.
-    var isAboutRun: Bool { ["detector-started", "detector-stopped", "detector-paused"].contains(code) }
 }

@@ -20,7 +20,7 @@ struct EventPublisher: ~Copyable {
     private static let requestsPerTurn = 64
     private static let requestTimePerTurn: Duration = .milliseconds(5)
     /// Events per turn, so that beacons and requests get their share.
-    private static let eventsPerTurn = 4096
+    static let eventsPerTurn = 4096
     /// Maximum number of events per commit: they wait for each other.
     private static let eventsPerCommit = 256
     /// Time for storing learned state when the service stops.
@@ -32,16 +32,16 @@ struct EventPublisher: ~Copyable {
     private var loop: EventLoop
     private let links: ServiceLinks
     private let inputSlot: Int
-    private let started = MonotonicClock.now
+    private let started: Instant
     private var log: EventLog
     private var cluster: ClusterOutbox?
     private var incidents: IncidentOutbox
     private var operatorLog: OperatorLog
     /// Logged once they are published, because a line takes longer than an event.
     private var unlogged: [EventMessage] = []
-    private var nextBeacon = MonotonicClock.now
+    private var nextBeacon: Instant
     private let store: StoreWriter?
-    private let backups = BackupSource()
+    private let backups: BackupSource
     private let historyThread = BackgroundThread()
     private var lanes = EventLanes()
     private var counter: FeedCounter
@@ -60,11 +60,14 @@ struct EventPublisher: ~Copyable {
         endpoints: ServiceEndpoints, feed: FeedReport, cluster: ClusterLink?, incidents: IncidentLink,
         _ links: ServiceLinks, stop: WakeUp
     ) {
-        loop = EventLoop(until: stop)
+        loop = EventLoop(until: stop, clock: links.clocks.monotonic)
         inputSlot = loop.add(links.publisher)
         sockets.add(to: &loop)
         self.sockets = sockets
         (self.log, self.levels, self.endpoints) = (log, levels, endpoints)
+        started = links.now
+        nextBeacon = started
+        backups = BackupSource(clock: links.clocks.monotonic)
         counter = FeedCounter(feed, at: started)
         operatorLog = OperatorLog(logger: links.logger)
         self.store = store
@@ -78,12 +81,12 @@ struct EventPublisher: ~Copyable {
     mutating func run() throws(ZeroMQError) {
         while true {
             if lanes.isEmpty { try loop.wait(until: nextWakeUp) } else { try loop.poll() }
-            sockets.dropRemovedWatchers(at: MonotonicClock.now, in: &loop)
+            sockets.dropRemovedWatchers(at: links.now, in: &loop)
             if loop.isReadable(inputSlot) || !lanes.isEmpty { try applyInputs(limit: Self.eventsPerTurn) }
             try sockets.readSubscriptions()
             try answerRequests()
-            if MonotonicClock.now >= nextBeacon {
-                let now = MonotonicClock.now
+            if links.now >= nextBeacon {
+                let now = links.now
                 try publishSums(at: now)
                 try publishLimits(at: now)
                 operatorLog.logSum(at: now)
@@ -94,7 +97,7 @@ struct EventPublisher: ~Copyable {
                 returnMemoryAfterBurst()
                 backups.dropUnusedCopy(at: now)
             }
-            if !sockets.isBound { sockets.bindAgain(at: MonotonicClock.now) }
+            if !sockets.isBound { sockets.bindAgain(at: links.now) }
             if loop.isStopped { break }
             try publishStoreLoss()
             try resumeStore()
@@ -102,10 +105,10 @@ struct EventPublisher: ~Copyable {
         // The detector loop has ended by now: its last messages are published before the sockets close.
         try applyInputs(limit: .max)
         try publishSums(at: nil)
-        try number(.stopped, at: MonotonicClock.now)
+        try number(.stopped, at: links.now)
         try publishPending()
         try sendBeacon()
-        store?.close(by: MonotonicClock.now + Self.timeToClose)
+        store?.close(within: Self.timeToClose)
         try publishStoreLoss()
     }
 
@@ -117,7 +120,7 @@ struct EventPublisher: ~Copyable {
 
     private var nextWakeUp: Instant {
         sockets.hasWaitingReplies || !sockets.isBound
-            ? min(nextBeacon, MonotonicClock.now + Self.retryInterval) : nextBeacon
+            ? min(nextBeacon, links.now + Self.retryInterval) : nextBeacon
     }
 
     private mutating func applyInputs(limit: Int) throws(ZeroMQError) {
@@ -140,13 +143,13 @@ struct EventPublisher: ~Copyable {
         }
         try publishPending()
         cluster?.flush()
-        let end = MonotonicClock.now + Self.requestTimePerTurn
-        while limit == .max || MonotonicClock.now < end, let input = lanes.nextReply() { reply(to: input) }
+        let end = links.now + Self.requestTimePerTurn
+        while limit == .max || links.now < end, let input = lanes.nextReply() { reply(to: input) }
         sendReplies()
     }
 
     private mutating func sendReplies() {
-        links.limits.refused(sockets.sendReplies(), by: .replies, at: MonotonicClock.now)
+        links.limits.refused(sockets.sendReplies(), by: .replies, at: links.now)
     }
 
     private mutating func reply(to input: EventPublisherInput.Answered) {
@@ -184,7 +187,7 @@ struct EventPublisher: ~Copyable {
     }
 
     private mutating func number(_ pending: EventLanes.PendingEvent) throws(ZeroMQError) {
-        let (event, now) = (pending.event, MonotonicClock.now)
+        let (event, now) = (pending.event, links.now)
         let publishedLate = max(.zero, now - pending.decided)
         // Notices wait for verdicts. A verdict that overtook others does not show that the feed has caught up.
         let behind = max(publishedLate, now - (lanes.overtakenSince ?? now))
@@ -241,14 +244,14 @@ struct EventPublisher: ~Copyable {
         changes.removeAll(keepingCapacity: true)
         for event in pendingEvents { try sockets.publish(event, epoch: log.epoch) }
         pendingEvents.removeAll(keepingCapacity: true)
-        let now = MonotonicClock.now
+        let now = links.now
         counter.published(at: now)
         for message in unlogged { operatorLog.log(message, at: now) }
         unlogged.removeAll(keepingCapacity: true)
     }
 
     private mutating func reset(_ port: ServicePort) throws(ZeroMQError) {
-        let now = MonotonicClock.now
+        let now = links.now
         // Without a file descriptor for another socket, this one stays.
         guard (try? sockets.reset(port, at: now, in: &loop)) != nil else { return }
         try number(.socketReset(port.rawValue), at: now)
@@ -266,16 +269,16 @@ struct EventPublisher: ~Copyable {
 
     /// - Parameter now: Nil when the service stops.
     private mutating func publishSums(at now: Instant?) throws(ZeroMQError) {
-        for sum in folded.takeSums(at: now) { try number(sum, at: MonotonicClock.now) }
+        for sum in folded.takeSums(at: now) { try number(sum, at: links.now) }
         try publishPending()
     }
 
     /// Reports that the state store was lost, once for each loss and reason.
     private mutating func publishStoreLoss() throws(ZeroMQError) {
         guard let reason = store?.loss, reason != storeLoss?.reason else { return }
-        storeLoss = (reason, storeLoss?.since ?? MonotonicClock.now)
+        storeLoss = (reason, storeLoss?.since ?? links.now)
         links.logger.error("persistence disabled: \(reason)")
-        try number(.stateStoreLost("\(reason)."), at: MonotonicClock.now)
+        try number(.stateStoreLost("\(reason)."), at: links.now)
         try publishPending()
     }
 
@@ -286,12 +289,12 @@ struct EventPublisher: ~Copyable {
         storeLoss = nil
         links.logger.info("persistence works again")
         links.requests.put(.stateStoreRecovered)
-        try number(.stateStoreRecovered(MonotonicClock.now - since), at: MonotonicClock.now)
+        try number(.stateStoreRecovered(links.now - since), at: links.now)
         try publishPending()
     }
 
     private mutating func sendBeacon() throws(ZeroMQError) {
-        let now = MonotonicClock.now
+        let now = links.now
         nextBeacon = now + Self.beaconInterval
         var beacon = Beacon(
             epoch: log.epoch, sequence: log.lastSequence,
@@ -310,16 +313,16 @@ struct EventPublisher: ~Copyable {
         beacon.loopSecondsAgo = max(0, (now - turn.at).nanoseconds.seconds)
         beacon.holds = turn.heldGroups.map { $0 ?? "all" }
         try sockets.publish(beacon)
-        incidents.link.put(beacon)
+        incidents.link.put(beacon, at: now)
     }
 
     // MARK: Requests
 
     private mutating func answerRequests() throws(ZeroMQError) {
-        let start = MonotonicClock.now
+        let start = links.now
         // While replies wait, further requests wait in their clients' queues.
         for _ in 0..<Self.requestsPerTurn
-        where lanes.replyCount < Self.requestsPerTurn && MonotonicClock.now - start < Self.requestTimePerTurn {
+        where lanes.replyCount < Self.requestsPerTurn && links.now - start < Self.requestTimePerTurn {
             guard let incoming = try sockets.receive() else { break }
             if case .request(let received) = incoming { answer(received) }
         }
@@ -384,7 +387,7 @@ struct EventPublisher: ~Copyable {
     private func describe(_ status: DetectorStatus) -> StatusAnswer {
         var answer = StatusAnswer(
             epoch: log.epoch, sequence: log.lastSequence,
-            uptimeSeconds: (MonotonicClock.now - started).nanoseconds.seconds,
+            uptimeSeconds: (links.now - started).nanoseconds.seconds,
             levels: status.policies.levels.indices.map { level in
                 let effectivePolicy = status.policies.effectivePolicy(nil, level: level)
                 return StatusAnswer.LevelPolicy(name: levels[level].name, policy: effectivePolicy.policy.description)
@@ -394,8 +397,8 @@ struct EventPublisher: ~Copyable {
             endpoints: endpoints.addresses,
             stateStore: store.map {
                 StatusAnswer.StateStoreStatus(folder: $0.folder, events: $0.eventCount, lost: $0.loss.map { "\($0)" })
-            }, limits: links.limits.status(at: MonotonicClock.now),
-            holds: links.report.turn(at: MonotonicClock.now).heldGroups.map { $0 ?? "all" },
+            }, limits: links.limits.status(at: links.now),
+            holds: links.report.turn(at: links.now).heldGroups.map { $0 ?? "all" },
             overrides: status.policies.overrides, gossip: status.gossip, httpFailure: endpoints.http.failure,
             security: sockets.access.status, cluster: cluster?.link.status)
         let statistics = incidents.link.statistics

@@ -32,7 +32,7 @@ struct AvailabilityLoop: ~Copyable {
         _ configuration: ServiceConfiguration, _ restored: Restored, _ link: AvailabilityLink, _ links: ServiceLinks,
         stop: WakeUp
     ) {
-        loop = EventLoop(until: stop)
+        loop = EventLoop(until: stop, clock: links.clocks.monotonic)
         loop.add(link.inputs)
         book = AvailabilityBook(levels: configuration.levels.map(\.name), maxAge: configuration.limits.history)
         defaultLevel = configuration.levelOfIncidents
@@ -43,15 +43,15 @@ struct AvailabilityLoop: ~Copyable {
         lowerPriorityOfCurrentThread()
         // Earlier events that nobody reads would keep the state folder locked.
         defer { _ = link.inputs.drain() }
-        var nextTrim = MonotonicClock.now + Self.trimInterval
+        var nextTrim = links.now + Self.trimInterval
         while !loop.isStopped {
             for input in link.inputs.drain() where !stop.isSignalled { apply(input) }
             applyEvents()
-            if MonotonicClock.now >= nextTrim {
+            if links.now >= nextTrim {
                 book.trim(at: now)
-                nextTrim = MonotonicClock.now + Self.trimInterval
+                nextTrim = links.now + Self.trimInterval
             }
-            try loop.wait(until: MonotonicClock.now + Self.tick)
+            try loop.wait(until: links.now + Self.tick)
         }
     }
 

@@ -19,8 +19,8 @@ final class IncidentLink: Sendable {
 
     func put(_ input: IncidentTracker.Input) { inputs.put(.tracker(input)) }
 
-    func put(_ beacon: Beacon) {
-        report.note(beacon, at: MonotonicClock.now)
+    func put(_ beacon: Beacon, at now: Instant) {
+        report.note(beacon, at: now)
         put(.beacon(beacon))
     }
 

@@ -25,30 +25,26 @@ struct IncidentService: Sendable {
         pauses: [NodeIdentity: Incident.Pause], _ links: ServiceLinks, failure: ThreadFailure
     ) throws {
         let logger = links.logger
-        let report = IncidentReport(at: MonotonicClock.now)
+        let report = IncidentReport(at: links.now)
         // Beside the state store and not in it: alerts must go on after it was lost, and a write may succeed again.
         let files = configuration.state.map { AlertFiles(incidents: "\($0)/incidents", ledgers: "\($0)/notifications") }
         let stop = try WakeUp()
         let notifier = try Notifier(
-            configuration.notify, files: files, canJudge: { report.canJudge(at: MonotonicClock.now) },
+            configuration.notify, files: files,
+            canJudge: { [clocks = links.clocks] in report.canJudge(at: clocks.now) },
             log: { sentence, isProblem in logger.log(level: isProblem ? .warning : .info, "\(sentence)") })
-        let now = links.clocks.wall()
-        let systemTime = Timestamp(unixNanoseconds: WallClock.now)
-        let restored = AvailabilityLoop.Restored(
-            labels: labels,
-            pauses: pauses.mapValues { now.addingSaturated($0.until.unixNanoseconds - systemTime.unixNanoseconds) })
+        let restored = AvailabilityLoop.Restored(labels: labels, pauses: pauses.mapValues(\.until.unixNanoseconds))
         var threads: [SocketThread] = []
         do {
             let link = try IncidentLink(notifier, report)
             let host = DetectorIncidentHost(link: link, links: links, firstLevel: configuration.levels[0].name)
             link.put(.snapshot(VerdictSnapshot(of: log, firstLevel: host.firstLevel, labels: labels)))
-            link.put(.pauses(pauses, systemTime))
+            link.put(.pauses(pauses, Timestamp(unixNanoseconds: links.clocks.wall())))
             threads.append(
                 try SocketThread(name: "phi-incidents") {
                     var loop = IncidentLoop(
                         configuration.incidentsOfDetector, files: files, inputs: link.inputs, notifier: notifier,
-                        host: host,
-                        stop: stop)
+                        host: host, clock: links.clocks.monotonic, stop: stop)
                     failure.catching { try loop.run() }
                 })
             threads.append(

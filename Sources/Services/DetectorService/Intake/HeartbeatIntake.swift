@@ -17,7 +17,7 @@ struct HeartbeatIntake: ~Copyable {
     /// Whether to close the socket to which nodes connect, and to bind it anew.
     private var mustReset = false
     /// When the loop was last told that nodes cannot connect.
-    private var disconnectedAt = MonotonicClock.now
+    private var disconnectedAt: Instant
     private var message = Message()
     /// Nil without keys.
     private var publishers: PublisherGate?
@@ -56,7 +56,8 @@ struct HeartbeatIntake: ~Copyable {
         self.sockets = sockets
         self.links = links
         self.queueReader = queueReader
-        self.newNodes = NewNodeGate(newNodes, at: MonotonicClock.now)
+        self.newNodes = NewNodeGate(newNodes, at: links.now)
+        disconnectedAt = links.now
         publishers = PublisherGate(links.access)
         heartbeats.reserveCapacity(Self.batch)
     }
@@ -98,7 +99,7 @@ struct HeartbeatIntake: ~Copyable {
             if received != nil { message.count(in: &received) }
             switch frame {
             case .whole: read(from: index, hasKeys: hasKeys, for: &fleet)
-            case .first: malformed.dropped(for: .multipart, at: MonotonicClock.now, logger: links.logger)
+            case .first: malformed.dropped(for: .multipart, at: links.now, logger: links.logger)
             case .skipped: break
             }
         }
@@ -163,7 +164,7 @@ struct HeartbeatIntake: ~Copyable {
             announced.append(announcement)
         } catch {
             if error == .unknownFlags, readSideFrame(from: index, hasKeys: hasKeys, for: &fleet) { return }
-            malformed.dropped(for: error, at: MonotonicClock.now, logger: links.logger)
+            malformed.dropped(for: error, at: links.now, logger: links.logger)
         }
     }
 
@@ -183,7 +184,7 @@ struct HeartbeatIntake: ~Copyable {
         if hasKeys, !isAuthorized(for: node.key, announced: node.identity, in: &fleet) { return }
         let reason =
             reasons.last { $0.node == node.identity }?.text
-            ?? fleet.failures.text(beforeReportOf: node.identity, at: MonotonicClock.now)
+            ?? fleet.failures.text(beforeReportOf: node.identity, at: links.now)
         pings.append(Ping(heartbeat, of: node, reason: reason), from: source(at: index))
     }
 
@@ -202,7 +203,7 @@ struct HeartbeatIntake: ~Copyable {
             if heartbeats.contains(where: { $0.key == frame.node.key }) {
                 reasons.append(reason)
             } else {
-                fleet.note(reason, at: MonotonicClock.now)
+                fleet.note(reason, at: links.now)
             }
         }
         return true
@@ -328,12 +329,12 @@ struct HeartbeatIntake: ~Copyable {
             case .failedHandshake: links.access.audit.refuseHandshakeWithoutKey()
             case .refused(let code):
                 refusalLog.refused(
-                    for: code, at: MonotonicClock.now, alternative: "let nodes share connections", logger: links.logger)
+                    for: code, at: links.now, alternative: "let nodes share connections", logger: links.logger)
             }
         }
         let closed = connections.update(after: changes, isDrained: isDrained) { fleet.detector.knows($0) }
         guard !closed.isEmpty else { return }
-        let now = MonotonicClock.now
+        let now = links.now
         for var connection in closed {
             connection.isReliable = isReliable
             fleet.apply(.closing(connection, at: now))

@@ -79,7 +79,7 @@ final class PingInbox: Sendable {
 extension ServiceMonitor {
     /// Returns when the detector has applied the ping, the state store has its node, and a cluster has the ping.
     package func send(_ ping: Ping) async -> PingOutcome {
-        guard links.report.turn(at: MonotonicClock.now).listening != .stalled else { return .noAnswer }
+        guard links.report.turn(at: links.now).listening != .stalled else { return .noAnswer }
         return await links.pings.send(ping, sharedWith: cluster)
     }
 }

@@ -22,7 +22,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     /// Nil if there is no state store, or it was lost.
     private var learnedState: LearnedStateWriter?
     private var log: LoopLog
-    private var turn = DetectorTurn(at: MonotonicClock.now)
+    private var turn: DetectorTurn
     private let links: ServiceLinks
     /// A thread that hears nodes for this loop.
     private let source: LocalSource?
@@ -30,13 +30,13 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private let requestSlot: Int
     private let pingSlot: Int
     private let agentSlot: Int?
-    private var lastFlush = MonotonicClock.now
+    private var lastFlush: Instant
 
     init(
         _ fleet: consuming WatchedFleet<Model>, _ intake: consuming HeartbeatIntake, recording: LoopRecording,
         learnedState: LearnedStateWriter?, source: LocalSource?, _ links: ServiceLinks, stop: WakeUp
     ) throws {
-        var loop = EventLoop(until: stop, timer: try DeadlineTimer())
+        var loop = EventLoop(until: stop, timer: try DeadlineTimer(), clock: links.clocks.monotonic)
         requestSlot = loop.add(links.requests)
         pingSlot = loop.add(links.pings.mailbox)
         intake.add(to: &loop)
@@ -50,6 +50,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         self.links = links
         requests = RequestHandler(links)
         log = LoopLog(links.logger)
+        turn = DetectorTurn(at: links.now)
+        lastFlush = links.now
     }
 
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
@@ -59,7 +61,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     @specialized(where Model == NormalModel)
     mutating func run() throws(ZeroMQError) {
         while true {
-            let asleep = MonotonicClock.now
+            let asleep = links.now
             let isBusy = intake.hasClosedConnections || fleet.detector.isChangingPolicies
             let workDue = isBusy ? asleep : requests.workDue(at: asleep)
             guard let wakeUp = turn.sleep(at: asleep, nextDeadline: fleet.recorded.nextDeadline, workDue: workDue)
@@ -68,7 +70,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 continue
             }
             try loop.wait(until: wakeUp, restingUntil: turn.restEnd)
-            let awake = MonotonicClock.now
+            let awake = links.now
             turn.woke(at: awake, clocks: links.clocks.reading, sourceProgress: source?.progress.instant)
             carryOutEffects()
             if loop.isStopped { return finish() }
@@ -94,7 +96,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     // MARK: Heartbeats and deadlines
 
     private mutating func detect() throws(ZeroMQError) {
-        let start = MonotonicClock.now
+        let start = links.now
         let unread = intake.beginTurn()
         let isDeciding = fleet.recorded.isDue(at: start)
         let receipts = loop.isReadable(pingSlot) || isDeciding && !links.pings.mailbox.isEmpty ? receivePings() : []
@@ -103,7 +105,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         if isEmpty { turn.rest(after: count, shortestInterval: fleet.recorded.dequeueShortestInterval()) }
         let ending = turn.drained(
             completely: isEmpty, since: start, unread: unread, nextDeadline: fleet.recorded.nextDeadline,
-            at: MonotonicClock.now)
+            at: links.now)
         carryOutEffects()
         if let target = ending.advanceTo { advance(to: target) }
         try intake.updateConnections(of: &fleet, isDrained: isEmpty, isReliable: ending.areClosingsReliable)
@@ -113,7 +115,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     }
 
     private mutating func receivePings() -> [PingReceipt] {
-        let (pings, now) = (links.pings.mailbox.drain(), MonotonicClock.now)
+        let (pings, now) = (links.pings.mailbox.drain(), links.now)
         turn.received(at: now)
         carryOutEffects()
         for pending in pings {
@@ -133,13 +135,13 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             while !isEmpty {
                 isEmpty = try intake.receiveBatch(from: index, for: &fleet)
                 if intake.hasBatch {
-                    let now = MonotonicClock.now
+                    let now = links.now
                     turn.received(at: now)
                     carryOutEffects()
                     intake.applyBatch(to: &fleet, at: now)
                 }
                 left -= HeartbeatIntake.batch
-                if !isEmpty, left <= 0 || MonotonicClock.now - start > Self.timePerTurn { return false }
+                if !isEmpty, left <= 0 || links.now - start > Self.timePerTurn { return false }
             }
         }
         return true
@@ -147,8 +149,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
 
     /// After an overload, this takes several turns. In one, it would be a pause, which causes the next overload.
     private mutating func advance(to target: Instant) {
-        let start = MonotonicClock.now
-        while fleet.recorded.prepareAdvance(to: target) { if MonotonicClock.now - start > Self.timePerTurn { return } }
+        let start = links.now
+        while fleet.recorded.prepareAdvance(to: target) { if links.now - start > Self.timePerTurn { return } }
         fleet.advance(to: target)
         turn.advanced()
     }
@@ -168,7 +170,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     /// Passes the events so far to the publisher, and then a reply. A client may rely on it: what follows from its request is
     /// persisted first.
     private mutating func publish(reply: EventPublisherInput? = nil) {
-        if let batch = fleet.dequeueEvents(at: MonotonicClock.now) {
+        if let batch = fleet.dequeueEvents(at: links.now) {
             for case .transition(let transition) in batch.events {
                 learnedState?.note(transition)
                 log.warnOfShortMaximum(transition, in: fleet)
@@ -179,8 +181,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             }
             links.publisher.put(.events(batch))
         }
-        for notice in fleet.dequeueNotices(at: MonotonicClock.now) {
-            links.publisher.put(.notice(.node(notice), at: MonotonicClock.now))
+        for notice in fleet.dequeueNotices(at: links.now) {
+            links.publisher.put(.notice(.node(notice), at: links.now))
         }
         let changes = fleet.pauses.dequeueChanges()
         if !changes.isEmpty { links.publisher.put(.numbered(.changed(changes))) }
@@ -191,7 +193,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
 
     /// Applies what the agent of this process reported besides heartbeats.
     private mutating func receiveAgentReports() {
-        let now = MonotonicClock.now
+        let now = links.now
         for report in source?.agent?.reports.drain() ?? [] {
             switch report {
             case .answer(let answer): fleet.apply(.peerAnswer(answer, at: now))
@@ -211,7 +213,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             case .census(let census): requests.begin(census)
             case .stateStoreRecovered: learnedState?.persistJobsAgain(of: &fleet)
             case .reset: intake.requestReset()
-            case .commonCause(let keys): fleet.apply(.commonCause(keys, at: MonotonicClock.now))
+            case .commonCause(let keys): fleet.apply(.commonCause(keys, at: links.now))
             }
         }
     }
@@ -226,10 +228,10 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private mutating func answerRequests(at awake: Instant) {
         var start: Instant?
         while let request = requests.dequeue(at: awake) {
-            let began = start ?? MonotonicClock.now
+            let began = start ?? links.now
             start = began
-            publish(reply: requests.answer(request, &fleet, &intake, &recording, at: MonotonicClock.now))
-            let now = MonotonicClock.now
+            publish(reply: requests.answer(request, &fleet, &intake, &recording, at: links.now))
+            let now = links.now
             if now - began > Self.timePerTurn { requests.giveWay(after: now - began, at: now) }
         }
     }
@@ -241,7 +243,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     }
 
     private mutating func finish() {
-        flushRecording(at: MonotonicClock.now)
+        flushRecording(at: links.now)
         recording.stop(&fleet)
         learnedState?.persistAll(of: fleet, receivedUntil: turn.receivedUntil)
     }

@@ -37,9 +37,9 @@ struct DetectorLoopStart: ModelVisitor {
         let bound = sockets.bound
         var detector = Detector<Model>(detectorConfiguration)
         let (unpersisted, away, events) = recovered.restore(
-            into: &detector, of: configuration, members: source?.agent?.restored ?? [], clocks: clocks, logger: logger)
-        links.publisher.put(.notice(.started(away: away), at: MonotonicClock.now))
-        let now = MonotonicClock.now
+            into: &detector, of: configuration, members: source?.agent?.restored ?? [], logger: logger)
+        links.publisher.put(.notice(.started(away: away), at: clocks.now))
+        let now = clocks.now
         let learnedState = recovered.store.map { _ in
             LearnedStateWriter(
                 LearnedStateSchedule(unpersisted: unpersisted, nodes: detector.nodeCount, at: now), links)
@@ -52,7 +52,7 @@ struct DetectorLoopStart: ModelVisitor {
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
         let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)
         var recording = LoopRecording(session)
-        try recording.start(&fleet, at: MonotonicClock.now)
+        try recording.start(&fleet, at: clocks.now)
         let detectorLoop = try DetectorLoop(
             fleet, HeartbeatIntake(sockets, newNodes: configuration.limits.newNodes, queueReader: queueReader, links),
             recording: recording, learnedState: learnedState, source: source, links, stop: stop)

@@ -12,8 +12,9 @@ final class BackupSource: Sendable {
         let id: Timestamp
         /// Nil while it is being made.
         var file: Result<ReadableFile, ControlError>?
-        var lastUse = MonotonicClock.now
+        var lastUse: Instant
     }
+    private let clock: LoopClock
     private let current = Mutex<Copy?>(nil)
     private let thread = BackgroundThread()
 
@@ -24,6 +25,8 @@ final class BackupSource: Sendable {
     /// After this time, a new backup may take its place, because its client was probably interrupted.
     private static let timeAbandoned: Duration = .seconds(3)
 
+    init(clock: LoopClock) { self.clock = clock }
+
     /// - Parameter id: Nil begins a new copy.
     func answer(copy id: Timestamp?, from offset: Int, of writer: StoreWriter?) throws(ControlError) -> BackupAnswer {
         guard let id else { return try begin(with: writer) }
@@ -32,7 +35,7 @@ final class BackupSource: Sendable {
                 throw ControlError(
                     .gone, "the detector no longer has this backup, perhaps because it restarted: begin again")
             }
-            current?.lastUse = MonotonicClock.now
+            current?.lastUse = clock.now
             guard let made = current?.file else { return BackupAnswer(from: id) }
             let part = made.flatMap { Self.part(of: $0, copy: id, from: offset) }
             let answer = try? part.get()
@@ -50,17 +53,17 @@ final class BackupSource: Sendable {
             throw ControlError(.refused, "the detector has no state to back up: start it with --state DIR")
         }
         if let loss = writer.loss { throw Self.refusal(loss) }
-        dropUnusedCopy(at: MonotonicClock.now, after: Self.timeAbandoned)
+        dropUnusedCopy(at: clock.now, after: Self.timeAbandoned)
         guard let store = writer.store, current.withLock({ $0 == nil }) else {
             throw ControlError(.busy, "another backup is being made: try again in a minute")
         }
         let id = Timestamp(unixNanoseconds: WallClock.now)
-        current.withLock { $0 = Copy(id: id) }
+        current.withLock { $0 = Copy(id: id, lastUse: clock.now) }
         do throws(ControlError) {
             try thread.run {
                 Result { try Backup.make(of: store) }.mapError(Self.refusal)
             } then: { [self] file in
-                current.withLock { $0 = Copy(id: id, file: file) }
+                current.withLock { $0 = Copy(id: id, file: file, lastUse: clock.now) }
             }
         } catch {
             current.withLock { $0 = nil }

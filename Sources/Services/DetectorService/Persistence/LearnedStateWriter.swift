@@ -7,7 +7,7 @@ struct LearnedStateWriter {
     private var schedule: LearnedStateSchedule
     private let links: ServiceLinks
     /// How often each job was persisted since an instant of the last second, or since its verdict has changed.
-    private var persistedJobs: (counts: [NodeKey: Int], since: Instant) = ([:], MonotonicClock.now)
+    private var persistedJobs: (counts: [NodeKey: Int], since: Instant)
     /// The jobs that have sent a ping to this run of the service.
     private var jobs: Set<NodeKey> = []
     /// So many jobs are encoded in some milliseconds.
@@ -15,7 +15,11 @@ struct LearnedStateWriter {
     /// Enough for the start and the end of a short run, and a retry.
     private static let maxWritesOfJobPerSecond = 4
 
-    init(_ schedule: LearnedStateSchedule, _ links: ServiceLinks) { (self.schedule, self.links) = (schedule, links) }
+    init(_ schedule: LearnedStateSchedule, _ links: ServiceLinks) {
+        self.schedule = schedule
+        self.links = links
+        persistedJobs = ([:], links.now)
+    }
 
     mutating func note(_ transition: Transition) {
         schedule.note(transition)
@@ -25,7 +29,7 @@ struct LearnedStateWriter {
 
     /// After a loss of the state store, jobs cannot wait for the next pass: their runs are in no event, and do not come again.
     mutating func persistJobsAgain<Model>(of fleet: inout WatchedFleet<Model>) {
-        let now = MonotonicClock.now
+        let now = links.now
         persist(
             jobs.prefix(Self.jobsAtOnce).compactMap { fleet.detector.persistedNode(of: $0, at: now) }, of: Model.self)
         for key in jobs.dropFirst(Self.jobsAtOnce) { schedule.note(key) }
@@ -36,7 +40,7 @@ struct LearnedStateWriter {
     mutating func persist<Model>(
         pinged: [NodeKey], of fleet: inout WatchedFleet<Model>, holding receipts: [PingReceipt]
     ) {
-        let now = MonotonicClock.now
+        let now = links.now
         if now - persistedJobs.since >= .seconds(1) { persistedJobs = ([:], now) }
         jobs.formUnion(pinged.filter { fleet.detector.knows($0) })
         let keys = Set(pinged).filter { persistedJobs.counts[$0, default: 0] < Self.maxWritesOfJobPerSecond }
@@ -63,9 +67,9 @@ struct LearnedStateWriter {
 
     /// Begins where the present pass is, with the nodes that were persisted longest ago.
     mutating func persistAll<Model>(of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant) {
-        let end = MonotonicClock.now + LearnedStateSchedule.lastPass
+        let end = links.now + LearnedStateSchedule.lastPass
         persistGroups(of: fleet)
-        for _ in 0..<LearnedStateSchedule.pagesOfPass(for: fleet.detector.nodeCount) where MonotonicClock.now < end {
+        for _ in 0..<LearnedStateSchedule.pagesOfPass(for: fleet.detector.nodeCount) where links.now < end {
             persistPage(from: schedule.cursor, of: fleet, receivedUntil: receivedUntil)
         }
     }

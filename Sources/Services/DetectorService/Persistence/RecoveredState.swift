@@ -10,13 +10,15 @@ import ZeroMQ
 /// What the service finds when it starts: the state store and its contents, or nothing.
 struct RecoveredState {
     let store: StoreWriter?
+    private let clocks: ServiceClocks
     private let kept: (store: StateStore, found: StoreContents)?
 
     /// Opens the state store, if one is configured.
     ///
     /// - Throws: `StoreError`, unless the disk is at fault: then the service runs without a state store, and reports
     ///   that. `ZeroMQError` if its thread cannot be started.
-    init(of configuration: ServiceConfiguration, logger: Logger) throws {
+    init(of configuration: ServiceConfiguration, clocks: ServiceClocks, logger: Logger) throws {
+        self.clocks = clocks
         guard let folder = configuration.state else {
             (store, kept) = (nil, nil)
             return
@@ -96,7 +98,7 @@ struct RecoveredState {
 
     /// The planned absences of nodes that are not over.
     var nodePauses: [NodeIdentity: Incident.Pause] {
-        let now = WallClock.now
+        let now = clocks.wall()
         let pauses = (kept?.found.pauses ?? []).filter { $0.until > now }
         let shown = pauses.map {
             ($0.node, Incident.Pause(until: Timestamp(unixNanoseconds: $0.until), reason: $0.reason))
@@ -107,7 +109,7 @@ struct RecoveredState {
     /// The planned absences of selections. Removes those that are over.
     func selectionPauses(civilOffset: Int64) -> [SelectionPause] {
         guard let kept else { return [] }
-        let now = WallClock.now
+        let now = clocks.wall()
         forget(kept.found.selectionPauses.filter { $0.until <= now }.map { .selectionPauseEnd($0.id) })
         return kept.found.selectionPauses.compactMap {
             $0.until > now ? SelectionPause($0, civilOffset: civilOffset) : nil
@@ -135,10 +137,10 @@ struct RecoveredState {
     /// - Returns: Nodes without learned state, how long no detector ran, and the events to publish.
     func restore<Model: ArrivalModel>(
         into detector: inout Detector<Model>, of configuration: ServiceConfiguration, members: [NodeIdentity],
-        clocks: ServiceClocks, logger: Logger
+        logger: Logger
     ) -> (unpersisted: [NodeKey], away: Duration?, events: [Event]) {
         guard let kept else { return ([], nil, []) }
-        let (now, reconnection) = (MonotonicClock.now, SelfObservation.reconnectionTime)
+        let (now, reconnection) = (clocks.now, SelfObservation.reconnectionTime)
         let deadlines = NodeRecovery.RejoinDeadlines(
             now: now, soonest: now + reconnection, latest: now + max(reconnection, configuration.joinWithin))
         let nodes = NodeRecovery(kept.found, levels: detector.levels, expected: Set(configuration.expected + members))
@@ -154,7 +156,7 @@ struct RecoveredState {
                 metadata: [
                     "nodes": "\(detector.nodeCount)", "epoch": "\(kept.found.epoch)",
                     "event": "\(kept.found.lastSequence)",
-                    "seconds": "\((MonotonicClock.now - now).nanoseconds.seconds)",
+                    "seconds": "\((clocks.now - now).nanoseconds.seconds)",
                 ])
         }
         // A run that was killed wrote its last sign of life some seconds before.

@@ -104,8 +104,9 @@ final class StoreWriter: Sendable {
         try? store?.history(after: id, limit: limit)
     }
 
-    /// Stores what it can until `end`, and closes the state store.
-    func close(by end: Instant) {
+    /// Stores what it can in this time, and closes the state store.
+    func close(within time: Duration) {
+        let end = MonotonicClock.now + time
         endThread()
         guard let store else { return }
         while store.pendingPages > 0, MonotonicClock.now < end { try? store.storeNextPage() }

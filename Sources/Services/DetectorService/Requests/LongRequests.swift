@@ -37,7 +37,7 @@ struct LongRequests {
         if case .survey(var last)? = requests.last, last.add(sink, about: .policies, of: policies) {
             requests[requests.count - 1] = .survey(last)
         } else {
-            append(PolicySurvey(.policies, policies, to: sink))
+            append(PolicySurvey(.policies, policies, to: sink, at: links.now))
         }
     }
 
@@ -72,13 +72,13 @@ struct LongRequests {
     private mutating func proceed<Model>(
         with survey: inout any FleetSurvey, from first: Int, in fleet: borrowing WatchedFleet<Model>
     ) {
-        var (cursor, now) = (first, MonotonicClock.now)
+        var (cursor, now) = (first, links.now)
         let limit = now + .microseconds(150)
         while now < limit {
             let (page, next) = fleet.detector.glances(from: cursor, limit: 64, at: now)
             let end = survey.add(page, in: fleet, at: now)
             guard end == nil, let next else { return survey.answer(endingAt: end, in: fleet, links, at: now) }
-            (cursor, now) = (next, MonotonicClock.now)
+            (cursor, now) = (next, links.now)
         }
         requests.prepend(.fleet(survey, from: cursor))
     }

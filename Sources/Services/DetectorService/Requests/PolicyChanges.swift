@@ -1,4 +1,3 @@
-import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
 
@@ -6,7 +5,9 @@ import PhiAccrual
 
 extension WatchedFleet {
     /// The policies after a request of `phi tune`, and the index of its level. Nothing is applied.
-    func policies(after request: TuneRequest) throws(ControlError) -> (policies: PolicyTable, level: Int) {
+    func policies(after request: TuneRequest, at now: Instant) throws(ControlError) -> (
+        policies: PolicyTable, level: Int
+    ) {
         var policies = detector.policies
         let level = try level(named: request.level, in: policies)
         if request.edit != nil {
@@ -19,7 +20,7 @@ extension WatchedFleet {
                 "nothing to remove: 'phi tune' has set no policy of level \(request.level) for \(request.scope)")
         }
         let policy = try request.edit.map { edit throws(ControlError) in
-            try self.policy(after: edit, for: request.scope, level: level)
+            try self.policy(after: edit, for: request.scope, level: level, at: now)
         }
         policies.set(policy, level: level, from: Origin(.tune, for: request.scope))
         try check(policies)
@@ -30,20 +31,24 @@ extension WatchedFleet {
     }
 
     /// The same for a question of `phi tune --what-if`.
-    func policies(after request: WhatIfRequest) throws(ControlError) -> (policies: PolicyTable, level: Int) {
+    func policies(after request: WhatIfRequest, at now: Instant) throws(ControlError) -> (
+        policies: PolicyTable, level: Int
+    ) {
         var policies = detector.policies
         let level =
             try request.level.map { name throws(ControlError) in try self.level(named: name, in: policies) } ?? 0
         try check(request.scope)
-        let policy = try policy(after: request.edit, for: request.scope, level: level)
+        let policy = try policy(after: request.edit, for: request.scope, level: level, at: now)
         policies.set(policy, level: level, from: Origin(.tune, for: request.scope))
         try check(policies)
         return (policies, level)
     }
 
-    private func policy(after edit: PolicyEdit, for scope: PolicyScope, level: Int) throws(ControlError) -> Policy {
+    private func policy(after edit: PolicyEdit, for scope: PolicyScope, level: Int, at now: Instant)
+        throws(ControlError) -> Policy
+    {
         // A policy for a job or its group replaces the job's due time, which is far more than a change of a bound.
-        if case .bounds = edit, let job = firstJobWithOwnRule(in: scope, level: level) {
+        if case .bounds = edit, let job = firstJobWithOwnRule(in: scope, level: level, at: now) {
             throw ControlError(
                 .invalidPolicy,
                 "cannot set \(edit), because \(job) is a job, whose timeout comes from its due time: give the job a grace time instead"
@@ -52,14 +57,13 @@ extension WatchedFleet {
         return try edit.applied(to: detector.policies.effectivePolicy(within: scope, level: level).policy)
     }
 
-    private func firstJobWithOwnRule(in scope: PolicyScope, level: Int) -> NodeIdentity? {
+    private func firstJobWithOwnRule(in scope: PolicyScope, level: Int, at now: Instant) -> NodeIdentity? {
         let nodes: [(key: NodeKey, identity: NodeIdentity)] =
             switch scope {
             case .everyone: []  // jobs keep their rule
             case .group(let name): detector.identities.filter { $0.identity.group == name }
             case .node(let identity): [(NodeKey(of: identity), identity)]
             }
-        let now = MonotonicClock.now
         return nodes.first { node in
             detector.job(of: node.key, at: now) != nil
                 && detector.status(of: node.key, at: now)?.levels[level].effectivePolicy.origin.source == .job

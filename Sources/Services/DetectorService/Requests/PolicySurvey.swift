@@ -15,7 +15,7 @@ struct PolicySurvey: Sendable {
         var origin: Origin
     }
     let subject: Subject
-    private let began = MonotonicClock.now
+    private let began: Instant
     private let policies: PolicyTable
     /// Who waits for the answer.
     private var sinks: [ReplySink]
@@ -23,8 +23,9 @@ struct PolicySurvey: Sendable {
     private var cursor = 0
     private var timeouts: [Place: TimeoutSummary] = [:]
 
-    init(_ subject: Subject, _ policies: PolicyTable, to sink: ReplySink) {
+    init(_ subject: Subject, _ policies: PolicyTable, to sink: ReplySink, at now: Instant) {
         (self.subject, self.policies, sinks) = (subject, policies, [sink])
+        began = now
     }
 
     /// Whether it waits until all nodes have new policies, which takes longer while the detector is overloaded.

@@ -16,12 +16,16 @@ struct RequestHandler {
     private let links: ServiceLinks
     /// Drained from the mailbox, and not answered yet.
     private var pendingRequests: Deque<DetectorLoopInput.Request> = []
-    private var answersFrom = MonotonicClock.now
+    private var answersFrom: Instant
     private var longRequests: LongRequests
     private var pendingCensus: PendingCensus?
     private let whatIfThread = BackgroundThread(), arrivalsThread = BackgroundThread()
 
-    init(_ links: ServiceLinks) { (self.links, longRequests) = (links, LongRequests(links)) }
+    init(_ links: ServiceLinks) {
+        self.links = links
+        longRequests = LongRequests(links)
+        answersFrom = links.now
+    }
 
     private var requestCount: Int { pendingRequests.count + longRequests.count }
 
@@ -140,7 +144,7 @@ struct RequestHandler {
 
     mutating func continueCensus<Model>(of fleet: borrowing WatchedFleet<Model>, _ intake: borrowing HeartbeatIntake) {
         guard var pending = pendingCensus.take() else { return }  // so that its arrays change in place
-        guard fleet.detector.proceed(with: &pending.census, at: MonotonicClock.now) else {
+        guard fleet.detector.proceed(with: &pending.census, at: links.now) else {
             return pendingCensus = pending
         }
         pending.deliver(
@@ -168,7 +172,7 @@ struct RequestHandler {
         _ request: WhatIfRequest, to sink: ReplySink, _ fleet: inout WatchedFleet<Model>,
         at now: Instant
     ) throws(ControlError) {
-        let (proposed, level) = try fleet.policies(after: request)
+        let (proposed, level) = try fleet.policies(after: request, at: now)
         guard let recent = fleet.recorded.recent else {
             let policy = proposed.effectivePolicy(within: request.scope, level: level).policy
             throw ControlError(
@@ -187,7 +191,7 @@ struct RequestHandler {
     private mutating func tune<Model>(
         _ request: TuneRequest, to sink: ReplySink, _ fleet: inout WatchedFleet<Model>, at now: Instant
     ) throws(ControlError) {
-        let (policies, level) = try fleet.policies(after: request)
+        let (policies, level) = try fleet.policies(after: request, at: now)
         let effectivePolicy = policies.effectivePolicy(within: request.scope, level: level)
         let tuned = request.edit == nil ? nil : effectivePolicy.policy
         // Before the events that follow from it.
@@ -195,7 +199,7 @@ struct RequestHandler {
             .numbered(
                 .tuned(level: request.level, request.scope, tuned, effectivePolicy: effectivePolicy, at: now)))
         fleet.apply(.policies(policies, isGradual: true, at: now))
-        longRequests.append(PolicySurvey(.tuned(effectivePolicy, level: level), policies, to: sink))
+        longRequests.append(PolicySurvey(.tuned(effectivePolicy, level: level), policies, to: sink, at: now))
     }
 
     private mutating func pause<Model>(

@@ -18,17 +18,15 @@ enum ClosingReason: Hashable, Sendable {
     case crashBehindRelay
     /// Some versions of libzmq close connections of JeroMQ every few seconds.
     case jeroMQ
-    /// The short form: a reset, jobs, and the restart of a proxy, at one detector.
-    case several
 
-    /// The cases of this form of the soak.
+    /// The cases of this form of the soak. Those that let time pass also run in virtual time, in `ClosedConnectionTests`.
     static let selected: [ClosingReason] =
         Soak.isFull
         ? [
             .reset, .proxyRestart(nodes: 20, seconds: 0.2), .proxyRestart(nodes: 5, seconds: 0.2),
             .proxyRestart(nodes: 20, seconds: 2), .proxyRestart(nodes: 5, seconds: 2), .hostCrash, .crashBehindRelay,
             .oneShotJob,
-        ] + (JeroMQ.isInstalled ? [.jeroMQ] : []) : [.several]
+        ] + (JeroMQ.isInstalled ? [.jeroMQ] : []) : [.crashBehindRelay]
 }
 
 extension SystemTests.Soaks {
@@ -49,7 +47,6 @@ extension SystemTests.Soaks {
             case .hostCrash: try await soak.killThreeNodes()
             case .crashBehindRelay: try await soak.killBehindRelay()
             case .jeroMQ: try await soak.runJeroMQ(for: 120)
-            case .several: try await soak.closeSeveral()
             }
             print("\(reason): \(watch.suspicions.count) suspicions, \(soak.suspicionsAfterClosings.count) of closings")
         }
@@ -118,27 +115,6 @@ private struct ClosingSoak {
         try await watch.transition(of: "node", to: .trusted)
         try await sleep(seconds)
         try await expectNoFalseSuspicion()
-    }
-
-    func closeSeveral() async throws {
-        let (single, shared) = (try await proxy(downFor: 0), try await proxy(downFor: 3))
-        try await startJobs(every: 1)
-        try await startNodes(12) { number in
-            switch number {
-            case 1: single.endpoint
-            case 2...6: shared.endpoint
-            default: detector.heartbeats
-            }
-        }
-        try await close(1, by: SIGUSR1, to: single.program)
-        // Connections that close within a second may have a common cause, and are no evidence.
-        try await sleep(1.2)
-        try await close(5, by: SIGUSR2, to: shared.program)
-        // A closed connection causes a suspicion after two intervals.
-        try await sleep(4)
-        try await expectTrustInJobs()
-        try await expectNoFalseSuspicion()
-        #expect(suspicionsAfterClosings == [])
     }
 
     // MARK: Parts

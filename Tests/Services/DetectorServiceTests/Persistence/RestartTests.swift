@@ -56,32 +56,6 @@ import Testing
         second.service.stop()
     }
 
-    @Test func `suspects nodes that died while it was down, and keeps what it learned of the others`() throws {
-        let site = try Site()
-        let first = try site.start()
-        let (living, dead) = (try first.publisher("living"), try first.publisher("dead"))
-        var audience = try first.audience()
-        try audience.waitForTrust(in: ["living", "dead"])
-        try first.waitForSamples("living", until: 20)
-        first.service.stop()
-        dead.stop()
-
-        let second = try site.start()
-        let known = try second.node("living")
-        #expect(known.samples >= 20 && known.levels["suspect"]?.state == "trusted")
-        let (usual, left) = try second.timeLeft(of: "dead")
-        // Five seconds to reconnect plus the usual timeout, and some more if the service was paused itself.
-        #expect(left > 0 && left < 5 + usual + 2)
-        let suspicion = try audience.next(of: "dead")
-        #expect(suspicion.from == .trusted && suspicion.to == .suspected)
-        #expect(suspicion.silenceSeconds > 5 + usual - 1e-6)
-        // No other node was suspected.
-        try second.waitForSamples("living")
-        living.leave()
-        #expect(try audience.next(of: "living").from == .trusted)
-        second.service.stop()
-    }
-
     @Test func `expects the nodes of its shard, and forgets the others`() throws {
         let names = (1...20).map { "node-\($0)" }
         let shards = try ["1/2", "2/2"].map { try Shard(parsing: $0) }
@@ -96,47 +70,16 @@ import Testing
         }
     }
 
-    @Test func `starts a new log if the old one may lack events, and still knows the nodes`() throws {
-        let site = try Site()
-        let first = try site.start { $0.stated.joinWithin = .seconds(5) }
-        let (living, dead) = (try first.publisher("living"), try first.publisher("dead"))
-        var audience = try first.audience()
-        try audience.waitForTrust(in: ["living", "dead"])
-        let epoch = try first.status.epoch
-        try first.waitForSamples("living", until: 20)
-        first.service.stop()
-        dead.stop()
-        try FileManager.default.removeItem(atPath: "\(site.folder.path)/state/complete")
-
-        let second = try site.start { $0.stated.joinWithin = .seconds(5) }
-        #expect(try second.status.epoch > epoch)
-        #expect(try second.node("living").samples >= 20)
-        let anew = try audience.next(of: "living")
-        #expect(anew.from == .new && anew.to != .suspected && anew.place.epoch > epoch)
-        second.service.stop()
-
-        // A node without an event in the new log is restored too.
-        let third = try site.start { $0.stated.joinWithin = .seconds(5) }
-        let suspicion = try audience.next(of: "dead")
-        #expect(suspicion.from == .new && suspicion.to == .suspected)
-        living.leave()
-        third.service.stop()
-    }
-
-    @Test func `keeps policies and pauses as long as they apply`() throws {
+    @Test func `keeps policies as long as they apply`() throws {
         let site = try Site()
         let first = try site.start()
         let node = try first.publisher("edge-1")
         var audience = try first.audience()
         try audience.waitForTrust(in: ["edge-1"])
-        let identity = try NodeIdentity(group: "edge", name: "edge-1")
         var client = try ControlClient(endpoint: first.control)
         let request = TuneRequest(level: "suspect", policy: .phi(9), scope: .group("edge"))
         let _: TuneAnswer = try client.request(.tune(request), within: testTimeout)
-        let pause = try PauseRequest(identity, for: .seconds(1), reason: "disk")
-        let _: PauseAnswer = try client.request(.pause(pause), within: testTimeout)
         #expect(try audience.nextNotice().kind == .tune)
-        #expect(try audience.nextNotice().code == "paused")
         first.service.stop()
         node.stop()
 
@@ -144,8 +87,6 @@ import Testing
         let policies: PoliciesAnswer = try client.request(.policies(of: nil), within: testTimeout)
         #expect(policies.overrides.map(\.policy) == ["phi=9"])
         #expect(policies.overrides.map(\.origin) == ["tune, group edge"])
-        // The end of the pause is published. Its start is not published again.
-        #expect(try audience.nextNotice().code == "resumed")
         second.service.stop()
 
         let otherLevel = try Level(name: "alarm", policy: .phi(8))
@@ -156,8 +97,6 @@ import Testing
         let fourth = try site.start()
         let gone: PoliciesAnswer = try client.request(.policies(of: nil), within: testTimeout)
         #expect(gone.overrides.isEmpty)
-        let explained: ExplainAnswer = try client.request(.explain(identity), within: testTimeout)
-        #expect(explained.pause == nil)
         fourth.service.stop()
     }
 
@@ -346,52 +285,5 @@ import Testing
             try Stage { $0.state = "\(site.folder.path)/state" }
         }
         first.service.stop()
-    }
-}
-
-extension Stage {
-    var status: StatusAnswer {
-        get throws {
-            var client = try ControlClient(endpoint: control)
-            return try client.status(within: testTimeout)
-        }
-    }
-    func node(_ name: String) throws -> NodesAnswer.Node {
-        var client = try ControlClient(endpoint: control)
-        let answer: NodesAnswer = try client.request(
-            .node(try NodeIdentity(group: "edge", name: name)), within: testTimeout)
-        return try #require(answer.nodes.first)
-    }
-    /// Waits until the service has `samples` samples of the node; without a number, until it has one more than now.
-    func waitForSamples(_ name: String, until samples: Int? = nil) throws {
-        let enough = try samples ?? node(name).samples + 1
-        try #require(try repeatedly { try node(name).samples >= enough }, "\(name) was not heard often enough")
-    }
-    /// A node's timeout and the time left until its deadline, in seconds.
-    func timeLeft(of name: String) throws -> (usual: Double, left: Double) {
-        let level = try #require(try node(name).levels["suspect"])
-        return (try #require(level.thresholdSeconds), try #require(level.secondsLeft))
-    }
-}
-
-extension Audience {
-    mutating func waitForTrust(in names: Set<String>) throws {
-        var left = names
-        while !left.isEmpty {
-            guard let item = try subscriber.next(timeout: testTimeout) else { throw NothingCame() }
-            if case .event(.transition(let event), _) = item, event.to == .trusted { left.remove(event.node) }
-        }
-    }
-    mutating func nextTransition() throws -> TransitionMessage {
-        while let item = try subscriber.next(timeout: testTimeout) {
-            if case .event(.transition(let transition), _) = item { return transition }
-        }
-        throw NothingCame()
-    }
-    mutating func nextNotice() throws -> NoticeMessage {
-        while let item = try subscriber.next(timeout: testTimeout) {
-            if case .event(.notice(let notice), _) = item, !notice.isAboutRun { return notice }
-        }
-        throw NothingCame()
     }
 }

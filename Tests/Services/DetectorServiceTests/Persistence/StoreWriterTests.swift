@@ -80,7 +80,7 @@ private func learned(in folder: Folder) throws -> [UInt64] {
                 writer.append(events(1, after: number - 1), [.forgetting(NodeKey(rawValue: number))])
                 if number % 3 == 0 { writer.learned(.nodes([node(number)])) }  // it came back
             }
-            writer.close(by: Instant(nanoseconds: .max))
+            writer.close(within: .seconds(86_400))
             #expect(writer.loss == nil && writer.eventCount == count)
         }
         #expect(try learned(in: folder) == (1...count).filter { $0 % 3 == 0 })
@@ -92,7 +92,7 @@ private func learned(in folder: Folder) throws -> [UInt64] {
             let writer = try open(folder)
             for number in 1...count { writer.learned(.nodes([node(number)])) }
             #expect(writer.statistics.pendingPages <= StoreWriter.maxPendingPages)
-            writer.close(by: Instant(nanoseconds: .max))
+            writer.close(within: .seconds(86_400))
         }
         #expect(try learned(in: folder) == Array(1...count))
     }
@@ -103,7 +103,7 @@ private func learned(in folder: Folder) throws -> [UInt64] {
             let writer = try open(folder)
             writer.append(events(2, after: 0), [])
             for number in 1...100 as ClosedRange<UInt64> { writer.learned(.nodes([node(number)])) }
-            writer.close(by: Instant(nanoseconds: .min))
+            writer.close(within: .zero)
         }
         let found = try StateStore.open(in: folder.path, at: 1).found
         #expect(found.endedCleanly && found.lastSequence == 2)
@@ -115,7 +115,7 @@ private func learned(in folder: Folder) throws -> [UInt64] {
         writer.learned(.nodes([node(1)]))
         writer.append(events(1, after: 0), [])
         #expect(writer.statistics.pendingPages == 0 && writer.eventCount == 0)
-        writer.close(by: Instant(nanoseconds: 0))
+        writer.close(within: .zero)
         #expect(writer.loss == loss)
     }
 }
