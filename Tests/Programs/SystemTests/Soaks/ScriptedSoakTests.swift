@@ -95,7 +95,7 @@ extension TestBed {
     }
 
     static func hasPythonProgram(_ name: String) -> Bool {
-        guard let python = ProcessInfo.processInfo.environment["PHI_PYTHON"] else { return false }
+        guard let python = TestBed.python else { return false }
         return FileManager.default.fileExists(
             atPath: URL(filePath: python).deletingLastPathComponent().appending(path: name).path)
     }

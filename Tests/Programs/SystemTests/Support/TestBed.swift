@@ -89,10 +89,12 @@ final class TestBed: Sendable {
     /// The folder of programs in other languages that only tests use.
     static let scripts = root + "/Tests/Programs/SystemTests/Scripts"
 
-    /// Path of a Python with pyzmq, from `PHI_PYTHON`.
-    static let python = ProcessInfo.processInfo.environment["PHI_PYTHON"]
+    /// Path of a Python with pyzmq: `PHI_PYTHON`, or else the one that `tools/setup --tests` installs.
+    static let python =
+        ProcessInfo.processInfo.environment["PHI_PYTHON"]
+        ?? [root + "/.venv/bin/python"].first(where: FileManager.default.isExecutableFile)
     static let hasPython = python != nil
-    static let withoutPython: Comment = "needs a Python with pyzmq in PHI_PYTHON: run tools/test"
+    static let withoutPython: Comment = "needs a Python with pyzmq: run tools/setup --tests"
 }
 
 /// A Python program of this repository.
