@@ -103,7 +103,7 @@ package struct Detector<Model: ArrivalModel>: Sendable {
 
     // Other modules call a generic method in its unspecialised form, whatever their optimisation level. Everything that
     // runs for each heartbeat is therefore specialised here for every model: otherwise it takes five to ten times as
-    // long.
+    // long. Each copy lengthens the build, so debug builds have only the two that most tests use.
 
     /// Applies heartbeats that all arrived at one instant, in order.
     @specialized(where Model == AdaptiveModel)
