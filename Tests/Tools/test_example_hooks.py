@@ -1,18 +1,21 @@
 """The scripts in examples/hooks, with a server that records requests and with a real Alertmanager."""
 
+import contextlib
 import http.server
 import json
 import os
 import shutil
-import socket
 import subprocess
+import sys
 import tempfile
 import threading
-import time
 import unittest
 import urllib.request
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools/lib"))
+from harness import free_port, until
 
 HOOKS = Path(__file__).resolve().parents[2] / "examples/hooks"
 NAMES = ("alertmanager", "pagerduty", "slack", "webhook")
@@ -110,20 +113,17 @@ class RealAlertmanager(unittest.TestCase):
     def setUp(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "config").write_text("global: {resolve_timeout: 1ms}\nroute: {receiver: none}\nreceivers: [{name: none}]\n")
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            address = f"127.0.0.1:{free.getsockname()[1]}"
+        address = f"127.0.0.1:{free_port()}"
         server = subprocess.Popen([ALERTMANAGER, "--config.file=config", "--storage.path=data", "--cluster.listen-address=",
                                    "--web.listen-address=" + address], cwd=folder, stderr=subprocess.DEVNULL)
         self.addCleanup(server.wait)
         self.addCleanup(server.kill)
-        self.url, end = f"http://{address}/", time.monotonic() + 60
-        while True:
-            try:
-                self.firing()
-                return
-            except OSError:
-                self.assertLess(time.monotonic(), end, "Alertmanager does not start")
-                time.sleep(0.05)
+        self.url = f"http://{address}/"
+        until("Alertmanager", self.answers)
+
+    def answers(self):
+        with contextlib.suppress(OSError):
+            return self.firing() is not None
 
     def firing(self, *events):
         for one in events:

@@ -4,7 +4,8 @@ import contextlib
 import json
 import urllib.request
 
-from live import free_port, get, require, until
+from harness import free_port, until
+from live import get, require
 
 
 def encoded(text):

@@ -1,4 +1,4 @@
-"""What the scripts in tools/soaks share: programs that end with the script, their events, and their use of the machine."""
+"""What the scripts in tools/soaks share: their options and parts, the events of detectors, and stand-ins for a network and for systemd."""
 import argparse
 import contextlib
 import http.client
@@ -16,50 +16,15 @@ import time
 from pathlib import Path
 
 import zmq
+from harness import Workspace, socket_files, until
 
 ROOT = Path(__file__).resolve().parents[2]
 
 
-class Program(subprocess.Popen):
-    """A process whose lines are kept, each with the time at which it was read."""
-
-    def __init__(self, arguments, **options):
-        super().__init__(
-            [str(argument) for argument in arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True, errors="replace", **options)
-        self.lines = []
-        threading.Thread(target=self._read, daemon=True).start()
-
-    def _read(self):
-        for line in self.stdout:
-            self.lines.append((time.time(), line.rstrip()))
-
-    def line(self, part):
-        """Waits for the first line that contains `part`."""
-        return until(f"{part!r} from {self.args}", lambda: next((line for _, line in self.lines if part in line), None), self)
-
-    def ready(self):
-        """The fields of the line with which a service of Phi says that it is ready."""
-        return dict(field.split("=", 1) for field in self.line("message=ready").split() if "=" in field)
-
-    @property
-    def cpu_seconds(self):
-        return time.clock_gettime(~self.pid << 3 | 2)  # the clock that clock_getcpuclockid(3) names
-
-    def megabytes(self, kind="Rss"):
-        """`Pss` divides shared pages among the processes that use them."""
-        return int(Path(f"/proc/{self.pid}/smaps_rollup").read_text().split(f"\n{kind}:")[1].split()[0]) * 1024 / 1e6
-
-    @property
-    def descriptors(self):
-        return len(os.listdir(f"/proc/{self.pid}/fd"))
-
-
-class Run(contextlib.ExitStack):
+class Run(Workspace):
     """One run of a script. It ends with status 1 if an expectation failed."""
 
     def __init__(self, description):
-        super().__init__()
         parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
         parser.add_argument("--phi", required=True, type=os.path.abspath, help="the program")
         parser.add_argument("--short", action="store_true", help="the short form, which expects nothing of the machine's speed")
@@ -69,7 +34,8 @@ class Run(contextlib.ExitStack):
         if options.seed is None:
             is_full_soak = not options.short and Path(sys.argv[0]).resolve().parent == ROOT / "tools/soaks"
             options.seed = random.randrange(10**9) if is_full_soak else 1
-        self.phi, self.short, self.seed, self.parts = options.phi, options.short, options.seed, list(filter(None, options.parts))
+        super().__init__(options.phi, Path.cwd())
+        self.short, self.seed, self.parts = options.short, options.seed, list(filter(None, options.parts))
         self.random, self.failed = random.Random(self.seed), False
         sys.stdout.reconfigure(line_buffering=True)
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
@@ -97,21 +63,9 @@ class Run(contextlib.ExitStack):
             print(f"FAILED: {what}")
             self.failed = True
 
-    def start(self, *arguments, **options):
-        program = Program(arguments, cwd=self.folder, **options)
-        self.callback(program.wait)
-        self.callback(program.kill)
-        self.push(lambda failure, *_: failure and print(program.args, f"has status {program.poll()}", *(line for _, line in program.lines[-5:]), sep="\n  "))
-        return program
-
-    def output(self, *arguments):
-        """What `phi` prints with these arguments. Status 1 is an answer."""
-        done = subprocess.run([self.phi, *map(str, arguments)], cwd=self.folder, capture_output=True, text=True)
-        return done.stdout if done.returncode in (0, 1) else sys.exit(done.stderr)
-
     def endpoints(self, name):
         """Options for the sockets of a detector, as files."""
-        return [f"--{kind}=ipc://{self.folder}/{name}-{kind}" for kind in ("heartbeats", "events", "control")]
+        return [f"--{kind}={endpoint}" for kind, endpoint in socket_files(self.folder, name).items()]
 
     def transitions(self, *endpoints):
         """A list that grows by the transitions that detectors publish, with `received` and the index of the `detector`."""
@@ -145,27 +99,6 @@ def call(*command, **options):
     """What a command prints. Ends the script with that if the command fails."""
     done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **options)
     return done.stdout if done.returncode == 0 else sys.exit(f"{command} ended with status {done.returncode}:\n{done.stdout}")
-
-
-def until(what, find, program=None, seconds=120):
-    """The first true result of `find`. Ends the script, with the last lines of `program`, if there is none in time."""
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        has_ended = program and program.poll() is not None
-        if found := find():
-            return found
-        if has_ended:
-            end = min(end, time.monotonic() + 2)  # its last lines may not be read yet
-        time.sleep(0.05)
-    sys.exit("\n".join([f"waited in vain for {what}", *(line for _, line in (program.lines[-20:] if program else []))]))
-
-
-def free_port():
-    """Below the ports that the system gives to connections."""
-    while True:
-        with socket.socket() as trial, contextlib.suppress(OSError):
-            trial.bind(("127.0.0.1", random.randrange(20_000, 32_000)))
-            return trial.getsockname()[1]
 
 
 def quantile(values, share):

@@ -9,7 +9,8 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 
-from live import Program, Run, call, require, until
+from harness import Program, until
+from live import Run, call, require
 
 TUNSETIFF = 0x400454CA  # linux/if_tun.h
 IFF_TUN_WITHOUT_HEADER = 0x1001
@@ -28,8 +29,7 @@ class Namespace:
         self.configure("link set lo up")
 
     def start(self, *command: object) -> Program:
-        program: Program = self.run.start("nsenter", f"--net={self.path}", *command)
-        return program
+        return self.run.start("nsenter", f"--net={self.path}", *command)
 
     def call(self, *command: str) -> str:
         output: str = call("nsenter", f"--net={self.path}", *command)

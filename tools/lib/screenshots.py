@@ -3,14 +3,14 @@ import signal
 import time
 
 from live import ROOT, Run, get
-from served import Detector, open_page
+from served import HTTPDetector, open_page
 
 RACKS = {"db/db-1": 1, "db/db-2": 3, "web/web-1": 1, "web/web-2": 1, "web/web-3": 2, "web/web-4": 2, "web/web-5": 2, "web/web-6": 3, "web/web-7": 3, "web/web-8": 3}
 
 
 def pictures(run):
     """the fleet, and one node"""
-    detector = Detector(run, "--state=state")
+    detector = HTTPDetector(run, "--state=state")
     nodes = {name: detector.beat(name, "--every=1s", f"--label=rack={rack}") for name, rack in RACKS.items()}
     start = time.monotonic()
 

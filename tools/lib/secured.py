@@ -5,7 +5,7 @@ import signal
 import struct
 
 import zmq
-from live import until
+from harness import Detector, until
 from zmq.utils.monitor import recv_monitor_message
 
 KINDS = {"heartbeats": zmq.XPUB, "events": zmq.XSUB, "control": zmq.DEALER, "address": zmq.DEALER}
@@ -81,15 +81,14 @@ def ask(socket, do, **fields):
     return socket.recv_json()
 
 
-class Detector:
-    """'phi detect' or 'phi gossip'. `at` has its endpoints by the names in its log. Without a name, it uses no keys."""
+class SecuredDetector(Detector):
+    """It listens on TCP ports. Without a name, it uses no keys."""
 
     def __init__(self, fleet, *options, command="detect", name="detector", heartbeats=ANY_PORT, program=None):
         self.fleet, self.name = fleet, name
         keys = [fleet.options(name)[0], "--roles=roles"] if name else []
-        self.program = fleet.run.start(program or fleet.run.phi, command, f"--heartbeats={heartbeats}", f"--events={ANY_PORT}",
-                                       f"--control={ANY_PORT}", "--http=off", *keys, *options)
-        self.at = self.program.ready()
+        endpoints = {"heartbeats": heartbeats, "events": ANY_PORT, "control": ANY_PORT}
+        super().__init__(fleet.run, *keys, *options, command=command, launcher=[program or fleet.run.phi], endpoints=endpoints)
         self.admin = self.connect("control", name and "admin")
 
     def connect(self, port, name, **options):

@@ -2,12 +2,12 @@
 import contextlib
 import http.client
 import json
-import os
 import socket
 import urllib.parse
 
 import zmq
-from live import free_port, get, require, until
+from harness import Detector, free_port, until
+from live import get, require
 from secured import heartbeat
 
 CHROMIUM = "/usr/bin/chromium"
@@ -19,27 +19,20 @@ UNUSUAL_NAMES = [
 ]
 
 
-class Detector:
+class HTTPDetector(Detector):
     def __init__(self, run, *options, tokens=None, host="127.0.0.1", **environment):
         """`tokens` has the rights of each token by its name."""
-        self.run, self.environment, port = run, {**os.environ, **environment}, free_port()
-        self.address, self.options, self.tokens = f"127.0.0.1:{port}", [f"--http={host}:{port}", *run.endpoints(port), *options], {}
+        port = free_port()
+        self.address = f"127.0.0.1:{port}"
+        self.tokens = {}
         if tokens:
             (run.folder / "roles").mkdir(0o700)
             lines = [run.output("keygen", "--token", name).replace(" read ", f" {rights} ") for name, rights in tokens.items()]
             (run.folder / "roles/tokens").touch(0o600)
             (run.folder / "roles/tokens").write_text("".join(lines))
             self.tokens = {name: (run.folder / f"{name}.token").read_text().strip() for name in tokens}
-            self.options.append("--roles=roles")
-        self.start()
-
-    def start(self):
-        self.program = self.run.start(self.run.phi, "detect", *self.options, env=self.environment)
-        self.at = self.program.ready()
-
-    def kill(self):
-        self.program.kill()
-        self.program.wait()
+            options = [*options, "--roles=roles"]
+        super().__init__(run, *options, name=str(port), endpoints={"http": f"{host}:{port}"}, variables=environment)
 
     def beat(self, name, *options):
         group, node = name.split("/")
@@ -75,7 +68,9 @@ class Detector:
             return response.status, json.loads(response.read())
 
     def metric(self, name):
-        return sum(float(line.split()[-1]) for line in get(self.address, "/metrics")[1].splitlines() if line.startswith(name))
+        status, text = get(self.address, "/metrics")
+        assert status == 200, (status, text)
+        return sum(float(line.split()[-1]) for line in text.splitlines() if line.startswith(name))
 
     def connect(self, query):
         """A socket that has asked for events."""

@@ -4,7 +4,8 @@ import threading
 import time
 
 import zmq
-from live import Cable, quantile, until
+from harness import until
+from live import Cable, quantile
 from secured import heartbeat
 
 

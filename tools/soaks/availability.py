@@ -15,8 +15,9 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from live import Run, get, quantile, until
-from served import Detector
+from harness import until
+from live import Run, get, quantile
+from served import HTTPDetector
 
 DAY = 86_400
 OUTAGES_OF_NODE = 60
@@ -84,7 +85,7 @@ class Month:
         return [end - begin - sum(stop - start for start, stop in self.away if begin < start < end) for begin, end in self.outages[node]]
 
 
-def sample_events(detector: Detector) -> dict[str, Event]:
+def sample_events(detector: HTTPDetector) -> dict[str, Event]:
     """Real events, by their code or verdict, so that those of the history have their size."""
     node = detector.beat("sample/node", "--every=100ms")
     until("a node", lambda: detector.get("overview")["states"]["trusted"])
@@ -93,7 +94,7 @@ def sample_events(detector: Detector) -> dict[str, Event]:
     return {event.get("code") or event["to"]: event for event in detector.get("log")["events"]}
 
 
-def check(run: Run, detector: Detector, month: Month) -> None:
+def check(run: Run, detector: HTTPDetector, month: Month) -> None:
     answer = detector.get("availability", group="swarm", to=written(month.end), seconds=month.end - month.start, limit=500, outages=1)
     away = sum(stop - start for start, stop in month.away)
     for row in answer["nodes"]:
@@ -115,7 +116,7 @@ def check(run: Run, detector: Detector, month: Month) -> None:
     run.expect([ends[name] for name in ended] == sorted(ends.values(), reverse=True), "the newest incident comes first")
 
 
-def time_answers(run: Run, detector: Detector) -> None:
+def time_answers(run: Run, detector: HTTPDetector) -> None:
     for name, query in [
         ("one node, with bar and outages", "availability?node=swarm/node-7&seconds=2592000&buckets=60&outages=10"),
         ("a group, with its bar", "availability?group=swarm&seconds=2592000&buckets=60&limit=0"),
@@ -133,7 +134,7 @@ def time_answers(run: Run, detector: Detector) -> None:
 
 
 @contextlib.contextmanager
-def asking(detector: Detector) -> Iterator[None]:
+def asking(detector: HTTPDetector) -> Iterator[None]:
     """Four clients ask for the page's rows without a break."""
     stop = threading.Event()
 
@@ -152,7 +153,7 @@ def asking(detector: Detector) -> Iterator[None]:
             thread.join()
 
 
-def time_verdicts(run: Run, detector: Detector) -> None:
+def time_verdicts(run: Run, detector: HTTPDetector) -> None:
     detector.swarm(200, "--group=late", "--every=2s", "--jitter=100ms", "--seed", run.seed)  # each heartbeat ends a suspicion
     time.sleep(8)
     gc.disable()  # it would stop the subscriber for tens of milliseconds
@@ -178,7 +179,7 @@ def time_verdicts(run: Run, detector: Detector) -> None:
 
 def month(run: Run) -> None:
     """a detector starts with a month of history, and watches its nodes"""
-    detector = Detector(run, "--state=state", "--detector=fixed,timeout=1500ms", PHI_HOLD="off", PHI_INCIDENTS="{after: 1s}")
+    detector = HTTPDetector(run, "--state=state", "--detector=fixed,timeout=1500ms", PHI_HOLD="off", PHI_INCIDENTS="{after: 1s}")
     samples = sample_events(detector)
     detector.program.terminate()
     detector.program.wait()

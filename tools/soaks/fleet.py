@@ -15,8 +15,9 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from etcd import Etcd, below
-from live import ROOT, Cable, Run, call, free_port, get, quantile, require, until
-from served import Detector
+from harness import free_port, until
+from live import ROOT, Cable, Run, call, get, quantile, require
+from served import HTTPDetector
 from watched import Nodes, Reader
 
 PREFIX = "/phi/shop/"
@@ -28,7 +29,7 @@ class Fleet(Nodes):
     def __init__(self, run, members, size, *options):
         self.etcd = Etcd(run, members)
         self.cables = [Cable(run, *self.etcd.ports) for _ in range(3)]
-        detectors = [Detector(run, "--cluster=shop", f"--name=d{number}", *(f"--etcd=http://{address}" for address in cable.addresses), f"--state=state-{number}", *options)
+        detectors = [HTTPDetector(run, "--cluster=shop", f"--name=d{number}", *(f"--etcd=http://{address}" for address in cable.addresses), f"--state=state-{number}", *options)
                      for number, cable in enumerate(self.cables)]
         super().__init__(run, detectors, size, 0.5 if run.short else 1)
         self.options = ["--cluster=shop", self.etcd.option]
@@ -195,7 +196,7 @@ def hooks(run):
 def relayed(run):
     """shards move while the nodes are behind a relay"""
     etcd = Etcd(run, 1)
-    detectors = [Detector(run, "--cluster=shop", etcd.option, f"--name=d{number}", "--replicas=1", *PATIENT) for number in range(2)]
+    detectors = [HTTPDetector(run, "--cluster=shop", etcd.option, f"--name=d{number}", "--replicas=1", *PATIENT) for number in range(2)]
     relay = run.start(run.phi, "relay", f"--from=ipc://{run.folder}/relay", *(f"--to={detector.at['heartbeats']}" for detector in detectors))
     run.start(run.phi, "swarm", f"--to=ipc://{run.folder}/relay", "--nodes=100", "--every=200ms", "--for=1h")
     until("all nodes", lambda: etcd.count(PREFIX + "present/") == 100, relay)
@@ -346,7 +347,7 @@ def serve(run, text):
 def examples(run):
     """nginx follows the present nodes, and a job runs on the leader alone"""
     etcd, folder, port = Etcd(run, 1), ROOT / "examples/fleet", free_port()
-    detector = Detector(run, "--cluster=shop", etcd.option, *PATIENT)
+    detector = HTTPDetector(run, "--cluster=shop", etcd.option, *PATIENT)
     nodes = {name: detector.beat(f"web/{name}", "--every=200ms", f"--label=address={serve(run, name)}") for name in "ab"}
     detector.beat("other/a")
     paths = " ".join(f"{kind}_temp_path {run.folder};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
@@ -388,9 +389,9 @@ def refusals(run):
     """what cannot be a cluster"""
     etcd = Etcd(run, 1, "--max-txn-ops=16")
     member = ["--cluster=shop", etcd.option]
-    first = Detector(run, *member, "--name=a", "--state=a")
+    first = HTTPDetector(run, *member, "--name=a", "--state=a")
     first.program.line("joined the cluster")
-    twin = Detector(run, *member, "--name=a")
+    twin = HTTPDetector(run, *member, "--name=a")
     for options, status, words in [
         (["--cluster=a/b", etcd.option], 64, "invalid cluster name"), (["--cluster=shop"], 2, "needs etcd"), ([etcd.option], 2, "add --cluster"),
         (["--cluster=shop", "--etcd=etcd:2379"], 64, "not a URL of etcd"), ([*member, etcd.option], 2, "named twice"),
@@ -402,7 +403,7 @@ def refusals(run):
         done = subprocess.run([run.phi, "detect", "--http=off", *run.endpoints("refused"), *options], cwd=run.folder, capture_output=True, text=True, timeout=120)
         run.expect(done.returncode == status and words in done.stderr, done)
     # Other policies are accepted, and so is an etcd with small transactions.
-    second = Detector(run, *member, "--name=b", *PATIENT)
+    second = HTTPDetector(run, *member, "--name=b", *PATIENT)
     nodes = Nodes(run, [first, second], 50, 0.2)
     feed = Reader(nodes, *member)
     until("both opinions", lambda: etcd.count(PREFIX + "opinions/") == 100 and all(value["listening"] for value in etcd.values(PREFIX + "detectors/").values()))
@@ -416,14 +417,14 @@ def refusals(run):
     # Its state folder keeps a detector from joining another cluster of the same name.
     first.kill()
     other = Etcd(run, 1)
-    Detector(run, "--cluster=shop", other.option).program.line("joined the cluster")
-    Detector(run, "--cluster=shop", other.option, "--name=a", "--state=a").program.line("this detector belongs to")
+    HTTPDetector(run, "--cluster=shop", other.option).program.line("joined the cluster")
+    HTTPDetector(run, "--cluster=shop", other.option, "--name=a", "--state=a").program.line("this detector belongs to")
 
 
 def outages(run):
     """etcd is misconfigured, full, or old: one sentence each, and the detector goes on alone"""
     def local(words, *options):
-        detector = Detector(run, "--cluster=shop", f"--name=d{free_port()}", *options)
+        detector = HTTPDetector(run, "--cluster=shop", f"--name=d{free_port()}", *options)
         detector.program.line(words)
         run.expect(detector.get("status")["cluster"]["scope"] == "local" and "its verdicts are local" in run.output("status", "--control", detector.at["control"]), words)
         return detector
@@ -439,7 +440,7 @@ def outages(run):
     secure = Etcd(run, 1, "--cert-file=cert", "--key-file=key", "--client-cert-auth", "--trusted-ca-file=cert", scheme="https")
     local("check --etcd-ca-file", secure.option).kill()
     local("check --etcd-ca-file", secure.option, "--etcd-ca-file=cert").kill()
-    Detector(run, "--cluster=shop", secure.option, "--etcd-ca-file=cert", "--etcd-cert-file=cert", "--etcd-key-file=key").program.line("joined the cluster")
+    HTTPDetector(run, "--cluster=shop", secure.option, "--etcd-ca-file=cert", "--etcd-cert-file=cert", "--etcd-key-file=key").program.line("joined the cluster")
 
     etcd = Etcd(run, 1, "--bcrypt-cost=4")
     alarm = {"memberID": etcd.call("maintenance/status")["header"]["member_id"], "alarm": "NOSPACE"}

@@ -12,7 +12,8 @@ from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from live import Run, quantile, require, until
+from harness import until
+from live import Run, quantile, require
 
 # Beside the default level, one that waits almost as long as Serf does.
 LEVELS = {"suspect": "mistakes=1/1d", "patient": "mistakes=1/1d,after=7s,within=15x"}

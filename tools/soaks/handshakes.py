@@ -12,12 +12,12 @@ import zmq
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from live import Run
-from secured import ANY_PORT, GREETING, KINDS, Detector, Fleet, heartbeat
+from secured import ANY_PORT, GREETING, KINDS, SecuredDetector, Fleet, heartbeat
 
 
 def descriptors(run):
     """two keys connect in turn, send for their own node and for the other's, and close"""
-    detector = Detector(Fleet(run, publishers={"a": "g/a", "b": "g/b"}), "--on-close=off")
+    detector = SecuredDetector(Fleet(run, publishers={"a": "g/a", "b": "g/b"}), "--on-close=off")
     count, sent, numbers, most, start = 200 if run.short else 100_000, 0, {"a": 0, "b": 0}, 0, time.time()
     before = detector.program.descriptors
     for turn in range(count):
@@ -74,7 +74,7 @@ def attack_once(run, fleet, detector, port):
 def attack(run):
     """valid keys, unknown keys, and damaged handshakes at each port, beside 50 nodes"""
     fleet = Fleet(run, publishers={"nodes": "lab/*", "attacker": "evil/one"}, watchers={"attacker": "*"}, peers={"attacker": "gossip"})
-    detector = Detector(fleet, "--cluster=c", "--group=g", "--node=n", f"--bind={ANY_PORT}", command="gossip")
+    detector = SecuredDetector(fleet, "--cluster=c", "--group=g", "--node=n", f"--bind={ANY_PORT}", command="gossip")
     run.start(run.phi, "swarm", "--to", detector.at["heartbeats"], "--group=lab", "--nodes=50", "--every=1s", "--for=1h", *fleet.options("nodes"))
     detector.until("the nodes", lambda: detector.status()["nodes"] == 50)
     rounds, sizes, before, start = 200 if run.short else 10_000, [], detector.program.descriptors, time.time()
@@ -98,7 +98,7 @@ def loop_seconds(program):
 
 def receive(fleet, frames, connections, has_keys, program=None):
     """Microseconds per heartbeat of the process and of its loop, heartbeats per second, and microseconds per handshake."""
-    detector = Detector(fleet, "--detector=normal", name="detector" if has_keys else None, program=program)
+    detector = SecuredDetector(fleet, "--detector=normal", name="detector" if has_keys else None, program=program)
     process, before = detector.program, detector.program.cpu_seconds
     peers = [detector.publisher(has_keys and "node") for _ in range(connections)]
     handshake = (process.cpu_seconds - before) / connections * 1e6

@@ -16,8 +16,9 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from etcd import Etcd, encoded
-from live import Cable, Program, Run, call, quantile, until
-from served import Detector
+from harness import Program, until
+from live import Cable, Run, call, quantile
+from served import HTTPDetector
 
 PREFIX = "/phi/shop/"
 # On a busy machine, the nodes pause.
@@ -89,7 +90,7 @@ def through(cable: Cable) -> list[str]:
 def endings(run: Run) -> None:
     """the job ends with 'phi lead', and 'phi lead' says when the job ends"""
     etcd = Etcd(run, 1)
-    detector = Detector(run, "--cluster=shop", etcd.option, SLOW)
+    detector = HTTPDetector(run, "--cluster=shop", etcd.option, SLOW)
     for name in "ab":
         detector.beat(f"g/{name}")
         until("the node", lambda name=name: name in etcd.values(PREFIX + "present/g/"))
@@ -126,7 +127,7 @@ def readers(run: Run) -> None:
     (run.folder / "password").write_text("secret\n")
     # etcd has not enabled authentication yet.
     options = [*through(cable), "--etcd-user=root", "--etcd-password-file=password"]
-    detector = Detector(run, *options, "--name=d", "--state=state", SLOW)
+    detector = HTTPDetector(run, *options, "--name=d", "--state=state", SLOW)
     watcher, lead = run.start(run.phi, "watch", *options, "--timeout=2m"), run.start(run.phi, "lead", *options, "--group=g")
     detector.beat("g/a")
     lead.line('"node":"a"')
@@ -156,7 +157,7 @@ def check_tokens(run: Run, leaders: list[tuple[int, str]]) -> None:
 class Machine:
     """A node and its 'phi lead', behind their own cables."""
 
-    def __init__(self, run: Run, name: str, etcd: Etcd, detectors: list[Detector]) -> None:
+    def __init__(self, run: Run, name: str, etcd: Etcd, detectors: list[HTTPDetector]) -> None:
         self.run, self.name = run, name
         self.to_etcd = Cable(run, *etcd.ports)
         self.to_detectors = Cable(run, *(detector.at["heartbeats"].removeprefix("ipc://") for detector in detectors))
@@ -179,7 +180,7 @@ class World:
     def __init__(self, run: Run) -> None:
         self.run, self.etcd = run, Etcd(run, 1 if run.short else 3)
         *self.cables, to_watcher = (Cable(run, *self.etcd.ports) for _ in range(3 if run.short else 4))
-        self.detectors = [Detector(run, *through(cable), f"--name=d{number}", f"--state=state-{number}", PATIENT) for number, cable in enumerate(self.cables)]
+        self.detectors = [HTTPDetector(run, *through(cable), f"--name=d{number}", f"--state=state-{number}", PATIENT) for number, cable in enumerate(self.cables)]
         self.machines = [Machine(run, name, self.etcd, self.detectors) for name in ("abc" if run.short else "abcde")]
         self.watcher: Program = run.start(run.phi, "watch", *through(to_watcher), "--timeout=2m")
         self.all_cables = [*self.cables, to_watcher, *(machine.to_etcd for machine in self.machines)]

@@ -13,7 +13,8 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from live import Program, Run, require, until
+from harness import Detector, Program, until
+from live import Run, require
 from network import Host, Network
 
 PIDFD_GETFD = 438  # the same on all architectures
@@ -25,27 +26,26 @@ for event in phi_detector.events(endpoint=sys.argv[1], control=sys.argv[2], inse
 Event = dict[str, Any]
 
 
-class Detector:
+class HostedDetector(Detector):
     """It has the defaults, and runs on the first host. This script reaches it through sockets in files."""
 
     def __init__(self, run: Run, network: Network, *options: str, command: str = "detect", has_keys: bool = False) -> None:
-        self.run, self.host = run, network.hosts[0]
-        prefix = f"{run.folder}/{self.host.holder.pid}-{command}"
-        self.heartbeats = f"tcp://{self.host.address}:7710" if command == "detect" else f"ipc://{prefix}-heartbeats"
-        events, control = f"ipc://{prefix}-events", f"ipc://{prefix}-control"
+        host = network.hosts[0]
+        name = f"{host.holder.pid}-{command}"
+        prefix = run.folder / name
 
         def keys(name: str) -> list[str]:
             return [f"--key={prefix}/{name}.key", f"--server-key={prefix}/detector.pub"] if has_keys else ["--insecure"]
 
-        #: The options with which a node, and an operator, reaches it.
-        self.node_options, self.operator_options = [f"--to={self.heartbeats}", *keys("publisher")], [f"--control={control}", *keys("operator")]
         if has_keys:
             run.output("keygen", "--init", prefix)
         own_keys = [f"--key={prefix}/detector.key", f"--roles={prefix}/roles"] if has_keys else ["--insecure"]
-        self.program = self.host.start(
-            run.phi, command, "--http=off", f"--heartbeats={self.heartbeats}", f"--events={events}", f"--control={control}", *own_keys, *options)
-        self.program.ready()
-        self._watcher = run.start(run.phi, "watch", "--json", f"--from={events}", *self.operator_options)
+        endpoints = {"heartbeats": f"tcp://{host.address}:7710"} if command == "detect" else {}
+        super().__init__(run, *own_keys, *options, command=command, name=name, launcher=["nsenter", f"--net={host.path}", run.phi], endpoints=endpoints)
+        self.heartbeats = self.endpoints["heartbeats"]
+        self.node_options = [f"--to={self.heartbeats}", *keys("publisher")]
+        self.operator_options = [f"--control={self.endpoints['control']}", *keys("operator")]
+        self._watcher = run.start(run.phi, "watch", "--json", f"--from={self.endpoints['events']}", *self.operator_options)
         self._watcher.line("up to date")
 
     def nodes(self) -> list[Event]:
@@ -69,7 +69,7 @@ class EveryKind:
         home, *hosts = self.network.hosts
         self.hosts = dict(zip(["connects", "binds", "relayed", "probed", "python", "watcher", "Python watcher", "gossip"], hosts, strict=True))
         bound, events, control = f"tcp://{hosts[1].address}:7710", f"tcp://{home.address}:7711", f"tcp://{home.address}:7712"
-        self.detector = Detector(run, self.network, "--hold=off", f"--connect={bound}", f"--events={events}", f"--control={control}")
+        self.detector = HostedDetector(run, self.network, "--hold=off", f"--connect={bound}", f"--events={events}", f"--control={control}")
         to = f"--to={self.detector.heartbeats}"
         beat(run, hosts[2], "relayed", "1", "--to=tcp://127.0.0.1:7720")
         self.senders = {
@@ -87,7 +87,7 @@ class EveryKind:
         for watcher in self.watchers.values():
             watcher.line('"kind":"transition"')
         gossip = ["--cluster=c", "--group=gossip"]
-        self.agent = Detector(run, self.network, *gossip, "--node=0", "--hold=off", f"--bind=tcp://{home.address}:7713", command="gossip")
+        self.agent = HostedDetector(run, self.network, *gossip, "--node=0", "--hold=off", f"--bind=tcp://{home.address}:7713", command="gossip")
         self.senders["gossip"] = hosts[7].start(
             run.phi, "gossip", "--insecure", *gossip, "--node=1", f"--bind=tcp://{hosts[7].address}:7713", f"--join=tcp://{home.address}:7713")
         self.observers = [self.detector, self.agent]
@@ -215,7 +215,7 @@ class Fleet:
         self.link = link
         self.network = Network(run, AGENTS, round_trip=link.round_trip, congestion_control=link.congestion_control)
         hosts = self.network.hosts
-        self.detector = Detector(run, self.network, has_keys=link.has_keys)
+        self.detector = HostedDetector(run, self.network, has_keys=link.has_keys)
         self.agents = [host.start(require("/usr/bin/serf", "serf"), "agent", f"-node={number}", f"-bind={host.address}", "-retry-interval=1s",
                                   *([f"-retry-join={hosts[0].address}"] if number else [])) for number, host in enumerate(hosts)]
         if link.sender == "relay":
@@ -286,7 +286,7 @@ def slow(run: Run) -> None:
     scenes = []
     for round_trip in 0.6, 2:
         network = Network(run, 4, round_trip=round_trip)
-        detector = Detector(run, network)
+        detector = HostedDetector(run, network)
         hosts = dict(zip(["nodes", "the hourly node", "the relay"], network.hosts[1:], strict=True))
         for number in range(NODES):
             time.sleep(1 / NODES)

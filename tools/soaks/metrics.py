@@ -2,7 +2,6 @@
 import contextlib
 import ctypes
 import json
-import os
 import re
 import resource
 import shutil
@@ -17,47 +16,38 @@ from datetime import datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from live import ROOT, Notifications, Run, call, free_port, get, quantile, until
+from harness import free_port, until
+from live import ROOT, Notifications, Run, call, get, quantile
+from served import HTTPDetector
 
 RULES = ROOT / "tools/prometheus"
 
 
-class Detector:
-    def __init__(self, run, *options, **environment):
-        self.run = run
-        self.program = run.start(run.phi, "detect", *run.endpoints("detector"), "--http=127.0.0.1:*", *options, env={**os.environ, **environment})
-        self.endpoints = self.program.ready()
-        self.address = self.endpoints["http"]
+def swarm(detector, nodes, *options):
+    detector.swarm(nodes, *options or ["--every=1s", "--for=10m"])
+    until("all nodes", lambda: detector.metric('phi_transitions_total{level="suspect",to="trusted"}') >= nodes, detector.program)
 
-    def metric(self, prefix):
-        """The sum of the samples that begin so."""
-        status, text = get(self.address, "/metrics")
-        self.run.expect(status == 200, f"/metrics answers, not {status} {text}")
-        return sum(float(line.rsplit(" ", 1)[1]) for line in text.splitlines() if line.startswith(prefix))
 
-    def swarm(self, nodes, *options):
-        self.run.start(self.run.phi, "swarm", "--to", self.endpoints["heartbeats"], "--nodes", nodes, *options or ["--every=1s", "--for=10m"])
-        until("all nodes", lambda: self.metric('phi_transitions_total{level="suspect",to="trusted"}') >= nodes, self.program)
+def expect_no_suspicion(run, detector):
+    run.expect(run.short or detector.metric('phi_transitions_total{level="suspect",to="suspected"}') == 0, "no node is suspected")
 
-    def expect_no_suspicion(self):
-        self.run.expect(self.run.short or self.metric('phi_transitions_total{level="suspect",to="suspected"}') == 0, "no node is suspected")
 
-    def connect(self, request=b""):
-        host, port = self.address.split(":")
-        connection = self.run.enter_context(socket.socket())
-        connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1024)
-        connection.settimeout(60)
-        connection.connect((host, int(port)))
-        with contextlib.suppress(ConnectionError):
-            connection.sendall(request)
-        return connection
+def connect(detector, request=b""):
+    host, port = detector.address.split(":")
+    connection = detector.run.enter_context(socket.socket())
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1024)
+    connection.settimeout(60)
+    connection.connect((host, int(port)))
+    with contextlib.suppress(ConnectionError):
+        connection.sendall(request)
+    return connection
 
 
 def prometheus(run):
     """Prometheus scrapes a detector with a dying node until its alert fires"""
     if not shutil.which("promtool"):
         return print("  skipped: apt-get install prometheus")
-    detector, address = Detector(run, "--state=state"), f"127.0.0.1:{free_port()}"
+    detector, address = HTTPDetector(run, "--state=state"), f"127.0.0.1:{free_port()}"
     group, name = 'a"b\\c{d}', "ü" * 32
     node = run.start(run.phi, "beat", "--to", detector.endpoints["heartbeats"], "--group", group, "--node", name, "--every=200ms")
     (run.folder / "prometheus.yml").write_text(json.dumps({
@@ -96,7 +86,7 @@ def ports(run):
     reports = sum("no HTTP: " in run.output("status", "--control", fields["control"]) for fields in ready)
     # Another program of this machine may have the port.
     run.expect(reports >= 2 and reports == sum(fields["http"] == "off" for fields in ready), "status says which have no HTTP")
-    for address, reason in [(Detector(run).address, "the port is in use"), ("*:7780", "--insecure")]:
+    for address, reason in [(HTTPDetector(run).address, "the port is in use"), ("*:7780", "--insecure")]:
         refused = start("refused", "--http", address)
         refused.line(reason)
         run.expect(refused.wait() == 2, "status 2")
@@ -106,7 +96,7 @@ def probes(run):
     """the program of a probe gets no socket of the server, which would keep the port after a crash"""
     check = {"exec": {"command": ["sh", "-c", "ls -l /proc/$$/fd >list; mv list files"]}, "periodSeconds": 0.2}
     (run.folder / "probes.yaml").write_text(json.dumps({"targets": [{"node": "a", "livenessProbe": check}]}))
-    detector, files = Detector(run, "--probe=probes.yaml"), run.folder / "files"
+    detector, files = HTTPDetector(run, "--probe=probes.yaml"), run.folder / "files"
     files.unlink(missing_ok=True)
     until("a probe", files.exists, detector.program)
     run.expect("socket" not in files.read_text(), "no socket is inherited")
@@ -114,9 +104,9 @@ def probes(run):
 
 def hostile(run):
     """clients that send garbage, too much, or nothing, or that do not read"""
-    detector = Detector(run)
+    detector = HTTPDetector(run)
     if not run.short:
-        detector.swarm(1000)
+        swarm(detector, 1000)
     before = detector.program.megabytes()
     for request, reason in [
         (b"\0" + run.random.randbytes(1000), "malformed"), (b"GET /" + b"a" * 10**6 + b" HTTP/1.1\r\n\r\n", "malformed"),
@@ -126,18 +116,18 @@ def hostile(run):
     ]:
         name = f'phi_http_refusals_total{{reason="{reason}"}}'
         count = detector.metric(name)
-        with detector.connect(request):
+        with connect(detector, request):
             until(f"{request[:20]} to count as {reason}", lambda: detector.metric(name) > count, detector.program)
     for _ in range(200 if run.short else 5000):
         request = bytearray(run.random.choice([b"GET", b"HEAD", b"CONNECT", b"OPTIONS"]) + b" /livez HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\n"
                             b"Upgrade: b\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\nA: b\r\n\r\n")
         for _ in range(run.random.randrange(3)):
             request[run.random.randrange(len(request))] = run.random.randrange(256)
-        detector.connect(request * run.random.randint(1, 2)).close()
+        connect(detector, request * run.random.randint(1, 2)).close()
     if run.short:  # so that a few hundred connections reach the limit
         resource.prlimit(detector.program.pid, resource.RLIMIT_NOFILE, (1024, 1024))
     for _ in range(600 if run.short else 10_000):
-        detector.connect()
+        connect(detector)
     run.expect(get(detector.address, "/livez")[0] == 200, "idle connections do not lock out a health check")
     run.expect(detector.metric("phi_http_connections") <= (320 if run.short else 4096) + 8, "connections are bounded")
     with ThreadPoolExecutor(100) as pool:
@@ -145,7 +135,7 @@ def hostile(run):
     run.expect(statuses == {200}, f"many requests at once are answered, not {statuses}")
     if run.short:
         return
-    slow = [detector.connect(request) for request in [b"GET /metrics HTTP/1.1\r\n\r\n", b"GET /metrics HTTP/1.1\r\nA: "] * 50]
+    slow = [connect(detector, request) for request in [b"GET /metrics HTTP/1.1\r\n\r\n", b"GET /metrics HTTP/1.1\r\nA: "] * 50]
     for _ in range(17):
         time.sleep(1)
         for reader, writer in zip(slow[::2], slow[1::2]):
@@ -154,14 +144,14 @@ def hostile(run):
                 writer.send(b"a")
     run.expect(detector.metric("phi_http_connections") == 1, "slow clients are closed")
     print(f"  memory: {before:.0f} MB before, {detector.program.megabytes():.0f} MB after")
-    detector.expect_no_suspicion()
+    expect_no_suspicion(run, detector)
 
 
 def hang(run):
     """the thread of the detection loop is stopped, and then the whole process"""
     systemd = Notifications()
-    detector = Detector(run, **systemd.environment)
-    detector.swarm(100)
+    detector = HTTPDetector(run, **systemd.environment)
+    swarm(detector, 100)
     systemd.expect("STATUS=100 nodes, 0 suspected", detector.program)
     thread = next(int(task.name) for task in Path(f"/proc/{detector.program.pid}/task").iterdir() if "phi-ingest" in (task / "comm").read_text())
     ptrace, (seize, interrupt, detach) = ctypes.CDLL(None).ptrace, (0x4206, 0x4207, 17)
@@ -180,13 +170,13 @@ def hang(run):
         detector.program.send_signal(number)
         time.sleep(seconds)
     run.expect("WATCHDOG=1" in systemd.lines and get(detector.address, "/readyz")[0] == 200, "the detector recovers")
-    detector.expect_no_suspicion()
+    expect_no_suspicion(run, detector)
 
 
 def scale(run):
     """100,000 nodes at 1 Hz, of which some crash: ten seconds without a scraper, and ten with one at 1 Hz, in turn"""
-    detector = Detector(run, PHI_LIMITS="{new_nodes: off}")
-    detector.swarm(100_000, "--every=1s", "--for=240s", "--crash=4000", "--begin-within=15s", "--seed", run.seed)
+    detector = HTTPDetector(run, PHI_LIMITS="{new_nodes: off}")
+    swarm(detector, 100_000, "--every=1s", "--for=240s", "--crash=4000", "--begin-within=15s", "--seed", run.seed)
     time.sleep(30)
     events = run.transitions(detector.endpoints["events"])
 

@@ -22,7 +22,8 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from debian_root import DebianRoot
-from live import ROOT, Notifications, Run, call, free_port, get, require, until
+from harness import free_port, until
+from live import ROOT, Notifications, Run, call, get, require
 from packaged.certificates import check_certificates
 from packaged.image import check_image
 from packaged.wheel import Installation, check_contents, check_demo, check_process, check_removal, check_time_zones

@@ -12,8 +12,9 @@ from datetime import datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from live import ROOT, Run, call, get, quantile, until
-from served import Detector, Listener, open_page
+from harness import until
+from live import ROOT, Run, call, get, quantile
+from served import HTTPDetector, Listener, open_page
 
 UNLIMITED = {"PHI_LIMITS": "{new_nodes: off}"}
 READER = """import os, select, sys
@@ -43,7 +44,7 @@ def unix(event):
 
 def schema(run):
     """schemathesis finds no server error, and no answer that differs from the OpenAPI file"""
-    detector = Detector(run, "--state=state", tokens={"admin": "*,*/*"})
+    detector = HTTPDetector(run, "--state=state", tokens={"admin": "*,*/*"})
     (run.folder / "roles/pings").write_text(run.output("keygen", "--ping", "jobs/example", "--secret=728b3763-ea80-4113-9fc0-f49b3adf226a"))
     for name in ("edge/edge-1", "edge/edge-2"):
         detector.beat(name, "--every=100ms", "--label=zone=a")
@@ -59,7 +60,7 @@ def schema(run):
 
 def idle(run):
     """how soon the page shows a death and a broken connection, and what it requests in five idle minutes"""
-    detector = Detector(run)
+    detector = HTTPDetector(run)
     detector.swarm(400)
     nodes, page = [detector.beat(f"edge/n{number}", "--every=1s") for number in range(10)], open_page(run, detector.address)
     page.wait_for_selector("text=All 410 nodes are up")
@@ -85,7 +86,7 @@ def idle(run):
 
 def record(run):
     """The files of the page, and half a minute of its stream for 100,000 nodes. Measures the first paint on the way."""
-    detector = Detector(run, **UNLIMITED)
+    detector = HTTPDetector(run, **UNLIMITED)
     swarm = detector.swarm(100_000, "--every=2s", "--begin-within=20s", "--for=120s", "--pause=6000", "--pause-for=10s", "--seed", run.seed)
     until("the nodes", lambda: detector.get("overview")["states"]["trusted"] > 98_000)
     page = open_page(run, detector.address)
@@ -177,7 +178,7 @@ def flooding(detector):
 
 def latency(run):
     """the time from a deadline until a subscriber has its event, with and without clients of HTTP, in turn"""
-    detector = Detector(run, "--detector=fixed,timeout=1500ms", PHI_HOLD="off")
+    detector = HTTPDetector(run, "--detector=fixed,timeout=1500ms", PHI_HOLD="off")
     detector.swarm(2000, "--group=healthy")
     detector.swarm(200, "--every=2s", "--jitter=100ms", "--seed", run.seed)  # each heartbeat ends a suspicion
     time.sleep(10)

@@ -11,8 +11,9 @@ from datetime import datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from live import Run, call, get, require, until
-from served import Detector
+from harness import until
+from live import Run, call, get, require
+from served import HTTPDetector
 
 # For wrk: each request has a name that no other had.
 NEW_NAMES = """local count = 0
@@ -30,7 +31,7 @@ def flood(address: str, path: str, seconds: int, *options: str) -> tuple[float, 
 def rate(run: Run) -> None:
     """pings per second, as a ratio to /livez in alternating rounds; then a flood of new names"""
     nodes, seconds, rounds = (20, 1, 1) if run.short else (1000, 5, 5)
-    detector = Detector(run, "--state=state")
+    detector = HTTPDetector(run, "--state=state")
     events = run.transitions(detector.at["events"])
     detector.swarm(nodes)
     until("the nodes", lambda: detector.get("overview")["states"]["trusted"] == nodes)
@@ -55,7 +56,7 @@ def rate(run: Run) -> None:
 def midnight(run: Run) -> None:
     """the connections of many jobs open at once, and all get an answer, also beside a busy process on each core"""
     nodes, jobs = (20, 300) if run.short else (1000, 2000)
-    detector = Detector(run, "--state=state")
+    detector = HTTPDetector(run, "--state=state")
     events = run.transitions(detector.at["events"])
     detector.swarm(nodes)
     until("the nodes", lambda: detector.get("overview")["states"]["trusted"] == nodes)

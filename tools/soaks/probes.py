@@ -8,7 +8,8 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from live import ROOT, Run, free_port, quantile, require, until
+from harness import free_port, until
+from live import ROOT, Run, quantile, require
 
 
 def target(node, check, **fields):

@@ -8,13 +8,13 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from live import Run, quantile
-from served import Detector
+from served import HTTPDetector
 from watched import Nodes, Reader
 
 
 class Fleet(Nodes):
     def __init__(self, run, size, interval, *options):
-        super().__init__(run, [Detector(run, f"--state=state-{number}", *options) for number in range(3)], size, interval)
+        super().__init__(run, [HTTPDetector(run, f"--state=state-{number}", *options) for number in range(3)], size, interval)
 
     def options(self, numbers=(0, 1, 2)):
         return [f"--{option}={self.detectors[number].at[kind]}" for number in numbers for option, kind in [("from", "events"), ("control", "control")]]

@@ -14,9 +14,10 @@ from typing import NamedTuple
 import zmq
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from live import ROOT, Run, call, require, until
+from harness import Detector, until
+from live import ROOT, Run, call, require
 from secured import ask, heartbeat
-from served import Detector
+from served import HTTPDetector
 
 # The limits notice a further 150 bytes per node, and one more allocation or system call per heartbeat. If a change needs more,
 # say in its commit message what that pays for.
@@ -48,17 +49,16 @@ class Heap(NamedTuple):
     bytes: int
 
 
-class CountedDetector:
+class CountedDetector(Detector):
     """A detector whose allocations and system calls are counted. Its nodes announce an interval of an hour, so none is suspected."""
 
     def __init__(self, run: Run, is_traced: bool = False) -> None:
-        self.run, self.counts, self.calls = run, run.folder / "heap", run.folder / "calls"
+        self.counts, self.calls = run.folder / "heap", run.folder / "calls"
         self.counts.write_bytes(bytes(16))
         call("cc", "-O2", "-shared", "-fPIC", "-o", run.folder / "counter.so", ROOT / "tools/lib/heap_counter.c")
         tracer = [require("/usr/bin/strace", "strace"), "--daemonize", "--follow-forks", "-qq", "--output", self.calls] if is_traced else []
         variables = [f"LD_PRELOAD={run.folder}/counter.so", f"HEAP_COUNTS={self.counts}", "PHI_LIMITS={new_nodes: off, events: 100}"]
-        self.program = run.start(*tracer, "env", *variables, run.phi, "detect", "--http=off", *run.endpoints("counted"))
-        self.at = self.program.ready()
+        super().__init__(run, name="counted", launcher=[*tracer, "env", *variables, run.phi])
         self.sender = Sender(run, self.at["heartbeats"])
         self.control: zmq.Socket[bytes] = run.enter_context(zmq.Context.instance().socket(zmq.DEALER))
         self.control.linger, self.control.rcvtimeo = 0, 120_000
@@ -172,7 +172,7 @@ def churn(run: Run) -> None:
         "state": "state", "retention": "2s", "hold": "off", "incidents": {"after": "200ms"},
         "limits": {"new_nodes": "off", "history_size": "50MB"},
         "notify": [{"webhook": f"http://127.0.0.1:{server.server_port}/"}]}))
-    detector = Detector(run, "--config=phi.yaml")
+    detector = HTTPDetector(run, "--config=phi.yaml")
     detector.swarm(200)
     sender = Sender(run, detector.at["heartbeats"])
     jobs = run.enter_context(contextlib.closing(http.client.HTTPConnection(detector.address, timeout=60)))

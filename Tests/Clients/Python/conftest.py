@@ -1,4 +1,3 @@
-import contextlib
 import os
 import sys
 from pathlib import Path
@@ -6,6 +5,8 @@ from pathlib import Path
 import pytest
 
 sys.path.insert(0, str(Path(__file__).parent))
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "tools/lib"))
+from harness import Workspace
 from support import Bed
 
 PROGRAM = os.environ.get("PHI_PROGRAM")
@@ -21,7 +22,7 @@ def no_settings(monkeypatch):
 def bed(tmp_path):
     if not PROGRAM:
         pytest.skip("needs the program phi in PHI_PROGRAM: run tools/test")
-    with contextlib.ExitStack() as stack:
+    with Workspace(PROGRAM, tmp_path) as stack:
         yield Bed(PROGRAM, tmp_path, stack)
 
 

@@ -1,6 +1,5 @@
 """Real detectors, and programs that use the package. Only a failing test reaches a bound."""
 import os
-import socket
 import subprocess
 import sys
 import textwrap
@@ -8,17 +7,10 @@ import time
 from pathlib import Path
 
 import phi_detector as phi
+from harness import SOCKETS, Detector, free_port
 
 ROOT = Path(__file__).resolve().parents[3]
 BOUND = 60  # s
-
-
-def until(condition):
-    end = time.monotonic() + BOUND
-    while not (result := condition()):
-        assert time.monotonic() < end, "the condition never became true"
-        time.sleep(0.02)
-    return result
 
 
 def read(feed, **fields):
@@ -42,25 +34,21 @@ def has_ended(process):
         return True
 
 
-class Detector:
+class ClientDetector(Detector):
     """Its ports are known before it starts, and stay the same over restarts."""
 
     def __init__(self, bed, options, host, keys):
-        self.bed, self.options, self.keys = bed, options, keys
-        with socket.create_server(("127.0.0.1", 0)) as a, socket.create_server(("127.0.0.1", 0)) as b, socket.create_server(("127.0.0.1", 0)) as c:
-            self.heartbeats, self.events, self.control = (f"tcp://{host}:{server.getsockname()[1]}" for server in (a, b, c))
+        super().__init__(bed.stack, *options, endpoints={kind: f"tcp://{host}:{free_port()}" for kind in SOCKETS}, starts=False)
+        self.bed = bed
+        self.keys = keys
+        self.heartbeats, self.events, self.control = (self.endpoints[kind] for kind in SOCKETS)
         self.client = phi.Client(self.control, timeout=BOUND, **keys)
         self.variables = {"PHI_HEARTBEATS": self.heartbeats, "PHI_EVENTS": self.events, "PHI_CONTROL": self.control}
 
     def start(self):
-        endpoints = ["--heartbeats", self.heartbeats, "--events", self.events, "--control", self.control]
-        self.process = self.bed.start(self.bed.program, "detect", "--http=off", *endpoints, *self.options, stdout=None)
-        self.client.status()
+        super().start()
+        self.run.callback(lambda program: print(program.log()), self.program)  # pytest shows it if the test fails
         return self
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
 
     def feed(self, **options):
         options = {"level": "suspect", "start": "beginning"} | self.keys | options
@@ -85,7 +73,7 @@ class Bed:
         return subprocess.check_output([self.program, *arguments], cwd=self.folder, text=True, timeout=BOUND)
 
     def planned_detector(self, *options, host="127.0.0.1", **keys):
-        return Detector(self, options, host, keys)
+        return ClientDetector(self, options, host, keys)
 
     def detector(self, *options, **more):
         return self.planned_detector(*options, **more).start()

@@ -7,7 +7,8 @@ import time
 from typing import NamedTuple
 
 import pytest
-from support import BOUND, read, until
+from harness import until
+from support import BOUND, read
 
 # Each host runs BODY within a block of the node NAME, and can make another of its tasks fail. `ready` waits for the detector.
 HOSTS = {
@@ -240,7 +241,7 @@ def check(bed, cases):
             return answer["node"]["state"], reasons[-1] if reasons else None
 
         try:
-            until(lambda case=case, outcome=outcome: outcome() == (case.verdict, case.failure))
+            until(f"the verdict on {name}", lambda case=case, outcome=outcome: outcome() == (case.verdict, case.failure))
         finally:
             print(name, outcome())
 
@@ -258,12 +259,12 @@ def test_a_goodbye_needs_a_clean_end(bed, names):
 
 
 def test_a_node_that_is_killed_while_it_loads_is_suspected(detector):
-    until(lambda: detector.client.status()["uptime_seconds"] > 6)  # before that, a closed connection is no evidence
+    until("the end of the start", lambda: detector.client.status()["uptime_seconds"] > 6)  # before that, a closed connection is no evidence
     feed = detector.feed()
     # A closing is no evidence either if a busy machine has just woken the detector late. Then another node is killed.
     for number in range(5):
         program = detector.script(f"with phi.Node('lab', 'node-{number}'): input()")
-        until(lambda number=number: any(node.get("node") == f"node-{number}" for node in detector.client.nodes(group="lab")))
+        until("the node", lambda number=number: any(node.get("node") == f"node-{number}" for node in detector.client.nodes(group="lab")))
         program.kill()
         time.sleep(3)  # the node has two intervals to reconnect
         if any(node["state"] == "suspected" for node in detector.client.nodes(group="lab")):

@@ -9,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import phi_detector as phi
 import pytest
-from support import BOUND, ROOT, read, until
+from harness import until
+from support import BOUND, ROOT, read
 
 
 def appear(detector, *names, **options):
@@ -17,7 +18,7 @@ def appear(detector, *names, **options):
     for name in names:
         node = phi.heartbeat("lab", name, every=3600, to=detector.heartbeats, **options)
         detector.bed.stack.callback(node.stop)
-        until(lambda name=name: any(node.get("node") == name for node in detector.client.nodes()))
+        until(f"the node {name}", lambda name=name: any(node.get("node") == name for node in detector.client.nodes()))
 
 
 def nodes(events):
@@ -186,10 +187,11 @@ def test_keys_work_on_all_sockets_also_if_the_detector_gets_its_key_later(bed, c
     detector = bed.detector()
     feed = detector.feed(**keys)
     with phi.heartbeat("lab", "a", to=detector.heartbeats, **keys), phi.Node("lab", "b", to=detector.heartbeats, process=True, **keys):
-        until(lambda: "lab/a: no detector receives heartbeats" in caplog.text)
+        until("the warning", lambda: "lab/a: no detector receives heartbeats" in caplog.text)
         assert detector.client.nodes() == []
         detector.kill()
-        detector.options, detector.client = ["--key=detector.key", "--roles=roles"], phi.Client(detector.control, timeout=BOUND, **keys)
+        detector.line += ["--key=detector.key", "--roles=roles"]
+        detector.client = phi.Client(detector.control, timeout=BOUND, **keys)
         detector.start()
         assert set(nodes(read(feed, to="learning") + read(feed, to="learning"))) == {"a", "b"}
     with pytest.raises(phi.NoAnswer):

@@ -13,8 +13,9 @@ from pathlib import Path
 
 import phi_detector as phi
 import pytest
+from harness import until
 from phi_detector._host import threads, zones
-from support import BOUND, ROOT, read, until, verdicts
+from support import BOUND, ROOT, read, verdicts
 
 
 def needs(module):
@@ -96,7 +97,7 @@ def test_many_lives_without_a_detector_leave_no_descriptors_and_no_threads(bed):
     before = use()
     for number in range(100):
         live(str(number // 2))
-    until(lambda: all(now <= earlier for now, earlier in zip(use(), before, strict=True)))
+    until("the release of descriptors and threads", lambda: all(now <= earlier for now, earlier in zip(use(), before, strict=True)))
 
 
 def test_a_forked_child_keeps_neither_the_connection_nor_the_cursor(bed, detector):
@@ -112,7 +113,7 @@ def test_a_forked_child_keeps_neither_the_connection_nor_the_cursor(bed, detecto
     read(detector.feed(), to="learning")
     program.kill()
     program.wait()
-    until(lambda: "disconnected_seconds" in detector.client.explain("lab/n"))
+    until("the closed connection", lambda: "disconnected_seconds" in detector.client.explain("lab/n"))
     read(detector.feed(cursor=bed.folder / "cursor"), kind="live")
 
 
@@ -125,7 +126,7 @@ def test_a_sender_that_is_killed_is_started_again(detector):
     read(feed, to="trusted")
     [sender] = Path(f"/proc/{program.pid}/task/{program.pid}/children").read_text().split()
     os.kill(int(sender), signal.SIGKILL)
-    until(lambda: detector.client.explain("lab/n")["node"]["restarts"] == 1)
+    until("the restart", lambda: detector.client.explain("lab/n")["node"]["restarts"] == 1)
     program.communicate("\n", BOUND)
     read(feed, to="left")
 
@@ -134,7 +135,7 @@ def test_a_watchdog_stops_the_heartbeats_until_the_next_pulse(detector, caplog):
     feed = detector.feed()
     with phi.heartbeat("lab", "n", every=0.1, pulse_timeout=0.5, to=detector.heartbeats) as node:
         for _ in range(2):
-            until(lambda: node.pulse() or detector.client.nodes(state="trusted"))
+            until("trust", lambda: node.pulse() or detector.client.nodes(state="trusted"))
             read(feed, to="suspected")
     assert "heartbeats stop, because pulse() was not called for 0.5 s" in caplog.text
 
@@ -142,7 +143,7 @@ def test_a_watchdog_stops_the_heartbeats_until_the_next_pulse(detector, caplog):
 def test_an_idle_event_loop_is_trusted(detector):
     async def main():
         async with phi.heartbeat("lab", "n", every=0.1, watch_loop=True, to=detector.heartbeats):
-            await asyncio.to_thread(until, lambda: [node for node in detector.client.nodes(state="trusted") if node["sequence"] > 20])
+            await asyncio.to_thread(until, "twenty heartbeats", lambda: [node for node in detector.client.nodes(state="trusted") if node["sequence"] > 20])
 
     asyncio.run(main())
 
@@ -167,13 +168,13 @@ def test_misuse_is_loud(detector, caplog):
         pickle.dumps(node)
     with pytest.raises(TypeError, match="cannot decorate the generator"):
         node(lambda: (yield))
-    until(lambda: node.beat() or "the node has ended" in caplog.text)
+    until("the warning", lambda: node.beat() or "the node has ended" in caplog.text)
 
 
 def test_the_types_name_each_key_of_the_answers(detector):
     client = detector.client
     with phi.heartbeat("lab", "n", to=detector.heartbeats):
-        until(client.nodes)
+        until("the node", client.nodes)
         answers = [
             (phi.Change, client.pause("lab/n", seconds=60)), (phi.Status, client.status()), (phi.NodeStatus, client.nodes()[0]),
             (phi.Explanation, client.explain("lab/n")), (phi.Incidents, client.incidents()), (phi.Policies, client.tune()),

@@ -10,7 +10,8 @@ from pathlib import Path
 
 import phi_detector as phi
 import pytest
-from support import BOUND, ROOT, has_ended, read, until, verdicts
+from harness import until
+from support import BOUND, ROOT, has_ended, read, verdicts
 
 ENDINGS = {
     "return": ("pass", "left", 0),
@@ -113,7 +114,7 @@ def test_a_log_that_is_stuck_delays_no_heartbeat(bed, detector, process):
     read(detector.feed(), to="learning")
     assert program.stdout.readline() == "stuck\n"
     before = detector.client.explain("lab/n")["node"]["sequence"]
-    until(lambda: detector.client.explain("lab/n")["node"]["sequence"] > before + 10)
+    until("ten more heartbeats", lambda: detector.client.explain("lab/n")["node"]["sequence"] > before + 10)
 
 
 @pytest.mark.parametrize("process", [False, True])
@@ -166,7 +167,7 @@ def test_with_a_child_process_a_held_lock_is_no_silence_but_a_stopped_or_killed_
         return detector.client.explain(f"lab/{name}")["node"]["sequence"]
 
     def wait_for(name, verdict):
-        until(lambda: [node for node in detector.client.nodes(state=verdict) if node.get("node") == name])
+        until(f"{name} to be {verdict}", lambda: [node for node in detector.client.nodes(state=verdict) if node.get("node") == name])
 
     wait_for("thread", "trusted")
     wait_for("child", "trusted")
@@ -176,7 +177,7 @@ def test_with_a_child_process_a_held_lock_is_no_silence_but_a_stopped_or_killed_
     wait_for("thread", "suspected")
     before = sequence("thread"), sequence("child")
     os.kill(sender, signal.SIGTERM)  # as a service manager does
-    until(lambda: sequence("child") > before[1] + 10)
+    until("ten more heartbeats", lambda: sequence("child") > before[1] + 10)
     assert sequence("thread") == before[0]
 
     program.send_signal(signal.SIGSTOP)
@@ -185,7 +186,7 @@ def test_with_a_child_process_a_held_lock_is_no_silence_but_a_stopped_or_killed_
     wait_for("child", "trusted")
 
     program.kill()
-    until(lambda: has_ended(sender))
+    until("the end of the sender", lambda: has_ended(sender))
     wait_for("child", "suspected")
     assert not has_ended(worker)
 
@@ -219,9 +220,9 @@ def test_several_detectors_hear_a_node_when_they_start_late_or_again(bed, caplog
     early, late = bed.detector(), bed.planned_detector()
     with phi.heartbeat("lab", "n", every=3600, to=[early.heartbeats, late.heartbeats], process=process):
         read(early.feed(), to="learning")
-        until(lambda: f"lab/n: no detector receives heartbeats at {late.heartbeats}: nothing accepts the connection" in caplog.text)
+        until("the warning", lambda: f"lab/n: no detector receives heartbeats at {late.heartbeats}: nothing accepts the connection" in caplog.text)
         read(late.start().feed(), to="learning")
-        until(lambda: f"lab/n: a detector receives heartbeats at {late.heartbeats}" in caplog.text)
+        until("the report of the late detector", lambda: f"lab/n: a detector receives heartbeats at {late.heartbeats}" in caplog.text)
         early.kill()
         read(early.start().feed(), to="learning")
     for detector in (early, late):

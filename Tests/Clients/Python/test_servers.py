@@ -10,7 +10,8 @@ import subprocess
 import sys
 
 import pytest
-from support import BOUND, ROOT, read, until
+from harness import until
+from support import BOUND, ROOT, read
 
 RECIPES = dict(re.findall(r"```python file=(\S+)\n(.*?)```", (ROOT / "docs/how-to/python-servers.md").read_text(), re.DOTALL))
 WSGI = """import ctypes
@@ -58,26 +59,26 @@ class Server:
         return {int(node["node"].rpartition("-")[2]) for node in self.detector.client.nodes(group=self.group, state=state)}
 
     def trusted_worker(self):
-        return until(lambda: self.workers("trusted")).pop()
+        return until("a trusted worker", lambda: self.workers("trusted")).pop()
 
     def expect_quiet_replacement(self, replace):
         worker = self.trusted_worker()
         replace()
-        until(lambda: worker in self.workers("left"))
+        until("the goodbye", lambda: worker in self.workers("left"))
         self.trusted_worker()
         assert "failure-reported" not in [event.cause for event in read(self.detector.feed(), kind="live")] and not self.workers("suspected")
 
     def expect_suspicion(self, harm):
         worker = self.trusted_worker()
         harm(worker)
-        until(lambda: worker in self.workers("suspected"))
+        until("the suspicion", lambda: worker in self.workers("suspected"))
         return worker
 
     def expect_quiet_end(self):
         worker, suspected = self.trusted_worker(), self.workers("suspected")
         self.process.terminate()
         self.process.wait(BOUND)
-        until(lambda: worker in self.workers("left"))
+        until("the goodbye", lambda: worker in self.workers("left"))
         assert self.workers("suspected") == suspected
 
 
@@ -103,7 +104,7 @@ def test_gunicorn(bed, kind):
     server.expect_suspicion(kill)
     server.expect_suspicion(lambda _: request(bed, "/hang"))
     server.expect_quiet_end()
-    until(lambda: server.detector.client.nodes(group="web-master", state="left"))
+    until("the goodbye of the master", lambda: server.detector.client.nodes(group="web-master", state="left"))
 
 
 @needs("uvicorn", "fastapi")
@@ -123,14 +124,14 @@ def test_uvicorn_on_a_port_that_is_taken(bed):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         server = Server(bed, "api", {"api.py": RECIPES["api.py"]}, "uvicorn", f"--port={taken.getsockname()[1]}", "api:app")
         assert server.process.wait(BOUND) != 0
-    assert until(lambda: server.workers("suspected")) == {server.process.pid}
+    assert until("the suspicion", lambda: server.workers("suspected")) == {server.process.pid}
 
 
 @needs("celery", "redis")
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="needs redis-server: run tools/setup --all-tests")
 def test_celery(bed):
     bed.start("redis-server", "--port", "0", "--unixsocket", "redis", "--save", "", stdout=subprocess.DEVNULL)
-    until((bed.folder / "redis").exists)
+    until("Redis", (bed.folder / "redis").exists)
     server = Server(
         bed, "tasks", {"tasks.py": RECIPES["tasks.py"] + TASKS}, "celery", "--app=tasks", "worker", "--concurrency=1", "--max-tasks-per-child=1",
         "--without-mingle", "--without-gossip", CELERY_BROKER_URL=f"redis+socket://{bed.folder}/redis")

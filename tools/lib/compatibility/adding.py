@@ -4,6 +4,8 @@ import shutil
 from collections.abc import Iterator
 from functools import partial
 
+from harness import Failure
+
 from . import (
     commands,
     configuration,
@@ -16,7 +18,7 @@ from . import (
     swift_api,
     words,
 )
-from .build import Build, Failure
+from .build import Build
 from .facts import Facts
 from .release import Release
 from .scripts import SCENES, Script, play, side_by_side

@@ -1,17 +1,13 @@
 """What is observed: built programs and modules, with the sources that they were built from."""
-import os
 import subprocess
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
+from harness import plain_environment
+
 ROOT = Path(__file__).resolve().parents[3]
-# Settings of the caller must not reach the programs.
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("PHI_")}
-
-
-class Failure(Exception):
-    """A program did not do what a script needs to go on."""
+ENVIRONMENT = plain_environment()
 
 
 def ordered(version: str) -> tuple[int, ...]:

@@ -12,11 +12,13 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from harness import Failure, free_port, until
+
 from . import layouts, stored_alerts, stored_jobs
-from .build import ROOT, Build, Failure
-from .peers import FAILURE, INTERVAL, LONG, Detector, Node, teach
+from .build import ROOT, Build
+from .peers import FAILURE, INTERVAL, LONG, Node, StagedDetector, teach
 from .scenes.of_many import Etcd, busy_cluster
-from .stage import Process, Stage, free_port, until
+from .stage import Process, Stage
 from .web import ping
 
 FIXTURES = ROOT / "Tests/Fixtures"
@@ -61,17 +63,17 @@ def preset_scope(stage: Stage) -> None:
         (stage.folder / "state/scope").write_text("mon-1-3fa94c07d2\n")
 
 
-def service(stage: Stage, options: str) -> Detector:
+def service(stage: Stage, options: str) -> StagedDetector:
     hold, damping = ("min_excess: 3, max_duration: 4s", "quiet_period: 3s") if stage.build.since("0.2.0") else ("least: 3, longest: 4s", "calm: 3s")
     (stage.folder / "phi.yaml").write_text(f"hold: {{share: 0.5, {hold}}}\ndamping: {{flaps: 2, within: 10m, {damping}}}\n")
-    return Detector(stage, f"detect --config phi.yaml {LEVELS} {options}")
+    return StagedDetector(stage, f"detect --config phi.yaml {LEVELS} {options}")
 
 
-def beat(detector: Detector, node: str) -> Process:
+def beat(detector: StagedDetector, node: str) -> Process:
     return detector.stage.start(f"beat --to {detector.heartbeats} --group lab --node {node} --label zone=a --every 200ms")
 
 
-def swarm(detector: Detector, group: str, options: str) -> Process:
+def swarm(detector: StagedDetector, group: str, options: str) -> Process:
     return detector.stage.start(f"swarm --to {detector.heartbeats} --group {group} --every 200ms {options}")
 
 
@@ -88,12 +90,12 @@ def state(stage: Stage, target: Path) -> None:
         beats[node].kill()
         time.sleep(2.5)
     beat(detector, "again")
-    beats["back"].child.send_signal(signal.SIGSTOP)
+    beats["back"].send_signal(signal.SIGSTOP)
     time.sleep(3)
-    beats["back"].child.send_signal(signal.SIGCONT)
+    beats["back"].send_signal(signal.SIGCONT)
     time.sleep(11)  # a pass over all learned states
     watch = stage.start(f"watch --json --start beginning {detector.watching}")
-    watch.line(node="dead", to="suspected")
+    watch.json_line(node="dead", to="suspected")
     nodes = [node for node in detector.ask("nodes")["nodes"] if node["node"] != "unwanted"]
     (stage.folder / "status").write_text(json.dumps({"nodes": nodes}))
     # The changes come last, so that a killed service has them only in its journal.
@@ -108,11 +110,11 @@ def state(stage: Stage, target: Path) -> None:
     if target.name == "backup":
         stage.run(f"backup backup {detector.asking}")
     if target.name == "killed":
-        detector.process.kill()
+        detector.kill()
         if not (stage.folder / "state/phi.sqlite-events").stat().st_size:
             raise Failure("the killed service left an empty journal: try again")
     else:
-        detector.process.stop()
+        detector.program.stop()
     time.sleep(0.5)
     watch.stop()
     pack(stage.folder / ("backup" if target.name == "backup" else "state"), target)
@@ -124,7 +126,7 @@ def recording(stage: Stage, target: Path) -> None:
     """As `state`, and many nodes fall silent at once."""
     detector = service(stage, "--record recording")
     swarm(detector, "edge", "--nodes 3 --jitter 20ms --crash 1 --seed 4 --loss 0.02 --for 16s")
-    rack, lone = swarm(detector, "rack", "--nodes 6 --seed 5 --for 5m").child, beat(detector, "lone").child
+    rack, lone = swarm(detector, "rack", "--nodes 6 --seed 5 --for 5m"), beat(detector, "lone")
     time.sleep(8)
     detector.ask("tune", level="suspect", policy="phi=3", group="edge")
     detector.ask("pause", node="lab/lone", seconds=4, reason="new kernel")
@@ -139,9 +141,9 @@ def recording(stage: Stage, target: Path) -> None:
     time.sleep(5)
     detector.ask("forget", node="lab/lone")
     if stage.build.since("0.2.0"):
-        detector.process.child.send_signal(signal.SIGHUP)  # records the rules
+        detector.program.send_signal(signal.SIGHUP)  # records the rules
     time.sleep(2)
-    detector.process.stop()
+    detector.program.stop()
     pack(stage.folder / "recording", target)
     (stage.folder / "report").write_text(stage.run("replay recording --json --events events --deadlines deadlines"))
     stage.run("record --csv trace recording")
@@ -153,7 +155,7 @@ def baselines(stage: Stage, target: Path) -> None:
     """For each baseline detector, a recording that begins with a checkpoint of its learned state."""
     known = stage.attempt("detect --check-config --detector none").stderr.partition("adaptive, ")[2].splitlines()[0]
     for name in re.findall(r"[\w-]+", known):
-        detector = Detector(stage, f"detect --detector {name} --record {name}", name)
+        detector = StagedDetector(stage, f"detect --detector {name} --record {name}", name)
         node = Node("lab/up", detector)
         for _ in range(2):
             detector.ask("record", on=False)
@@ -161,7 +163,7 @@ def baselines(stage: Stage, target: Path) -> None:
             for _ in range(15):
                 time.sleep(INTERVAL)
                 node.send()
-        detector.process.stop()
+        detector.program.stop()
         pack(max((stage.folder / name).iterdir()), target / f"{name}.phirec")
 
 
@@ -177,7 +179,7 @@ def keys(stage: Stage, target: Path) -> None:
 def cursor(stage: Stage, target: Path) -> None:
     """Of a watcher of the log in `stopped`. It was killed while one hook ran, and after later ones had ended."""
     unpack_state(target.with_name("stopped"), stage)
-    detector = Detector(stage, f"detect {LEVELS} --state state --retention 100000d")
+    detector = StagedDetector(stage, f"detect {LEVELS} --state state --retention 100000d")
     hook = 'case $PHI_EVENT_NODE in dead) while [ -e cursor ]; do sleep 1; done;; esac'
     watch = stage.start(f"watch --start beginning --to learning --level suspect --cursor cursor --exec '{hook}' {detector.watching}")
     file = stage.folder / "cursor"
@@ -193,12 +195,12 @@ def etcd(stage: Stage, target: Path) -> None:
     detector = busy_cluster(stage, server)
     if stage.build.since("0.4.0"):
         cause_notices(detector, server)
-    detector.process.kill()
+    detector.kill()
     (stage.folder / "values").write_text(json.dumps(server.values(lasting=True), indent=0))
     pack(stage.folder / "values", target)
 
 
-def cause_notices(detector: Detector, server: Etcd) -> None:
+def cause_notices(detector: StagedDetector, server: Etcd) -> None:
     """A node restarts, a node gets new labels, and a job fails twice. Then a mass silence begins, and is still held at the end."""
     def wait_for(key: str, text: str) -> None:
         until(f"{text} in the key {key}", lambda: any(
@@ -246,11 +248,11 @@ def members(stage: Stage, target: Path) -> None:
     """The addresses that a gossip agent has saved of another one."""
     # A later run calls the saved address. No other test listens on that host.
     first, second = (f"tcp://{host}:{free_port()}" for host in ("127.0.0.1", "127.0.0.77"))
-    one = Detector(stage, f"{AGENT} --node one --bind {first} --state state", "one")
-    Detector(stage, f"{AGENT} --node two --bind {second} --join {first}", "two")
+    one = StagedDetector(stage, f"{AGENT} --node one --bind {first} --state state", "one")
+    StagedDetector(stage, f"{AGENT} --node two --bind {second} --join {first}", "two")
     one.logged(node="two", to="trusted")
     until("the saved members", lambda: any(second.encode() in file.read_bytes() for file in (stage.folder / "state").glob("members.*")))
-    one.process.stop()
+    one.program.stop()
     for file in (stage.folder / "state").glob("members.*"):
         pack(file, target / file.name)
 

@@ -10,9 +10,11 @@ import sqlite3
 from collections.abc import Iterator
 from pathlib import Path
 
-from .build import Build, Failure
+from harness import Failure
+
+from .build import Build
 from .facts import Facts, Finding, broken
-from .peers import Detector, Node, teach
+from .peers import Node, StagedDetector, teach
 from .stage import Stage
 
 NUMBER = "its number"
@@ -35,9 +37,9 @@ def golden_files(source: Path, layout: str) -> list[Path]:
 def numbers(build: Build) -> dict[str, int]:
     """Of the files that a detector writes."""
     with Stage(build) as stage:
-        detector = Detector(stage, "detect --state state --record recording")
+        detector = StagedDetector(stage, "detect --state state --record recording")
         teach(detector, 3, Node("lab/up", detector))
-        detector.process.stop()
+        detector.program.stop()
         try:
             with contextlib.closing(sqlite3.connect(stage.folder / "state/phi.sqlite")) as database:
                 (model,) = database.execute("SELECT max(model) FROM learned").fetchone()

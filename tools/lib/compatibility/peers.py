@@ -4,16 +4,17 @@ import hashlib
 import http.client
 import itertools
 import json
+import shlex
 import struct
 import time
 from collections.abc import Iterator
 from typing import Any
 
 import zmq
+from harness import Detector, Failure, until
 
 from . import shapes
-from .build import Failure
-from .stage import PATIENCE, Stage, until
+from .stage import PATIENCE, Stage
 
 GOODBYE, LONG, FAILURE = 1, 2, 4
 INTERVAL = 0.05  # s
@@ -27,16 +28,17 @@ def connect(stage: Stage, kind: int, endpoint: str) -> "zmq.Socket[bytes]":
     return socket
 
 
-class Detector:
-    """`phi detect` or `phi gossip`, on sockets of the stage. The same `name` gives the same sockets."""
+class StagedDetector(Detector):
+    """The stage notes what it answers. The same `name` gives the same sockets."""
 
     def __init__(self, stage: Stage, command: str, name: str = "detector", serves: bool = False) -> None:
         self.stage = stage
-        self.heartbeats, self.events, self.control = (f"ipc://{stage.folder}/{name}-{kind}" for kind in "hec")
-        self.process = stage.start(
-            f"{command} --log json --heartbeats {self.heartbeats} --events {self.events} --control {self.control} "
-            f"--http {'127.0.0.1:*' if serves else 'off'}")
-        self.ready = self.process.line(of=self.process.errors, message="ready")
+        subcommand, *options = shlex.split(command)
+        endpoints = {"http": "127.0.0.1:*"} if serves else {}
+        super().__init__(stage.workspace, *options, "--log=json", command=subcommand, name=name, endpoints=endpoints)
+        self.heartbeats = self.endpoints["heartbeats"]
+        self.events = self.endpoints["events"]
+        self.control = self.endpoints["control"]
         self.asking = f"--control {self.control} --timeout {PATIENCE}s"
         self.watching = f"--from {self.events} --control {self.control}"
 
@@ -64,7 +66,7 @@ class Detector:
     def http(self, path: str, body: object = None, **headers: str) -> Iterator[http.client.HTTPResponse]:
         """GET, or POST if there is a body. Bytes are sent as they are, and any other body as JSON."""
         content = body if body is None or isinstance(body, bytes) else json.dumps(body)
-        address = self.ready["http"].removeprefix("http://").rstrip("/")
+        address = self.at["http"].removeprefix("http://").rstrip("/")
         with contextlib.closing(http.client.HTTPConnection(address, timeout=PATIENCE)) as connection:
             connection.request("GET" if body is None else "POST", path, content, headers)
             with connection.getresponse() as response:
@@ -74,7 +76,7 @@ class Detector:
 class Node:
     """Sends heartbeats in the long form when it is asked to, over one connection to each detector."""
 
-    def __init__(self, name: str, *detectors: Detector, labels: bytes = b'{"zone":"a"}') -> None:
+    def __init__(self, name: str, *detectors: StagedDetector, labels: bytes = b'{"zone":"a"}') -> None:
         self.name, self.incarnation, self.sequence = name, int(time.time()), -1
         self.labels = labels
         self.sockets = [connect(detector.stage, zmq.XPUB, detector.heartbeats) for detector in detectors]
@@ -93,7 +95,7 @@ class Node:
             socket.send(frame)
 
 
-def teach(detector: Detector, samples: int, *nodes: Node) -> None:
+def teach(detector: StagedDetector, samples: int, *nodes: Node) -> None:
     """Sends heartbeats until the detector has learned so many gaps of each node."""
     def step() -> bool:
         for node in nodes:
@@ -106,7 +108,7 @@ def teach(detector: Detector, samples: int, *nodes: Node) -> None:
 class Feed:
     """A subscriber that has received a beacon, and so misses no later event."""
 
-    def __init__(self, detector: Detector) -> None:
+    def __init__(self, detector: StagedDetector) -> None:
         self.stage = detector.stage
         self.socket = connect(self.stage, zmq.SUB, detector.events)
         self.socket.subscribe(b"e1/")

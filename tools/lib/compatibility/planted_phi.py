@@ -47,13 +47,13 @@ def detect(command: list[str]) -> int:
         for fields in map(json.loads, log):
             if fields["message"] == "ready":
                 fields["http"] = proxy(fields["http"].removeprefix("http://").rstrip("/"))
-            print(json.dumps(fields), file=sys.stderr, flush=True)
+            print(json.dumps(fields, separators=(",", ":")), file=sys.stderr, flush=True)
     return 0
 
 
 def main(command: list[str]) -> int:
     os.environ.pop(VARIABLE, None)
-    if "127.0.0.1:*" in command:
+    if "--http=127.0.0.1:*" in command:
         return detect(command)
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
     print(done.stdout.replace(f'"{OPTION}"', '"removed"').replace(f'"{KEY}"', '"removed"'), end="")

@@ -5,8 +5,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from harness import Failure
+
 from . import facts
-from .build import ROOT, Failure, ordered
+from .build import ROOT, ordered
 from .facts import Facts, Finding
 
 SNAPSHOTS = "Tests/Compatibility"

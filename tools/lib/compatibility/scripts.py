@@ -6,8 +6,9 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 import zmq
+from harness import Failure
 
-from .build import Build, Failure
+from .build import Build
 from .facts import Facts
 from .scenes import of_detector, of_files, of_incidents, of_jobs, of_many
 from .stage import Stage

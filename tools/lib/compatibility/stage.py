@@ -2,73 +2,39 @@
 import contextlib
 import json
 import shlex
-import socket
 import subprocess
 import tempfile
-import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
+
+from harness import Failure, Program, Workspace, until
 
 from . import shapes
-from .build import ENVIRONMENT, Build, Failure
+from .build import ENVIRONMENT, Build
 from .facts import Facts
 
-# Seconds after which a wait is in vain. Only a broken program reaches it.
+# Seconds after which a wait for an answer is in vain. Only a broken program reaches it.
 PATIENCE = 45
-Value = TypeVar("Value")
 
 
-def until(what: str, attempt: Callable[[], Value | None]) -> Value:
-    """The first result that is not None, false, or empty."""
-    end = time.monotonic() + PATIENCE
-    while not (result := attempt()):
-        if time.monotonic() > end:
-            raise Failure(f"waited in vain for {what}")
-        time.sleep(0.05)
-    return result
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return int(server.getsockname()[1])
-
-
-class Process:
-    """A running program, whose output goes to files."""
+class Process(Program):
+    """Its standard output goes to the file `output`, and its log is its standard error."""
 
     def __init__(self, words: Sequence[str | Path], folder: Path, variables: dict[str, str]) -> None:
-        self.name = " ".join(Path(word).name for word in words[:2])
-        self.output, self.errors = (Path(tempfile.mkdtemp(dir=folder)) / name for name in ("output", "errors"))
-        with self.output.open("wb") as output, self.errors.open("wb") as errors:
-            self.child = subprocess.Popen(
-                words, cwd=folder, env=ENVIRONMENT | variables, stdin=subprocess.DEVNULL, stdout=output, stderr=errors)
+        self.output = Path(tempfile.mkdtemp(dir=folder)) / "output"
+        with self.output.open("wb") as output:
+            super().__init__(words, stdout=output, cwd=folder, env=ENVIRONMENT | variables)
 
-    def line(self, *, of: Path | None = None, **wanted: object) -> Any:
+    def json_line(self, *, in_log: bool = False, **wanted: object) -> Any:
         """Waits for a line that is a JSON object with these fields."""
         def search() -> Any:
-            has_ended = self.child.poll() is not None
-            for line in (of or self.output).read_text().splitlines():
+            text = self.log() if in_log else self.output.read_text()
+            for line in text.splitlines():
                 with contextlib.suppress(ValueError):
                     if shapes.has(value := json.loads(line), wanted):
                         return value
-            if has_ended:
-                raise Failure(f"{self.name} ended with status {self.child.returncode}: {self.errors.read_text()[-300:].strip()}")
-        return until(f"a line with {wanted} from {self.name}", search)
-
-    def wait(self) -> None:
-        until(f"the end of {self.name}", lambda: self.child.poll() is not None)
-
-    def stop(self) -> None:
-        self.child.terminate()
-        try:
-            self.child.wait(PATIENCE)
-        except subprocess.TimeoutExpired:
-            raise Failure(f"{self.name} did not end at SIGTERM") from None
-
-    def kill(self) -> None:
-        self.child.kill()
-        self.child.wait()
+        return until(f"a line with {wanted}", search, self)
 
 
 class Stage(contextlib.ExitStack[None]):
@@ -79,9 +45,11 @@ class Stage(contextlib.ExitStack[None]):
         self.build = build
         self.facts: Facts = {}
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="phi-compat-")))
+        self.workspace = self.enter_context(Workspace(build.phi, self.folder, ENVIRONMENT))
 
     def launch(self, words: Sequence[str | Path], **variables: str) -> Process:
         process = Process(words, self.folder, variables)
+        self.callback(process.wait)
         self.callback(process.kill)
         return process
 

@@ -7,12 +7,14 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+from harness import free_port, until
+
 from . import stored_alerts, stored_jobs
 from .facts import Facts
 from .fixtures import AGENT, LEVELS, YEAR, unpack, unpack_state, unpacked
-from .peers import Detector, Node, teach
+from .peers import Node, StagedDetector, teach
 from .scenes.of_many import Etcd, member
-from .stage import Stage, free_port, until
+from .stage import Stage
 
 NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")
 EVENT_FIELDS = ("kind", "group", "node", "level", "from", "to", "at")
@@ -50,14 +52,14 @@ def install(stage: Stage, fixture: Path) -> None:
         stage.run("restore backup --state state")
 
 
-def reopened(stage: Stage, folder: Path) -> Detector:
+def reopened(stage: Stage, folder: Path) -> StagedDetector:
     """With limits that keep the files from growing too old."""
     install(stage, folder)
     if folder.name == "killed":
         # A new log then begins, as after a reboot. So the results are the same on the machine that wrote the files.
         (stage.folder / "state/complete").unlink()
     (stage.folder / "phi.yaml").write_text("retention: 100000d\n" + "limits: {history: 100000d}\n" * stage.build.since("0.2.0"))
-    return Detector(stage, f"detect --config phi.yaml {LEVELS} --state state")
+    return StagedDetector(stage, f"detect --config phi.yaml {LEVELS} --state state")
 
 
 def state(stage: Stage, folder: Path) -> dict[str, object]:
@@ -90,12 +92,12 @@ def state(stage: Stage, folder: Path) -> dict[str, object]:
         found["begins a new epoch"] = detector.ask("status")["epoch"] != events[0]["epoch"]
     # Damage is reported, and the detector goes on without what it lost.
     found["damage"] = [
-        line["message"] for line in map(json.loads, detector.process.errors.read_text().splitlines())
+        line["message"] for line in map(json.loads, detector.program.log().splitlines())
         if any(word in line["message"] for word in ("damaged", "dropped", "cannot read", "cannot be read"))]
     return found
 
 
-def history(detector: Detector) -> Iterator[Any]:
+def history(detector: StagedDetector) -> Iterator[Any]:
     page: Any = {}
     while page is not None:
         answer = detector.ask("history", **page)
@@ -147,10 +149,10 @@ def profile(stage: Stage, file: Path) -> dict[str, object]:
 def keys(stage: Stage, folder: Path) -> dict[str, object]:
     """Each role, with its key from a variable."""
     unpack(folder, stage.folder / "keys")
-    detector = Detector(stage, "detect --key keys/detector.key --roles keys/roles", serves=True)
+    detector = StagedDetector(stage, "detect --key keys/detector.key --roles keys/roles", serves=True)
     client = {"PHI_KEY": "keys/operator.key", "PHI_SERVER_KEY": "keys/detector.pub"}
     stage.start(f"beat --group lab --node up --to {detector.heartbeats}", **client | {"PHI_KEY": "keys/publisher.key"})
-    event = stage.start(f"watch --json {detector.watching}", **client).line(node="up")
+    event = stage.start(f"watch --json {detector.watching}", **client).json_line(node="up")
     status = json.loads(stage.run(f"status --json {detector.asking}", **client))["service"]
     with detector.http("/metrics", Authorization=f"Bearer {unpacked(folder / 'reader.token').decode().strip()}") as response:
         return {
@@ -166,9 +168,9 @@ def cursor(stage: Stage, file: Path) -> dict[str, object]:
     hook = 'echo "{\\"node\\":\\"$PHI_EVENT_NODE\\",\\"id\\":\\"$PHI_EVENT_ID\\",\\"attempt\\":$PHI_EVENT_ATTEMPT}"'
     watch = stage.start(f"watch --to learning --level suspect --jobs 1 --cursor cursor --exec '{hook}' {detector.watching}")
     for node in ("dead", "last"):
-        watch.line(of=watch.errors, node=node)
+        watch.json_line(in_log=True, node=node)
     watch.stop()
-    runs = [json.loads(line) for line in watch.errors.read_text().splitlines() if line.startswith("{")]
+    runs = [json.loads(line) for line in watch.whole_log().splitlines() if line.startswith("{")]
     written = json.loads((stage.folder / "cursor").read_text())
     return {"hooks": [run for run in runs if run["node"] != "last"]} | {f"written key {key}": True for key in written}
 
@@ -178,7 +180,7 @@ def etcd(stage: Stage, file: Path) -> dict[str, object]:
     server, values = Etcd(stage), json.loads(unpacked(file))
     for key, value in values.items():
         server.call("kv/put", key=key, value=value)
-    event = stage.start(f"watch --json {server.options}").line(node="down", level="evict")
+    event = stage.start(f"watch --json {server.options}").json_line(node="down", level="evict")
     found = notices(stage, server, values)
     detector = member(stage, server)
     until("the end of the stored hold", lambda: not any(key.startswith("/phi/shop/hold/") for key in server.values()))
@@ -195,7 +197,7 @@ def notices(stage: Stage, server: Etcd, values: dict[str, str]) -> dict[str, obj
     watch = stage.start(f"watch --json --start beginning {server.options}")
     found: dict[str, object] = {}
     for code in codes:
-        notice = watch.line(code=code)
+        notice = watch.json_line(code=code)
         found[f"notice {code}"] = [notice.get(field) for field in NOTICE_FIELDS]
     return found
 
@@ -215,9 +217,9 @@ def members(stage: Stage, folder: Path) -> dict[str, object]:
     """The agent reads the file, and misses the other agent of which it has saved the address."""
     unpack(folder, stage.folder / "state")
     (stage.folder / "phi.yaml").write_text("retention: 100000d\njoin_within: 1s\n")
-    agent = Detector(stage, f"{AGENT} --node one --bind tcp://127.0.0.1:{free_port()} --state state --config phi.yaml")
+    agent = StagedDetector(stage, f"{AGENT} --node one --bind tcp://127.0.0.1:{free_port()} --state state --config phi.yaml")
     agent.logged(node="two", to="suspected")
-    return {"is ignored": "ignoring the saved addresses" in agent.process.errors.read_text()}
+    return {"is ignored": "ignoring the saved addresses" in agent.program.log()}
 
 
 OPENERS: dict[str, Callable[[Stage, Path], dict[str, object]]] = {

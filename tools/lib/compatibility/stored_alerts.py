@@ -3,27 +3,29 @@ import json
 import time
 from collections.abc import Callable
 
-from .peers import FAILURE, GOODBYE, LONG, Detector, Node, teach
+from harness import Program, until
+
+from .peers import FAILURE, GOODBYE, LONG, Node, StagedDetector, teach
 from .receivers import KINDS, Receivers, Request
-from .stage import Process, Stage, until
+from .stage import Stage
 
 RACK = b'{"rack":"2"}'
 SUBJECTS = ["api", "lab/lone", "rack=2"]
 
 
-def start(stage: Stage, receivers: Receivers, by_watcher: bool) -> tuple[Detector, Process]:
+def start(stage: Stage, receivers: Receivers, by_watcher: bool) -> tuple[StagedDetector, Program]:
     """Returns the detector, and the process that notifies. The timeouts are so long that only a report makes a node suspected."""
     settings = {"retention": "100000d", "hold": "off", "levels": {"suspect": "timeout=1h"}, "incidents": {"after": "3s"}}
     alerting = {"groups": {"api": {"min_trusted": 1}}, "notify": [receivers.item(kind) for kind in KINDS]}
     (stage.folder / "alerting.yaml").write_text(json.dumps({**settings, **alerting}))
     (stage.folder / "silent.yaml").write_text(json.dumps(settings))
-    detector = Detector(stage, f"detect --config {'silent' if by_watcher else 'alerting'}.yaml --state state")
+    detector = StagedDetector(stage, f"detect --config {'silent' if by_watcher else 'alerting'}.yaml --state state")
     if not by_watcher:
-        return detector, detector.process
+        return detector, detector.program
     return detector, stage.start(f"watch --notify alerting.yaml --state state {detector.watching}")
 
 
-def troubled_nodes(detector: Detector) -> list[Node]:
+def troubled_nodes(detector: StagedDetector) -> list[Node]:
     rack = [Node(name, detector, labels=RACK) for name in ("db/rack-1", "db/rack-2", "lab/rack-3")]
     return [Node("api/only", detector), Node("lab/lone", detector), *rack]
 
@@ -53,7 +55,7 @@ def open_alerts(stage: Stage, by_watcher: bool, backup: str | None = None) -> li
         time.sleep(2)  # the ledgers are written in the background
         stage.run(f"backup {backup} {detector.asking}")
     sender.stop()
-    detector.process.stop()
+    detector.program.stop()
     return receivers.requests
 
 

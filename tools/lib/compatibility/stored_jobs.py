@@ -7,7 +7,7 @@ import json
 import time
 from typing import Any
 
-from .peers import Detector
+from .peers import StagedDetector
 from .stage import Stage
 from .web import ping
 
@@ -37,9 +37,9 @@ JOB_FIELDS = ("schedule", "timezone", "interval_seconds", "margin_seconds")
 RUN_FIELDS = ("at", "status", "pings", "duration_seconds", "reason", "output")
 
 
-def start(stage: Stage) -> Detector:
+def start(stage: Stage) -> StagedDetector:
     (stage.folder / "phi.yaml").write_text(json.dumps(SETTINGS))
-    return Detector(stage, "detect --config phi.yaml --state state", serves=True)
+    return StagedDetector(stage, "detect --config phi.yaml --state state", serves=True)
 
 
 def run_jobs(stage: Stage) -> None:
@@ -48,7 +48,7 @@ def run_jobs(stage: Stage) -> None:
         ping(detector, f"/beat/jobs/{path}", output)
         time.sleep(0.2)  # gives each run a duration
     detector.logged(node="failed", to="suspected")
-    detector.process.stop()
+    detector.program.stop()
 
 
 def find_jobs(stage: Stage) -> dict[str, object]:

@@ -11,8 +11,10 @@ from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
 
+from harness import Failure
+
 from . import swift_uses
-from .build import Build, Failure
+from .build import Build
 from .facts import Facts, Finding
 
 ADVICE = "Restore the declaration, and add the new form beside it. A public enum gets no new case."

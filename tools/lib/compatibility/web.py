@@ -5,8 +5,9 @@ from collections.abc import Iterator
 from http.client import HTTPResponse
 from typing import Any
 
-from .build import Failure
-from .peers import Detector
+from harness import Failure
+
+from .peers import StagedDetector
 from .stage import PATIENCE
 
 ROUTES, METRICS = "routes", "metrics"
@@ -14,7 +15,7 @@ ROUTES, METRICS = "routes", "metrics"
 OPEN_LABELS = {"group", "node", "level", "version", "receiver", "incident", "subject", "summary"}
 
 
-def see_route(detector: Detector, path: str, body: object = None, variant: str = "", **headers: str) -> Any:
+def see_route(detector: StagedDetector, path: str, body: object = None, variant: str = "", **headers: str) -> Any:
     """Notes the status and the type of an answer, and its keys if it is JSON."""
     method = "GET" if body is None else "POST"
     with detector.http(path, body, **headers) as response:
@@ -25,13 +26,13 @@ def see_route(detector: Detector, path: str, body: object = None, variant: str =
         return detector.stage.see(section, json.load(response))
 
 
-def ping(detector: Detector, path: str, output: str = "") -> None:
+def ping(detector: StagedDetector, path: str, output: str = "") -> None:
     with detector.http(path, output.encode()) as response:
         if response.status != 200:
             raise Failure(f"the ping {path} got status {response.status}: {response.read().decode()}")
 
 
-def note(detector: Detector, route: str, response: HTTPResponse) -> None:
+def note(detector: StagedDetector, route: str, response: HTTPResponse) -> None:
     detector.stage.facts[ROUTES, route] = f"{response.status} {response.headers.get_content_type()}"
 
 
@@ -46,7 +47,7 @@ def messages(response: HTTPResponse) -> Iterator[tuple[str, Any]]:
             fields = {}
 
 
-def see_stream(detector: Detector, query: str, *kinds: str) -> None:
+def see_stream(detector: StagedDetector, query: str, *kinds: str) -> None:
     """Notes the first server-sent message of each kind."""
     with detector.http(f"/api/v1/events?{query}") as response:
         note(detector, f"GET /api/v1/events?{query}", response)
@@ -62,7 +63,7 @@ def see_stream(detector: Detector, query: str, *kinds: str) -> None:
             raise Failure(f"waited in vain for the server-sent {sorted(missing)}")
 
 
-def see_metrics(detector: Detector, **headers: str) -> None:
+def see_metrics(detector: StagedDetector, **headers: str) -> None:
     """Notes the type of each metric, its labels, and their values where the program chooses them."""
     with detector.http("/metrics", **headers) as response:
         text = response.read().decode()

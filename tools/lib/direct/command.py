@@ -10,9 +10,10 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TypeVar
 
+from harness import Failure
+
 from direct import costs, receivers, results, verdicts
 from direct.kit import Kit
-from direct.processes import Failure
 from direct.results import BEFORE
 
 Item = TypeVar("Item")

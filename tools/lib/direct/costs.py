@@ -2,8 +2,10 @@
 import time
 from collections.abc import Sequence
 
+from harness import Failure
+
 from direct.kit import Kit
-from direct.processes import Failure, new_stage
+from direct.processes import new_stage
 from direct.receivers import Row
 from direct.results import Cost
 
@@ -17,7 +19,7 @@ def measure(kit: Kit, rows: Sequence[Row]) -> dict[str, Cost]:
         measured = {name: (process, senders) for receiver, senders in pairs for name, process in receiver.processes.items()}
 
         def readings() -> dict[str, tuple[float, int]]:
-            return {name: (process.processor_seconds(), senders.sent()) for name, (process, senders) in measured.items()}
+            return {name: (process.child.cpu_seconds, senders.sent()) for name, (process, senders) in measured.items()}
 
         stage.sleep_until(max(senders.start() for _, senders in pairs) + kit.warm_up)
         first = readings()
@@ -32,7 +34,7 @@ def measure(kit: Kit, rows: Sequence[Row]) -> dict[str, Cost]:
             costs[name] = Cost(seconds / max(sent, 1) * 1e6, (process.memory() - empty[name]) / kit.nodes)
         # Only now, since an answer takes time and memory.
         for row, (receiver, senders) in zip(rows, pairs, strict=True):
-            is_connected = receiver.port.owner.descriptors() > kit.nodes
+            is_connected = receiver.port.owner.child.descriptors > kit.nodes
             if fault := receiver.fault(senders.sent()) if is_connected else "lacks connections":
                 raise Failure(f"{row.name} {fault}: the machine may be too busy, or --warm-up too short")
         return costs

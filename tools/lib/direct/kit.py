@@ -9,8 +9,10 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
+from harness import Failure
+
 from direct import schedule
-from direct.processes import Counter, Failure, Process, Stage
+from direct.processes import Counter, Process, Stage
 from direct.schedule import SECOND, Node
 
 SOURCES = Path(__file__).resolve().parents[2] / "benchmarks/Direct"
@@ -98,13 +100,13 @@ class Kit:
         processes = [
             stage.start("a sender", *command, file, counter.path, *([keys_of(SERVER).public] if has_keys else []))
             for file, counter in zip(files, counters, strict=True)]
-        others, accepted, progress = port.owner.descriptors(), 0, time.monotonic()
+        others, accepted, progress = port.owner.child.descriptors, 0, time.monotonic()
         while accepted < len(nodes):
             # More would overflow the queue of the port, and the system would reset them.
             for process in processes:
                 process.write(f"connect {(accepted + PENDING_CONNECTIONS) // len(processes)}")
             stage.sleep_until(time.monotonic() + 0.05)
-            if (count := port.owner.descriptors() - others) > accepted:
+            if (count := port.owner.child.descriptors - others) > accepted:
                 accepted, progress = count, time.monotonic()
             elif time.monotonic() > progress + ACCEPT_SECONDS:
                 raise Failure(f"{port.owner.name} accepted only {accepted:,} of {len(nodes):,} connections")

@@ -9,8 +9,10 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from harness import Detector, free_port
+
 from direct.kit import SERVER, Kit, Port, keys_of
-from direct.processes import Process, Stage, free_port
+from direct.processes import Process, Stage
 
 
 @dataclass(frozen=True)
@@ -38,19 +40,20 @@ def total(metrics: str, name: str, *labels: str) -> float:
     return sum(float(value) for found, value in samples if all(label in found for label in labels))
 
 
-class Detector:
+class MeasuredDetector(Detector):
     """'phi detect' with its defaults, except for the addresses."""
 
     def __init__(self, phi: Path, stage: Stage, *options: object) -> None:
-        self.port, self.http, self.events = free_port(), free_port(), f"tcp://127.0.0.1:{free_port()}"
-        self.process = stage.start(
-            "phi detect", phi, "detect", "--heartbeats", f"tcp://127.0.0.1:{self.port}", "--events", self.events,
-            "--control", "tcp://127.0.0.1:*", "--http", f"127.0.0.1:{self.http}", *options)
+        self.port = free_port()
+        endpoints = {"heartbeats": f"tcp://127.0.0.1:{self.port}", "events": "tcp://127.0.0.1:*", "control": "tcp://127.0.0.1:*", "http": "127.0.0.1:*"}
+        super().__init__(stage.workspace, *options, launcher=[phi], endpoints=endpoints)
+        self.process = Process("phi detect", self.program, stage.file())
+        stage.processes.append(self.process)
         self.process.wait_for(self.port)
 
     def fault(self, nodes: int, sent: int) -> str | None:
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(f"http://127.0.0.1:{self.http}/metrics", timeout=60) as answer:
+        with direct.open(f"http://{self.at['http']}/metrics", timeout=60) as answer:
             metrics = answer.read().decode()
         trusted = total(metrics, "phi_nodes", 'level="suspect"', 'state="trusted"')
         if trusted != nodes:
@@ -59,7 +62,7 @@ class Detector:
 
 
 def detector(phi: Path, kit: Kit, stage: Stage) -> Receiver:
-    service = Detector(phi, stage)
+    service = MeasuredDetector(phi, stage)
     return Receiver(Port("zmtp", service.port, service.process), {"phi": service.process}, partial(service.fault, kit.nodes))
 
 
@@ -69,12 +72,12 @@ def detector_with_keys(phi: Path, kit: Kit, stage: Stage) -> Receiver:
     roles.mkdir(mode=0o700)
     lines = [f"{keys_of(node.identity).public} {node.identity} {node.name}\n" for node in kit.fleet]
     stage.file("".join(lines).encode()).rename(roles / "publishers")
-    service = Detector(phi, stage, "--key", stage.file(f"{keys_of(SERVER).secret}\n".encode()), "--roles", roles)
+    service = MeasuredDetector(phi, stage, "--key", stage.file(f"{keys_of(SERVER).secret}\n".encode()), "--roles", roles)
     return Receiver(Port("curve", service.port, service.process), {"phi-keys": service.process}, partial(service.fault, kit.nodes))
 
 
 def relay(phi: Path, kit: Kit, stage: Stage) -> Receiver:
-    service, port = Detector(phi, stage), free_port()
+    service, port = MeasuredDetector(phi, stage), free_port()
     process = stage.start("phi relay", phi, "relay", "--from", f"tcp://127.0.0.1:{port}", "--to", f"tcp://127.0.0.1:{service.port}")
     process.wait_for(port)
     return Receiver(Port("zmtp", port, process), {"relay": process, "phi behind it": service.process}, partial(service.fault, kit.nodes))

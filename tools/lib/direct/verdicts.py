@@ -2,10 +2,12 @@
 import time
 from pathlib import Path
 
+from harness import Failure
+
 from direct import results, schedule
 from direct.kit import Kit, Port, Senders
-from direct.processes import Failure, Stage, new_stage
-from direct.receivers import Detector
+from direct.processes import Stage, new_stage
+from direct.receivers import MeasuredDetector
 from direct.results import Verdicts
 from direct.schedule import SECOND
 
@@ -17,10 +19,10 @@ MAX_DETECTION_SECONDS = 30
 def measure(kit: Kit, phi: Path) -> Verdicts:
     """Slow nodes fall silent first. Fast ones begin only afterwards, since they may change how often a detector wakes."""
     with new_stage() as stage:
-        detector = Detector(phi, stage)
-        alone = detector.process.descriptors()
-        subscriber = stage.start("the subscriber", kit.program("subscriber"), detector.events, "e1/suspect/")
-        while detector.process.descriptors() == alone:  # or its connection would count as that of a node
+        detector = MeasuredDetector(phi, stage)
+        alone = detector.program.descriptors
+        subscriber = stage.start("the subscriber", kit.program("subscriber"), detector.at["events"], "e1/suspect/")
+        while detector.program.descriptors == alone:  # or its connection would count as that of a node
             stage.sleep_until(time.monotonic() + 0.05)
         port = Port("zmtp", detector.port, detector.process)
         # Too few for a mass silence.
@@ -36,9 +38,9 @@ def measure(kit: Kit, phi: Path) -> Verdicts:
         wait_for_suspicions(stage, slow_senders, subscriber.output)
 
         start = fast_senders.start()
-        used, sent = detector.process.processor_seconds(), others.sent()
+        used, sent = detector.program.cpu_seconds, others.sent()
         stage.sleep_until(start + kit.seconds)
-        cost = (detector.process.processor_seconds() - used) / (others.sent() - sent + fast_senders.sent()) * 1e6
+        cost = (detector.program.cpu_seconds - used) / (others.sent() - sent + fast_senders.sent()) * 1e6
         stage.sleep_until(time.monotonic() + 1)
         wait_for_suspicions(stage, fast_senders, subscriber.output)
         suspicions = results.suspicions(subscriber.output.read_text())

@@ -9,7 +9,8 @@ from collections.abc import Sequence
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from live import Program, call, free_port, until
+from harness import Program, free_port, until
+from live import call
 
 from packaged.wheel import Installation
 

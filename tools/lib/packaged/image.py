@@ -8,7 +8,8 @@ import subprocess
 from pathlib import Path
 
 from debian_root import DebianRoot
-from live import ROOT, Run, call, until
+from harness import until
+from live import ROOT, Run, call
 
 
 class Image:

@@ -12,7 +12,8 @@ import zipfile
 from pathlib import Path
 
 from debian_root import DebianRoot
-from live import Run, call, free_port, until
+from harness import free_port, until
+from live import Run, call
 
 SYSTEM_LIBRARIES = re.compile(r"(ld-linux.*|lib(c|m|dl|pthread|rt|resolv|gcc_s|stdc\+\+|z))\.so")
 

@@ -5,13 +5,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "tools/lib"))
-from live import Run, get, until
-from served import UNUSUAL_NAMES, Detector, Listener
+from harness import until
+from live import Run, get
+from served import UNUSUAL_NAMES, HTTPDetector, Listener
 
 
 def reads(run):
     """filters, pages, and fields"""
-    detector = Detector(run, "--level=suspect=mistakes=1/1d")
+    detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d")
     assert detector.get("overview")["summary"] == "No node has sent a heartbeat yet"
     detector.announce([f"many/{number}" for number in range(1200)])
     detector.announce([f"{name}/{name}" for name in UNUSUAL_NAMES], labels=b'{"zone":"a"}')
@@ -43,7 +44,7 @@ def reads(run):
 
 def arrivals(run):
     """a node's arrivals from before the first request join the later ones, and a false suspicion is counted"""
-    detector = Detector(run, "--level=suspect=mistakes=1/1d")  # without a later level, no length makes the silence an outage
+    detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d")  # without a later level, no length makes the silence an outage
     node = detector.beat("g/a", "--every=50ms")
     until("heartbeats", lambda: detector.get("status")["heartbeats"]["fresh"] > 20)
     until("arrivals", lambda: detector.get("node", node="g/a")["arrivals"])
@@ -63,8 +64,8 @@ def arrivals(run):
 
 def refusals(run):
     """changes need a token with their right, and other sites get nothing"""
-    assert "phi keygen --token" in Detector(run).post("forget", "any", node="g/a")[1]["error"]["message"]
-    detector = Detector(run, tokens={"admin": "*", "reader": "read", "watcher": "e1/suspect/g/"})
+    assert "phi keygen --token" in HTTPDetector(run).post("forget", "any", node="g/a")[1]["error"]["message"]
+    detector = HTTPDetector(run, tokens={"admin": "*", "reader": "read", "watcher": "e1/suspect/g/"})
     detector.announce(["other/a", "g/a"])
     watcher = Listener(detector, token="watcher")
     assert [(event["level"], event["group"]) for event in watcher.through("live")["state"]] == [("suspect", "g")]
@@ -97,7 +98,7 @@ def refusals(run):
 
 def stream(run):
     """a snapshot first, and then each event once, over any number of connections"""
-    detector = Detector(run, "--state=state")
+    detector = HTTPDetector(run, "--state=state")
     detector.announce([f"a/{number}" for number in range(150)])
     listener, filtered = Listener(detector), Listener(detector, "tail=0&level=evict&node=c/*9&label=zone")
     found, _ = listener.through("live"), filtered.through("live")

@@ -14,8 +14,9 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "tools/lib"))
-from live import Run, free_port, get, require, until
-from served import UNUSUAL_NAMES, Detector, open_page
+from harness import free_port, until
+from live import Run, get, require
+from served import UNUSUAL_NAMES, HTTPDetector, open_page
 
 WRONG_CLOCK = """{ const Right = Date, wrong = () => Right.now() + 36e6;
     Date = class extends Right { constructor(...given) { super(...(given.length ? given : [wrong()])); } static now = wrong; }; }"""
@@ -55,7 +56,7 @@ def expect_headline(page, severity, sign, text):
 
 def operator(run):
     """an operator without a mouse, and with a wrong clock, finds a node and changes it"""
-    detector = Detector(run, "--level=suspect=mistakes=1/1d,after=90s,within=200s", tokens={"admin": "*"})
+    detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d,after=90s,within=200s", tokens={"admin": "*"})
     page = open_page(run, detector.address, WRONG_CLOCK, timezone_id="Europe/Berlin", reduced_motion="reduce")
     expect(page.locator("#empty")).to_contain_text(f"curl -fsS 'http://{detector.address}/beat/jobs/backup?every=1d'")
     nodes = [detector.beat(f"edge/{name}", "--every=100ms") for name in "abc"]
@@ -104,7 +105,7 @@ def operator(run):
 
 def recovery(run):
     """the page shows a death, outlives its detector, and takes no name for markup"""
-    detector = Detector(run, "--state=state")
+    detector = HTTPDetector(run, "--state=state")
     page, node = open_page(run, detector.address), detector.beat("edge/a")
     expect(page.locator("h1")).to_have_text("The only node is up")
     node.kill()
@@ -156,7 +157,7 @@ def recovery(run):
     expect(page.locator("#events-note")).to_contain_text("suspect, evict")
     expect(page.locator(".offline")).to_have_count(0)
 
-    remote = Detector(run, tokens={"reader": "read"}, host="*")
+    remote = HTTPDetector(run, tokens={"reader": "read"}, host="*")
     page.goto(f"http://{remote.address}/")
     press(page, "#secret", text=remote.tokens["reader"])
     expect(page.locator("#empty")).to_be_visible()
@@ -164,7 +165,7 @@ def recovery(run):
 
 def rack(run):
     """a rack fails and returns: headline, title, incident, and bars follow"""
-    detector = Detector(run, "--level=suspect=timeout=4x", "--level=evict=timeout=10h", PHI_HOLD="off", PHI_INCIDENTS="{after: 3s}")
+    detector = HTTPDetector(run, "--level=suspect=timeout=4x", "--level=evict=timeout=10h", PHI_HOLD="off", PHI_INCIDENTS="{after: 3s}")
     detector.announce([f"{group}/a{number}" for group in ("web", "db") for number in range(3)], labels=b'{"rack":"1"}')
     nodes = [detector.beat(name, "--every=500ms", "--label=rack=2") for name in ("web/b1", "web/b2", "db/b3", "db/b4")]
     page = open_page(run, detector.address)
@@ -214,7 +215,7 @@ def rack(run):
 
 def sizes(run):
     """a job, its failure, and a fleet that is too large for rows"""
-    detector = Detector(run, PHI_INCIDENTS="{after: 1s}")
+    detector = HTTPDetector(run, PHI_INCIDENTS="{after: 1s}")
     page, markup = open_page(run, detector.address), "<img src=x onerror=alert(1)>"
     urllib.request.urlopen(f"http://{detector.address}/beat/jobs/backup").close()
     expect_headline(page, "waiting", "•", "The only node has no timeout yet")
@@ -254,7 +255,7 @@ def start_proxy(run, port, detector):
 
 def proxy(run):
     """behind nginx without TLS, under another name and a sub-path, the page works, and a page of another site gets nothing"""
-    detector, port = Detector(run, tokens={"admin": "*"}), free_port()
+    detector, port = HTTPDetector(run, tokens={"admin": "*"}), free_port()
     detector.announce(["edge/a"])
     start_proxy(run, port, detector)
     script = f"if (location.hostname === 'status.test') sessionStorage.setItem('token', '{detector.tokens['admin']}')"
@@ -283,7 +284,7 @@ def links(run):
     """the link in a message opens its incident behind a proxy, and the page shows a receiver that fails"""
     port, name = free_port(), "z/a&b=#ü"
     notify = f"[{{exec: 'echo $PHI_INCIDENT_URL >> links', name: script}}, {{slack: 'http://127.0.0.1:{free_port()}'}}]"
-    detector = Detector(run, PHI_INCIDENTS="{after: 0s}", PHI_NOTIFY=notify, PHI_EXTERNAL_URL=f"http://127.0.0.1:{port}/phi")
+    detector = HTTPDetector(run, PHI_INCIDENTS="{after: 0s}", PHI_NOTIFY=notify, PHI_EXTERNAL_URL=f"http://127.0.0.1:{port}/phi")
     start_proxy(run, port, detector)
     detector.announce(["a/a", "z/a"])
     job = f"http://{detector.address}/beat/z/{urllib.parse.quote(name[2:])}"

@@ -13,8 +13,9 @@ from socket import MSG_WAITALL, create_server
 import zmq
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "tools/lib"))
-from live import ROOT, Run, free_port, get, until
-from secured import ANY_PORT, GREETING, KINDS, Detector, Fleet, ask, heartbeat, monitored
+from harness import free_port, until
+from live import ROOT, Run, get
+from secured import ANY_PORT, GREETING, KINDS, SecuredDetector, Fleet, ask, heartbeat, monitored
 
 
 def fails(run, *arguments, says):
@@ -24,7 +25,7 @@ def fails(run, *arguments, says):
 
 
 def agent(fleet, name, *options):
-    return Detector(fleet, "--cluster=c", "--group=g", f"--node={name}", f"--bind={ANY_PORT}", "--every=200ms", *options, command="gossip", name=name)
+    return SecuredDetector(fleet, "--cluster=c", "--group=g", f"--node={name}", f"--bind={ANY_PORT}", "--every=200ms", *options, command="gossip", name=name)
 
 
 def files(run):
@@ -56,7 +57,7 @@ def keyless(run):
                     "status --control", "forget g/n --control", "probe tcp://localhost:1 --to", "swarm --nodes 1 --for 1s --to",
                     "record r --heartbeats", "relay --from ipc://r --to", "relay --to ipc://r --from", "gossip --cluster c --group g --node n --join"]:
         fails(run, *command.split(), far, says="so it needs keys")
-    detector = Detector(Fleet(run), "--insecure", "--http=127.0.0.1:*", name=None, heartbeats="ipc://h")
+    detector = SecuredDetector(Fleet(run), "--insecure", "--http=127.0.0.1:*", name=None, heartbeats="ipc://h")
     detector.program.line("code=insecure")
     detector.event(code="insecure")
     assert "\nphi_insecure 1\n" in get(detector.at["http"], "/metrics")[1]
@@ -86,7 +87,7 @@ def strangers(run):
 def clients(run):
     """a client says why it cannot connect, and connects once the cause is gone"""
     fleet, place = Fleet(run, publishers={"node": "*"}), f"tcp://127.0.0.1:{free_port()}"
-    secured, plain = Detector(fleet), Detector(fleet, name=None, heartbeats=place)
+    secured, plain = SecuredDetector(fleet), SecuredDetector(fleet, name=None, heartbeats=place)
     cases = [(secured, [], "requires a key"), (plain, fleet.options("node"), "uses no keys"),
              (secured, fleet.options("node", "admin"), "wrong server key"), (secured, fleet.options("late"), "does not admit this key")]
     start, programs = time.time(), []
@@ -100,7 +101,7 @@ def clients(run):
     print(f"  all clients named the cause within {time.time() - start:.1f} s")
     plain.program.kill()
     plain.program.wait()
-    Detector(fleet, heartbeats=place).event(node="n")
+    SecuredDetector(fleet, heartbeats=place).event(node="n")
     secured.change("publishers", {"late": "*"})
     secured.event(node="n")
 
@@ -123,7 +124,7 @@ def impostors(run):
 def publishers(run):
     """a key speaks only for its nodes, and not once it is removed"""
     fleet = Fleet(run, publishers={"db": "db/db-1", "edge": "edge/*"})
-    detector = Detector(fleet)
+    detector = SecuredDetector(fleet)
     db, edge = detector.publisher("db"), detector.publisher("edge")
     labels = json.dumps({"a": "b" * 973}).encode()
     assert len(heartbeat("db/db-1", 0, labels=labels)) == 1024
@@ -162,7 +163,7 @@ def operators(run):
     rights = {"read": ("status", {}), "tune": ("tune", {"level": "suspect", "policy": "phi=3"}), "pause": ("pause", {"node": "g/n", "seconds": 9}),
               "forget": ("forget", {"node": "g/other"}), "record": ("record", {"on": False})}
     fleet = Fleet(run, operators={name: name for name in rights}, watchers={"watcher": "*"}, publishers={"node": "*"})
-    detector = Detector(fleet)
+    detector = SecuredDetector(fleet)
     node = detector.publisher("node")
     node.send(heartbeat("g/n", 0))
     detector.event(node="n")
@@ -190,7 +191,7 @@ def topics(run):
         (run.folder / "libzmq.so.5").symlink_to(newer)
         run.callback(os.environ.update, LD_LIBRARY_PATH=os.environ.get("LD_LIBRARY_PATH", ""))
         os.environ["LD_LIBRARY_PATH"] = f"{run.folder}:{newer.parent}"
-    detector = Detector(fleet)
+    detector = SecuredDetector(fleet)
     spy, other, node = detector.connect("events", "edge"), detector.connect("events", "admin"), detector.publisher("node")
     for socket in spy, other:
         socket.send(b"\1")
@@ -229,7 +230,7 @@ def watchers(run):
     """removed watchers lose their connections, and the others no event"""
     rights = {name: "*" for name in ["stays", *(f"w{number}" for number in range(10))]}
     fleet = Fleet(run, watchers=rights, publishers={"node": "*"})
-    detector = Detector(fleet)
+    detector = SecuredDetector(fleet)
     environment, feed = {**os.environ, "PHI_KEY": "stays.key", "PHI_SERVER_KEY": "detector.pub"}, [detector.at["events"], detector.at["control"]]
     commands = [[run.phi, "watch", "--timeout=5m", "--from", feed[0], "--control", feed[1]], [sys.executable, ROOT / "examples/python/subscriber.py", *feed]]
     others = [run.start(*command, env=environment) for command in commands * (2 if run.short else 50)]
@@ -267,7 +268,7 @@ def watchers(run):
 def replays(run):
     """what a relay repeats keeps no dead node alive and ends no living one, and the relay is reported"""
     fleet = Fleet(run, publishers={"node": "g/*", "relay": "g/*"})
-    detector = Detector(fleet, "--hold=off")
+    detector = SecuredDetector(fleet, "--hold=off")
     node, relay = detector.publisher("node"), detector.publisher("relay")
     captured = [heartbeat("g/living", number, flags=int(number == 19)) for number in range(20)]
     captured += [heartbeat("g/living", number, incarnation=2) for number in range(20)]
@@ -303,7 +304,7 @@ def replays(run):
 def relays(run):
     """a relay checks the keys of its nodes"""
     fleet = Fleet(run, publishers={"relay": "edge/*", "a": "edge/a,db/a"})
-    detector = Detector(fleet)
+    detector = SecuredDetector(fleet)
     relay = run.start(run.phi, "relay", f"--from={ANY_PORT}", "--to", detector.at["heartbeats"], "--roles=roles", *fleet.options("relay"))
     relay.line("detector connected")
     node = fleet.publisher(relay.ready()["from"], "a", "relay")
@@ -335,7 +336,7 @@ def tokens(run):
     path = run.folder / "roles/tokens"
     path.write_text("".join(run.output("keygen", "--token", name).replace(" read ", f" {text} ") for name, text in rights.items()))
     secrets = {name: (run.folder / f"{name}.token").read_text().strip() for name in rights}
-    detector = Detector(fleet, "--http=*:*")
+    detector = SecuredDetector(fleet, "--http=*:*")
 
     def statuses(token, *paths):
         headers = {"Authorization": f"Bearer {secrets.get(token, token)}"} if token else {}
@@ -356,7 +357,7 @@ def rotation(run):
     (run.folder / "phi.yaml").write_text(f"security: {{previous_key: old.key, previous_endpoints: ['{old}']}}")
     wrong = run.start(run.phi, "beat", "--group=g", "--node=wrong", f"--bind=tcp://127.0.0.1:{bound}", *fleet.options("node", "old"))
     wrong.line("publishing")
-    detector = Detector(fleet, "--config=phi.yaml", "--heartbeats", old, f"--connect=tcp://localhost:{bound}")
+    detector = SecuredDetector(fleet, "--config=phi.yaml", "--heartbeats", old, f"--connect=tcp://localhost:{bound}")
     for endpoint, server in zip(detector.at["heartbeats"].split(","), ["detector", "old"]):
         node = fleet.publisher(endpoint, "node", server)
         node.send(heartbeat(f"g/{server}", 0))

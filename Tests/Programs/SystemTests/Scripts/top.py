@@ -7,8 +7,9 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "tools/lib"))
-from live import Run, call, until
-from served import UNUSUAL_NAMES, Detector
+from harness import until
+from live import Run, call
+from served import UNUSUAL_NAMES, HTTPDetector
 
 
 class Terminal:
@@ -51,7 +52,7 @@ class Terminal:
 
 def keys(run):
     """a death, the keys, and other sizes"""
-    detector = Detector(run, "--level=suspect=mistakes=1/1d,after=2s,within=3s", PHI_INCIDENTS="{after: 1s}")
+    detector = HTTPDetector(run, "--level=suspect=mistakes=1/1d,after=2s,within=3s", PHI_INCIDENTS="{after: 1s}")
     nodes, terminal = [detector.beat(f"edge/{name}") for name in "xyz"], Terminal(run, detector)
     terminal.start()
     terminal.type(sees=r"^✓ All 3 nodes are up\n3 nodes trusted[\s\S]*SINCE  REASON[\s\S]*edge/x .* in ")
@@ -83,7 +84,7 @@ def keys(run):
 
 def endings(run):
     """pipes, plain terminals, signals, and a terminal that is closed"""
-    detector = Detector(run)
+    detector = HTTPDetector(run)
     detector.announce([f"g/{name}" for name in UNUSUAL_NAMES])
     run.output("pause", "g/null", "--for=1h", "--control", detector.at["control"])
     text = run.output("top", "--control", detector.at["control"])

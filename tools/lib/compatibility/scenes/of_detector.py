@@ -7,9 +7,11 @@ import signal
 import time
 from typing import Any
 
-from ..build import Build, Failure
-from ..peers import FAILURE, GOODBYE, LONG, Detector, Feed, Node, see_event, teach
-from ..stage import Stage, until
+from harness import Failure, until
+
+from ..build import Build
+from ..peers import FAILURE, GOODBYE, LONG, Feed, Node, StagedDetector, see_event, teach
+from ..stage import Stage
 from ..web import see_metrics, see_route, see_stream
 
 HASTY = "mistakes=1/1h,within=300ms"
@@ -29,7 +31,7 @@ def token(stage: Stage) -> dict[str, str]:
     return {"Authorization": f"Bearer {(stage.folder / 'all.token').read_text().strip()}"}
 
 
-def fall_silent(detector: Detector, node: Node) -> int:
+def fall_silent(detector: StagedDetector, node: Node) -> int:
     """The node's last heartbeat arrives twice. Returns the sequence of the suspicion, which says so."""
     node.send()
     node.send(step=0)
@@ -37,12 +39,12 @@ def fall_silent(detector: Detector, node: Node) -> int:
     return int(detector.logged(node=node.name.partition("/")[2], to="suspected", level="evict", **evidence)["sequence"])
 
 
-def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[Detector, Feed, int]:
+def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[StagedDetector, Feed, int]:
     """A detector with a trusted, a suspected, a paused, a departed, and a missing node, and with tuned policies.
 
     The number is the sequence of the event that suspects `hasty/down` for good.
     """
-    detector = Detector(
+    detector = StagedDetector(
         stage, f"detect {levels(stage.build)} --hold off --state state --record recording --expect lab/missing "
         f"--join-within 1s {options}", serves=serves)
     feed = Feed(detector)
@@ -67,7 +69,7 @@ def fleet(stage: Stage, options: str = "", serves: bool = False) -> tuple[Detect
 def requests(stage: Stage) -> None:
     """The control socket, and the commands that use it."""
     detector, feed, suspicion = fleet(stage)
-    stage.see("log line", detector.ready)
+    stage.see("log line", detector.at)
     stage.see("answer", {**detector.request("status"), "ok": {}})
     stage.see("error", detector.request("explain", node="lab/unknown"))
     feed.see_beacon("beacon")
@@ -86,11 +88,11 @@ def requests(stage: Stage) -> None:
     for command in ("status", "tune", "tune --node lab/up", "tune --what-if phi=3 --group lab"):
         stage.see_command(command, detector.asking)
     watch = stage.start(f"watch --json --start beginning {detector.watching}")
-    stage.see("phi watch --json", watch.line(sequence=suspicion))
-    stage.see("phi watch --json, a notice", watch.line(code="paused"))
+    stage.see("phi watch --json", watch.json_line(sequence=suspicion))
+    stage.see("phi watch --json, a notice", watch.json_line(code="paused"))
     hook = stage.start(f"watch --start beginning --group hasty --to suspected --exec 'env; echo {{}}' {detector.watching}")
-    until("the variables of a hook", lambda: "\n{}\n" in hook.errors.read_text())
-    see_variables(stage, "phi watch --exec", hook.errors.read_text())
+    until("the variables of a hook", lambda: "\n{}\n" in hook.log())
+    see_variables(stage, "phi watch --exec", hook.log())
     if stage.build.since("0.2.0"):
         for do in ("overview", "groups", "history"):
             detector.see(do)
@@ -106,7 +108,7 @@ def requests(stage: Stage) -> None:
     changes(stage, detector)
 
 
-def changes(stage: Stage, detector: Detector) -> None:
+def changes(stage: Stage, detector: StagedDetector) -> None:
     detector.see("tune", "with a policy", level="suspect", policy="phi=3", group="lab")
     detector.see("tune", "with unset", level="suspect", unset=True, group="lab")
     detector.see("pause", node="lab/up", seconds=3600)
@@ -133,7 +135,7 @@ def events(stage: Stage) -> None:
     """Each kind of event, and the notices that a script can cause."""
     file = stage.folder / "phi.yaml"
     file.write_text("damping: {flaps: 1}\n")
-    detector = Detector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off")
+    detector = StagedDetector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off")
     feed = Feed(detector)
     up, down = Node("lab/up", detector), Node("hasty/down", detector)
     teach(detector, 10, up, down)
@@ -162,12 +164,12 @@ def events(stage: Stage) -> None:
             up.send(LONG | 8, step=0, labels=b'{"reason":"status 503"}')  # for the field 'failure'
         up.send(LONG | FAILURE)
         feed.see(node="up", cause="failure-reported")
-        detector.process.child.send_signal(signal.SIGSTOP)
+        detector.program.send_signal(signal.SIGSTOP)
         time.sleep(0.5)
-        detector.process.child.send_signal(signal.SIGCONT)
+        detector.program.send_signal(signal.SIGCONT)
         see_event(stage, detector.logged(code="detector-paused"))
         file.write_text("damping: {flaps: 2}\n")
-        detector.process.child.send_signal(signal.SIGHUP)
+        detector.program.send_signal(signal.SIGHUP)
         feed.see(code="reloaded")
     up.send(LONG | GOODBYE)
     feed.see(node="up", to="left")
@@ -177,7 +179,7 @@ def events(stage: Stage) -> None:
 
 def holds(stage: Stage) -> None:
     """A mass silence. On a busy machine the detector may not see the nodes fall silent at once, so they try again."""
-    detector = Detector(stage, f"detect {levels(stage.build)}")
+    detector = StagedDetector(stage, f"detect {levels(stage.build)}")
     feed = Feed(detector)
     nodes = [Node(f"hasty/n{number}", detector) for number in range(6)]
 

@@ -56,8 +56,7 @@ def variables(stage: Stage) -> None:
     def see(program: Path, command: str, **needs: str) -> None:
         for variable, options in needs.items():
             process = stage.launch([program, *shlex.split(f"{command} {options}")], **{variable: "missing-file"})
-            process.wait()
-            if "missing-file" in process.errors.read_text():
+            if "missing-file" in process.whole_log():
                 name = f"phi {command.split()[0]}" if program == stage.build.phi else program.name
                 stage.facts[f"variables of {name}", variable] = "read"
 

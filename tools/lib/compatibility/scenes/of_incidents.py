@@ -1,9 +1,11 @@
 """The scripts that make a detector show its incidents and send them, under the rules of `of_detector.py`."""
 import json
 
-from ..peers import FAILURE, LONG, Detector, Node, see_event, teach
+from harness import until
+
+from ..peers import FAILURE, LONG, Node, StagedDetector, see_event, teach
 from ..receivers import KINDS, Receivers
-from ..stage import Stage, until
+from ..stage import Stage
 from ..web import see_metrics, see_route
 from .of_detector import levels, see_variables
 
@@ -11,7 +13,7 @@ from .of_detector import levels, see_variables
 def incidents(stage: Stage) -> None:
     """An open, a changed, and a closed incident, and a receiver that fails."""
     (stage.folder / "phi.yaml").write_text("incidents: {after: 0s}\nnotify: [{exec: 'false'}]\n")
-    detector = Detector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off", serves=True)
+    detector = StagedDetector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off", serves=True)
     stays, goes = Node("lab/stays", detector), Node("lab/goes", detector)
     teach(detector, 10, stays, goes)
     for node in (stays, goes):
@@ -52,7 +54,7 @@ def messages(stage: Stage) -> None:
     notify = [{**receivers.item(kind), **options.get(kind, {})} for kind in KINDS]
     notify.append({"exec": "cat >input.new; env >variables; mv input.new input"})
     (stage.folder / "phi.yaml").write_text(json.dumps({"incidents": {"after": "3s"}, "notify": notify}))
-    detector = Detector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off")
+    detector = StagedDetector(stage, f"detect --config phi.yaml {levels(stage.build)} --hold off")
     lone, rack = Node("lab/lone", detector), [Node(f"lab/rack-{number}", detector, labels=b'{"rack":"2"}') for number in range(3)]
     teach(detector, 10, lone, *rack, *(Node(f"lab/up-{number}", detector) for number in range(6)))
 
@@ -71,7 +73,7 @@ def messages(stage: Stage) -> None:
         node.send()
     wait_for([], 4)
     until("a command", (stage.folder / "input").exists)
-    detector.process.stop()
+    detector.program.stop()
     stage.see("input of exec", json.loads((stage.folder / "input").read_text()))
     see_variables(stage, "the receiver exec", (stage.folder / "variables").read_text())
     see_requests(stage, receivers)

@@ -1,5 +1,5 @@
 """The script that makes a detector show its jobs, under the rules of `of_detector.py`."""
-from ..peers import Detector, see_event
+from ..peers import StagedDetector, see_event
 from ..stage import Stage
 from ..web import ping, see_route
 
@@ -14,7 +14,7 @@ def jobs(stage: Stage) -> None:
     secrets = stage.run(f"keygen --ping jobs --secret {GROUP_SECRET}") + stage.run(f"keygen --ping site/router --secret {NODE_SECRET}")
     (stage.folder / "roles/pings").touch(0o600)
     (stage.folder / "roles/pings").write_text(secrets)
-    detector = Detector(stage, "detect --roles roles --state state", serves=True)
+    detector = StagedDetector(stage, "detect --roles roles --state state", serves=True)
     for path in (
             f"/beat/jobs/nightly?{OPTIONS}", "/beat/jobs/nightly/start", "/beat/jobs/nightly/log", "/beat/jobs/hourly?every=1h",
             "/beat/jobs/stuck/start?max_duration=1s", f"/ping/{GROUP_SECRET}/report?create=1", f"/ping/{GROUP_SECRET}/report/fail",

@@ -6,9 +6,10 @@ import shutil
 import urllib.request
 from typing import Any
 
-from ..build import Failure
-from ..peers import Detector, Node, see_event, teach
-from ..stage import PATIENCE, Stage, free_port, until
+from harness import Failure, free_port, until
+
+from ..peers import Node, StagedDetector, see_event, teach
+from ..stage import PATIENCE, Stage
 from ..web import see_metrics
 from .of_detector import HASTY, levels, see_variables
 
@@ -44,14 +45,14 @@ class Etcd:
             for pair in sorted(pairs, key=lambda pair: int(pair["mod_revision"])) if not (lasting and "lease" in pair)}
 
 
-def member(stage: Stage, etcd: Etcd, options: str = "") -> Detector:
-    detector = Detector(stage, f"detect {levels(stage.build)} {etcd.options} --name one --replicas 1 {options}", serves=True)
-    until("the detector to join", lambda: detector.process.child.poll() is not None or (
+def member(stage: Stage, etcd: Etcd, options: str = "") -> StagedDetector:
+    detector = StagedDetector(stage, f"detect {levels(stage.build)} {etcd.options} --name one --replicas 1 {options}", serves=True)
+    until("the detector to join", lambda: detector.program.poll() is not None or (
         detector.ask("status")["cluster"].get("shards") == 256 and detector.ask("status")["cluster"]["scope"] == "cluster"))
     return detector
 
 
-def busy_cluster(stage: Stage, etcd: Etcd) -> Detector:
+def busy_cluster(stage: Stage, etcd: Etcd) -> StagedDetector:
     """A member with a leader, a suspected node, and a forgotten one."""
     detector = member(stage, etcd)
     nodes = [Node(name, detector) for name in ("lab/up", "hasty/down", "hasty/gone")]
@@ -77,8 +78,8 @@ def cluster(stage: Stage) -> None:
         if value := values.get(f"/phi/shop/{key}"):
             stage.see(f"etcd {key}", json.loads(value))
     watch, lead = (stage.start(f"{command} --json {etcd.options}") for command in ("watch", "lead --group lab"))
-    stage.see("phi watch --cluster --json", watch.line(node="down", to="suspected"))
-    stage.see("phi lead --json", lead.line(node="up"))
+    stage.see("phi watch --cluster --json", watch.json_line(node="down", to="suspected"))
+    stage.see("phi lead --json", lead.json_line(node="up"))
     job = stage.start(f"lead --group lab --exec 'env >variables.new; mv variables.new variables' {etcd.options}")
     until("the variables of a leader's job", (stage.folder / "variables").exists)
     job.stop()
@@ -86,7 +87,7 @@ def cluster(stage: Stage) -> None:
 
 
 def quorum(stage: Stage) -> None:
-    detectors = [Detector(stage, f"detect {levels(stage.build)}", name) for name in ("one", "two")]
+    detectors = [StagedDetector(stage, f"detect {levels(stage.build)}", name) for name in ("one", "two")]
     both = " ".join(detector.watching for detector in detectors)
     watch = stage.start(f"watch --json {both}")
     nodes = [Node(name, *detectors) for name in ("lab/up", "hasty/down")]
@@ -94,17 +95,17 @@ def quorum(stage: Stage) -> None:
         teach(detector, 5, *nodes)
     until("two suspicions", lambda: all(
         detector.ask("explain", node="hasty/down")["node"]["levels"]["evict"]["state"] == "suspected" for detector in detectors))
-    stage.see("phi watch --json of a quorum", watch.line(node="down", to="suspected", level="evict"))
+    stage.see("phi watch --json of a quorum", watch.json_line(node="down", to="suspected", level="evict"))
     stage.see_command("status", both, "status of a quorum")
 
 
 def gossip(stage: Stage) -> None:
     first, second = (f"tcp://127.0.0.1:{free_port()}" for _ in range(2))
     agent = f"gossip --cluster shop --group lab --every 100ms --level suspect={HASTY}"
-    one = Detector(stage, f"{agent} --node one --bind {first}", "one", serves=True)
-    two = Detector(stage, f"{agent} --node two --bind {second} --join {first}", "two")
+    one = StagedDetector(stage, f"{agent} --node one --bind {first}", "one", serves=True)
+    two = StagedDetector(stage, f"{agent} --node two --bind {second} --join {first}", "two")
     one.logged(node="two", to="trusted")
     see_metrics(one)
     stage.see("request status of an agent", {"gossip": one.ask("status")["gossip"]})
-    two.process.kill()
+    two.kill()
     see_event(stage, one.logged(node="two", to="suspected"), "agent's event")

@@ -6,7 +6,8 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
-from live import Run, free_port, get, until
+from harness import free_port, until
+from live import Run, get
 from sites import Receiver, Site
 
 AT_ONCE = "incidents: {after: 0s}"

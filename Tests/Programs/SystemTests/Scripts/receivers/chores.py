@@ -12,7 +12,8 @@ import threading
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
-from live import ROOT, Run, call, get, until
+from harness import until
+from live import ROOT, Run, call, get
 from sites import Receiver, Site
 
 RACKS = {f"{group}/{group}-{number}": f"r{number % 3 + 1}" for group, count in [("web", 6), ("db", 3)] for number in range(1, count + 1)}

@@ -7,7 +7,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
-from live import ROOT, Notifications, Run, call, free_port, get, until
+from harness import free_port, until
+from live import ROOT, Notifications, Run, call, get
 from sites import SECRET, Receiver, Site
 
 AT_ONCE = "incidents: {after: 0s}"

@@ -5,7 +5,8 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
-from live import Run, get, until
+from harness import until
+from live import Run, get
 from sites import GOODBYE, SECRET, Receiver, Site
 
 

@@ -10,7 +10,8 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
-from live import Run, call, free_port, until
+from harness import free_port, until
+from live import Run, call
 from sites import Site
 
 PASSWORD = "pässword T0PSECRET"

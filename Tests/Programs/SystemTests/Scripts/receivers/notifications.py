@@ -11,7 +11,6 @@ import json
 import os
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -21,84 +20,51 @@ import urllib.request
 from datetime import datetime
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
+from harness import Detector, Service, Workspace, free_port, until
+
 ALERTMANAGER = "/usr/bin/prometheus-alertmanager"
 NTFY = Path(sys.prefix) / "ntfy/bin/ntfy"
 # A node gets a short timeout only once it is dead, so a slow machine makes no suspicion.
 POLICY = "levels: {first: 'mistakes=1/7d,after=10m'}\non_close: off\nincidents: {after: 200ms}\n"
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-STARTED = []
-
-
-def until(what, find):
-    end = time.monotonic() + 60
-    while True:
-        with contextlib.suppress(OSError):
-            if found := find():
-                return found
-        assert time.monotonic() < end, f"waited in vain until {what}"
-        time.sleep(0.05)
 
 
 def get(url):
-    return OPENER.open(url, timeout=30).read().decode()
+    """Waits for the server, which may still be starting."""
+    def answer():
+        with contextlib.suppress(OSError):
+            return OPENER.open(url, timeout=30)
+
+    return until(url, answer).read().decode()
 
 
-def free_address():
-    with socket.create_server(("127.0.0.1", 0)) as trial:
-        return f"127.0.0.1:{trial.getsockname()[1]}"
-
-
-class Program:
-    def __init__(self, name, *line):
-        self.log, self.line = Path(name + ".log"), [str(word) for word in line]
-        self.start()
-
-    def start(self):
-        with self.log.open("w") as log:
-            self.process = subprocess.Popen(self.line, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        STARTED.append(self.process)
-
-    def says(self, text):
-        until(f"{self.log} has {text}", lambda: text in self.log.read_text())
-
-    def end(self, number=signal.SIGKILL):
-        self.process.send_signal(number)
-        return self.process.wait()
-
-
-class Detector(Program):
+class ConfiguredDetector(Detector):
     def __init__(self, name, configuration="", *options):
         Path(name + ".yaml").write_text(POLICY + configuration)
-        self.beats, events, control = (f"ipc://{os.getcwd()}/{name}.{end}" for end in ("beats", "events", "control"))
-        self.control, self.reader = ["--control", control], ["--from", events, "--control", control]
-        super().__init__(name, PHI, "detect", "--config", name + ".yaml", "--state", name, "--heartbeats", self.beats, "--events", events,
-                         *self.control, "--http", "off", *options)
-
-    def start(self):
-        super().start()
-        self.says("message=ready")
+        super().__init__(RUN, "--config", name + ".yaml", "--state", name, *options, name=name)
+        self.beats = self.at["heartbeats"]
+        self.reader = ["--from", self.at["events"], "--control", self.at["control"]]
 
     def ask(self, *words):
-        result = subprocess.run([PHI, *words, *self.control, "--timeout", "1m"], text=True, stdout=subprocess.PIPE, check=False)
-        assert result.returncode == 0 or (words[0], result.returncode) == ("status", 1), result
-        return result.stdout
+        return self.phi(*words, statuses=[0, 1] if words[0] == "status" else [0])
 
     def has(self, name, state):
         return any(node["node"] == name and node["state"] == state for node in json.loads(self.ask("status", "--json"))["nodes"])
 
 
-class Node(Program):
+class Node(Service):
     def __init__(self, name, detectors, *options):
         self.name, self.detectors = name, detectors
         ends = [word for detector in detectors for word in ("--to", detector.beats)]
-        super().__init__(f"node{len(STARTED)}", PHI, "beat", "--group", "db", "--node", name, "--every", "100ms", *ends, *options)
+        super().__init__(RUN, PHI, "beat", "--group", "db", "--node", name, "--every", "100ms", *ends, *options)
         self.becomes("trusted")
 
     def becomes(self, state):
         until(f"{self.name} is {state}", lambda: all(detector.has(self.name, state) for detector in self.detectors))
 
     def dies(self):
-        self.end()
+        self.kill()
         for detector in self.detectors:
             detector.ask("tune", "--node", "db/" + self.name, "first=mistakes=1/7d,within=3x")
         self.becomes("suspected")
@@ -154,13 +120,13 @@ class Recorder:
 
 def alertmanager():
     """The alert of a dead node fires through restarts of both programs, and ends once."""
-    pager, address = Recorder(), free_address()
+    pager, address = Recorder(), f"127.0.0.1:{free_port()}"
     Path("am.yaml").write_text(f"""
 global: {{resolve_timeout: 1s}}
 route: {{receiver: pager, group_by: ['...'], group_wait: 0s, group_interval: 500ms}}
 receivers: [{{name: pager, webhook_configs: [{{url: '{pager.url}/pager'}}]}}]""")
-    manager = Program("am", ALERTMANAGER, "--config.file=am.yaml", "--storage.path=am", "--cluster.listen-address=", f"--web.listen-address={address}")
-    detector = Detector("detector", f"notify: [{{alertmanager: 'http://{address}/', every: 300ms}}]")
+    manager = Service(RUN, ALERTMANAGER, "--config.file=am.yaml", "--storage.path=am", "--cluster.listen-address=", f"--web.listen-address={address}")
+    detector = ConfiguredDetector("detector", f"notify: [{{alertmanager: 'http://{address}/', every: 300ms}}]")
 
     def alerts():
         return json.loads(get(f"http://{address}/api/v2/alerts"))
@@ -176,11 +142,11 @@ receivers: [{{name: pager, webhook_configs: [{{url: '{pager.url}/pager'}}]}}]"""
     assert (alert["labels"]["node"], alert["annotations"]["label_app_kubernetes_io_name"]) == ("db-1", "postgres"), alert
     until("it pages", statuses)
 
-    detector.end()
+    detector.kill()
     time.sleep(1.5)  # at least resolve_timeout
     assert [found["fingerprint"] for found in alerts()] == [alert["fingerprint"]]
     detector.start()
-    assert manager.end(signal.SIGTERM) == 0
+    assert manager.program.stop() == 0
     manager.start()
     (again,) = until("the alert fires again", alerts)
     assert again["fingerprint"] == alert["fingerprint"]
@@ -196,10 +162,10 @@ receivers: [{{name: pager, webhook_configs: [{{url: '{pager.url}/pager'}}]}}]"""
 
 
 def ntfy():
-    address = free_address()
+    address = f"127.0.0.1:{free_port()}"
     Path("ntfy.yml").write_text("{}")
-    Program("ntfy", NTFY, "serve", "--config", "ntfy.yml", "--listen-http", address)
-    detector = Detector("detector", f"notify: [{{ntfy: 'http://{address}/alerts'}}]")
+    Service(RUN, NTFY, "serve", "--config", "ntfy.yml", "--listen-http", address)
+    detector = ConfiguredDetector("detector", f"notify: [{{ntfy: 'http://{address}/alerts'}}]")
 
     def messages():
         return [json.loads(line) for line in get(f"http://{address}/alerts/json?poll=1").splitlines()]
@@ -225,7 +191,7 @@ def receivers():
   - {{alive: '{server.url}/alive', every: 200ms}}
   - {{webhook: '{server.url}/moved/URL-SECRET', name: moved}}
 """
-    detector = Detector("detector", f"notify:\n  - {{webhook: '{server.url}/hang', timeout: 10m}}" + working)
+    detector = ConfiguredDetector("detector", f"notify:\n  - {{webhook: '{server.url}/hang', timeout: 10m}}" + working)
     name = "<!channel> $(touch x)"
     other, storage = Node("other", [detector]), Node(name, [detector], "--label", "team=storage")
     other.dies()
@@ -235,21 +201,22 @@ def receivers():
     ((headers, body),) = [(headers, body) for path, headers, body in server.requests if path == "/hook"]
     Webhook(secret).verify(body, headers)
     until("Slack has the name as text", lambda: any("&lt;!channel&gt;" in body["text"] for body in server.bodies("/slack")))
+    until("the command", Path("mail").exists)
     until("the command has it", lambda: f"incident.opened db/{name} is down" in Path("mail").read_text())
     until("alive is called", lambda: len(server.bodies("/alive")) > 1)
     status = until("status shows the failure", lambda: "302" in (text := detector.ask("status")) and text)
     checked = subprocess.check_output([PHI, "detect", "--config", "detector.yaml", "--check-config"], text=True)
-    assert "SECRET" not in status + detector.ask("status", "--json") + checked + detector.log.read_text()
+    assert "SECRET" not in status + detector.ask("status", "--json") + checked + detector.program.log()
     assert not server.bodies("/followed") and not Path("x").exists()
 
     Path("detector.yaml").write_text(f"{POLICY}notify:\n  - {{webhook: '{server.url}/new'}}" + working)
-    detector.process.send_signal(signal.SIGHUP)
+    detector.program.send_signal(signal.SIGHUP)
     server.incident("opened", name, "/new")
 
     server.status = 503
     storage.returns()
-    detector.says("receiver slack fails")
-    assert detector.end(signal.SIGTERM) == 0
+    detector.program.line("receiver slack fails")
+    assert detector.program.stop() == 0
     server.status = 200
     detector.start()
     assert server.incident("closed", name)["end_reason"] == "recovered"
@@ -263,16 +230,16 @@ def receivers():
 
 def watcher(server, *source):
     Path("watch.yaml").write_text(f"incidents: {{after: 200ms}}\nnotify: [{{webhook: '{server.url}/hook'}}]")
-    return Program("watch", PHI, "watch", "--notify", "watch.yaml", "--state", "watch", "--timeout", "1s", *source)
+    return Service(RUN, PHI, "watch", "--notify", "watch.yaml", "--state", "watch", "--timeout", "1s", *source)
 
 
 def reader():
     """A reader pages for a node that is down already, sends an end that it missed, and reports the loss of its detector."""
-    server, detector = Recorder(), Detector("detector")
+    server, detector = Recorder(), ConfiguredDetector("detector")
     node = Node("db-1", [detector]).dies()
     watch = watcher(server, *detector.reader)
     opened = server.incident("opened", "db/db-1")
-    assert watch.end(signal.SIGTERM) == 0
+    assert watch.program.stop() == 0
     node.returns()
     watch.start()
     assert server.incident("closed", "db/db-1")["id"] == opened["id"]
@@ -284,14 +251,14 @@ def lose_and_regain(server, detector):
     def blind():
         return {body["data"]["id"]: body["type"] for body in server.bodies("/hook") if body["data"]["kind"] == "blind"}.values()
 
-    detector.end()
+    detector.kill()
     until("the reader is blind", lambda: "incident.opened" in blind())
     detector.start()
     until("it sees again", lambda: "incident.opened" not in blind())
 
 
 def quorum():
-    server, detectors = Recorder(), [Detector("a"), Detector("b")]
+    server, detectors = Recorder(), [ConfiguredDetector("a"), ConfiguredDetector("b")]
     watcher(server, "--quorum", "2", *detectors[0].reader, *detectors[1].reader)
     Node("db-1", detectors).dies()
     server.incident("opened", "db/db-1")
@@ -302,15 +269,15 @@ def quorum():
 
 
 def cluster():
-    server, client, peer = Recorder(), "http://" + free_address(), "http://" + free_address()
-    Program("etcd", "/usr/bin/etcd", "--data-dir", "etcd", "--listen-client-urls", client, "--advertise-client-urls", client,
+    server, client, peer = Recorder(), f"http://127.0.0.1:{free_port()}", f"http://127.0.0.1:{free_port()}"
+    Service(RUN, "/usr/bin/etcd", "--data-dir", "etcd", "--listen-client-urls", client, "--advertise-client-urls", client,
             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}")
-    until("etcd answers", lambda: get(client + "/health"))
+    get(client + "/health")
     membership = ["--cluster", "shop", "--etcd", client]
-    detector = Detector("a", "", *membership, "--name", "a", "--replicas", "1")
+    detector = ConfiguredDetector("a", "", *membership, "--name", "a", "--replicas", "1")
     watch = watcher(server, *membership)
     beat = Node("db-1", [detector])
-    watch.says('"trusted"')
+    watch.program.line('"trusted"')
     beat.dies()
     server.incident("opened", "db/db-1")
     lose_and_regain(server, detector)
@@ -331,10 +298,10 @@ def disk():
     for name in "detector", "watch":
         (arguments.disk / name).mkdir(0o700)
         Path(name).symlink_to(arguments.disk / name)
-    detector = Detector("detector", f"notify: [{{webhook: '{server.url}/own'}}]")
+    detector = ConfiguredDetector("detector", f"notify: [{{webhook: '{server.url}/own'}}]")
     node = Node("db-1", [detector])
     watch = watcher(server, *detector.reader)
-    watch.says('"trusted"')
+    watch.program.line('"trusted"')
     with contextlib.suppress(OSError), ballast.open("wb", buffering=0) as file:
         while True:
             file.write(bytes(4096))
@@ -342,7 +309,7 @@ def disk():
     ids = {path: server.incident("opened", "db/db-1", path)["id"] for path in ("/own", "/hook")}
     until("the state store is lost", lambda: detector.ask("tune", "--node", "db/db-1", "first=mistakes=1/7d,within=3x") and "disabled" in detector.ask("status"))
     lost = server.incident("opened", "state-store", "/own")["id"]
-    assert (watch.end(signal.SIGTERM), detector.end(signal.SIGTERM)) == (0, 0)
+    assert (watch.program.stop(), detector.program.stop()) == (0, 0)
     ballast.unlink()
     detector.start()
     watch.start()
@@ -361,15 +328,6 @@ arguments = parser.parse_args()
 PHI = os.path.abspath(arguments.phi)
 for variable in [name for name in os.environ if name.startswith("PHI_")]:
     del os.environ[variable]
-with tempfile.TemporaryDirectory() as folder:
+with tempfile.TemporaryDirectory() as folder, Workspace(PHI, Path(folder), shown_lines=20) as RUN:
     os.chdir(folder)
-    try:
-        globals()[arguments.part]()
-    except BaseException:
-        for path in sorted(Path().glob("*.log")):
-            print(f"--- {path}\n{path.read_text()[-2000:]}", file=sys.stderr)
-        raise
-    finally:
-        for process in STARTED:
-            process.kill()
-            process.wait()
+    globals()[arguments.part]()

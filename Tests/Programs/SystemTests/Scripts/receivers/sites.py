@@ -8,9 +8,9 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
 import zmq
-from live import until
+from harness import until
 from secured import heartbeat
-from served import Detector
+from served import HTTPDetector
 
 SECRET = "T0PSECRET"
 GOODBYE, FAILURE = 1, 4
@@ -52,7 +52,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class Site(Detector):
+class Site(HTTPDetector):
     """A detector whose nodes have timeouts of hours, and change only when a test says so."""
 
     def __init__(self, run, *lines, name="state", arguments=(), **options):
@@ -95,9 +95,6 @@ class Site(Detector):
         self.file.write_text("\n".join(lines))
         self.program.send_signal(signal.SIGHUP)
         until("the reload", lambda: reloads() > before, self.program)
-
-    def phi(self, *arguments):
-        return self.run.output(*arguments, "--control", self.at["control"], "--timeout=60s")
 
     def open(self, count):
         return until(f"{count} open incidents", lambda: len((answer := self.get("incidents"))["open"]) == count and answer, self.program)["open"]

@@ -9,8 +9,9 @@ from datetime import datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
-from live import Run, get, until
-from served import UNUSUAL_NAMES, Detector
+from harness import until
+from live import Run, get
+from served import UNUSUAL_NAMES, HTTPDetector
 
 
 def unix(text):
@@ -28,7 +29,7 @@ def history(run, detector, *options):
 
 def kill(run):
     """the figures outlast a kill, also after their events have left the log"""
-    detector = Detector(run, "--state=state", PHI_INCIDENTS="{after: 0s}", PHI_LIMITS="{events: 100}")
+    detector = HTTPDetector(run, "--state=state", PHI_INCIDENTS="{after: 0s}", PHI_LIMITS="{events: 100}")
     node = detector.beat("g/a", "--every=100ms", "--label=rack=2")
     until("trust", lambda: detector.get("overview")["states"]["trusted"])
     for is_last in (False, True):
@@ -53,7 +54,7 @@ def kill(run):
 
 def memory(run):
     """without a state store it covers the present run, and says so"""
-    detector = Detector(run)
+    detector = HTTPDetector(run)
     assert "no selected node was watched" in history(run, detector).stdout
     detector.announce([f"{name}/{name}" for name in UNUSUAL_NAMES] + ["web/a", "web/b"])
     run.output("pause", "web/a", "--for=1h", "--control", detector.at["control"])
@@ -76,7 +77,7 @@ def memory(run):
 
 def silence(run):
     """a detector that is killed long after its last heartbeat and its last event was not away since then"""
-    detector = Detector(run, "--state=state", "--level=suspect=mistakes=1/1d", PHI_INCIDENTS="{after: 1h}")
+    detector = HTTPDetector(run, "--state=state", "--level=suspect=mistakes=1/1d", PHI_INCIDENTS="{after: 1h}")
     detector.announce(["g/a"])
     heard = time.time()
     time.sleep(2)

@@ -13,13 +13,14 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
 from etcd import Etcd
-from live import Run, call, free_port, get, until
-from served import Detector
+from harness import free_port, until
+from live import Run, call, get
+from served import HTTPDetector
 
 UUID, KEY, TOKEN = "728b3763-ea80-4113-9fc0-f49b3adf226a", "fqOOd6-F4MMNuCEnzTU01w", "Kx7pQ2mN9vB4cR8tY1wZ5aD3fG6hJ0sL"
 
 
-class Site(Detector):
+class Site(HTTPDetector):
     def __init__(self, run, *options, secrets=None, **more):
         super().__init__(run, *options, tokens={"jobs": "jobs/*", "reader": "read"}, **more)
         self.url = f"http://{self.address}"
@@ -143,7 +144,7 @@ def rights(run):
     assert not any(secret in said + (run.folder / "roles/pings").read_text() for secret in (KEY, UUID, TOKEN))
 
     (run.folder / "phi.yaml").write_text("limits: {nodes: 1}")
-    local = Detector(run, "--config=phi.yaml")
+    local = HTTPDetector(run, "--config=phi.yaml")
     for headers in [
         {"Sec-Fetch-Site": "cross-site"}, {"Sec-Fetch-Site": "none"}, {"Origin": "http://other.example"}, {"Host": "other.example"},
         {"Referer": "http://other.example/"}, {"Accept-Language": "en"},
@@ -153,7 +154,7 @@ def rights(run):
     assert get(local.address, "/beat/jobs/a?every=1d")[0] == 200
     status, text = get(local.address, "/beat/jobs/a?every=often")
     assert status == 400 and "often" in text
-    shard = Detector(run, "--shard=1/2")
+    shard = HTTPDetector(run, "--shard=1/2")
     assert {get(shard.address, f"/beat/jobs/{number}")[0] for number in range(20)} == {200, 421}
 
 
@@ -285,7 +286,7 @@ def niceness(run):
 def cluster(run):
     """each ping reaches both owners of its node, and is not acknowledged without etcd"""
     etcd = Etcd(run, 1)
-    detectors = [Detector(run, "--cluster=shop", f"--name=d{number}", etcd.option) for number in range(3)]
+    detectors = [HTTPDetector(run, "--cluster=shop", f"--name=d{number}", etcd.option) for number in range(3)]
     until("the owners", lambda: all(each.get("status")["cluster"]["detectors"] == 3 for each in detectors))
 
     def ping(path):

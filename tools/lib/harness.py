@@ -1,0 +1,188 @@
+"""Runs detectors and other programs for tests and tools. It needs only the standard library."""
+import contextlib
+import json
+import os
+import random
+import socket
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import Any, Literal, TypeVar
+
+MAX_WAIT = 120  # s; only a broken program reaches it
+SOCKETS = ("heartbeats", "events", "control")
+Value = TypeVar("Value")
+_port_reservations: list[socket.socket] = []
+
+
+class Failure(Exception):
+    """A program did not do what a script needs to go on."""
+
+
+class Program(subprocess.Popen[str]):
+    """A process whose lines are kept, each with the time at which it was read. If `stdout` is a file, they are those of standard error."""
+
+    def __init__(self, arguments: Sequence[object], stdin: int = subprocess.DEVNULL, stdout: Any = subprocess.PIPE, **options: Any) -> None:
+        words = [str(argument) for argument in arguments]
+        stderr = subprocess.STDOUT if stdout == subprocess.PIPE else subprocess.PIPE
+        super().__init__(words, stdin=stdin, stdout=stdout, stderr=stderr, text=True, errors="replace", **options)
+        self.name = " ".join(Path(word).name for word in words[:2])
+        self.lines: list[tuple[float, str]] = []
+        self._reader = threading.Thread(target=self._read, daemon=True)
+        self._reader.start()
+
+    def _read(self) -> None:
+        pipe = self.stdout or self.stderr
+        assert pipe
+        with pipe:
+            for line in pipe:
+                self.lines.append((time.time(), line.rstrip()))
+
+    def log(self) -> str:
+        return "".join(f"{line}\n" for _, line in self.lines)
+
+    def whole_log(self) -> str:
+        """Waits until the program and its children have closed their output."""
+        until(f"the end of {self.name}", lambda: not self._reader.is_alive())
+        return self.log()
+
+    def report(self, count: int) -> str:
+        """The command, its status, and its last lines."""
+        return "\n  ".join([f"{self.args!r} has status {self.poll()}", *(line for _, line in self.lines[-count:])])
+
+    def line(self, *parts: str) -> str:
+        """Waits for the first line that contains one of the parts."""
+        return until(repr(parts[0]), lambda: next((line for _, line in self.lines for part in parts if part in line), None), self)
+
+    def ready(self) -> dict[str, str]:
+        """The fields of the line with which a service of Phi says that it is ready, in either format of the log."""
+        line = self.line("message=ready", '"message":"ready"')
+        if line.startswith("{"):
+            return dict(json.loads(line))
+        return dict(field.split("=", 1) for field in line.split() if "=" in field)
+
+    def stop(self) -> int:
+        """Sends SIGTERM, and returns the exit status."""
+        self.terminate()
+        until("the end after SIGTERM", lambda: self.poll() is not None, self)
+        return self.wait()
+
+    @property
+    def cpu_seconds(self) -> float:
+        return time.clock_gettime(~self.pid << 3 | 2)  # the clock that clock_getcpuclockid(3) names
+
+    def megabytes(self, kind: str = "Rss") -> float:
+        """`Pss` divides shared pages among the processes that use them."""
+        return int(Path(f"/proc/{self.pid}/smaps_rollup").read_text().split(f"\n{kind}:")[1].split()[0]) * 1024 / 1e6
+
+    @property
+    def descriptors(self) -> int:
+        folder = f"/proc/{self.pid}/fd"
+        return os.stat(folder).st_size or len(os.listdir(folder))  # the size is the count from Linux 6.2 on
+
+
+class Workspace(contextlib.ExitStack[Any]):
+    """A folder in which programs run. They end with the workspace, and after an exception it prints their last `shown_lines`."""
+
+    def __init__(self, phi: str | Path, folder: Path, environment: Mapping[str, str] = os.environ, shown_lines: int = 5) -> None:
+        super().__init__()
+        self.phi = str(phi)
+        self.folder = folder
+        self.environment = environment
+        self.shown_lines = shown_lines
+
+    def start(self, *arguments: object, **options: Any) -> Program:
+        options.setdefault("env", self.environment)
+        program = Program(arguments, cwd=self.folder, **options)
+        self.callback(program.wait)
+        self.callback(program.kill)
+        if self.shown_lines:
+            self.push(lambda failure, *_: print(program.report(self.shown_lines)) if failure else None)
+        return program
+
+    def output(self, *arguments: object, statuses: Sequence[int] = (0, 1)) -> str:
+        """What `phi` prints with these arguments. By default, status 1 is an answer."""
+        words = [self.phi, *map(str, arguments)]
+        done = subprocess.run(words, cwd=self.folder, env=self.environment, capture_output=True, text=True, check=False)
+        if done.returncode not in statuses:
+            raise Failure(f"{words} ended with status {done.returncode}: {done.stderr}")
+        return done.stdout
+
+
+class Service:
+    """A program that can end, and start again with the same command `line`."""
+
+    def __init__(self, run: Workspace, *line: object, variables: Mapping[str, str] | None = None, starts: bool = True) -> None:
+        self.run = run
+        self.line = [str(word) for word in line]
+        self.environment = {**run.environment, **(variables or {})}
+        if starts:
+            self.start()
+
+    def start(self) -> None:
+        self.program = self.run.start(*self.line, env=self.environment)
+
+    def kill(self) -> None:
+        self.program.kill()
+        self.program.wait()
+
+
+class Detector(Service):
+    """`phi detect` or `phi gossip`. A start returns when the detector is ready, and `at` then has the fields of that line of its log.
+
+    Unless `endpoints` say otherwise, it serves no HTTP, and its sockets are files that begin with `name`.
+    `launcher` replaces the path of `phi`: with another build, or with a command that runs it.
+    """
+
+    def __init__(
+            self, run: Workspace, *options: object, command: str = "detect", name: str = "detector", launcher: Sequence[object] = (),
+            endpoints: Mapping[str, str] | None = None, variables: Mapping[str, str] | None = None, starts: bool = True) -> None:
+        self.endpoints = {**socket_files(run.folder, name), "http": "off", **(endpoints or {})}
+        addresses = [f"--{kind}={endpoint}" for kind, endpoint in self.endpoints.items()]
+        super().__init__(run, *(launcher or [run.phi]), command, *addresses, *options, variables=variables, starts=starts)
+
+    def start(self) -> None:
+        super().start()
+        self.at = self.program.ready()
+
+    def phi(self, *arguments: object, statuses: Sequence[int] = (0, 1)) -> str:
+        """What a command prints that asks this detector."""
+        return self.run.output(*arguments, "--control", self.at["control"], "--timeout=60s", statuses=statuses)
+
+
+def socket_files(folder: Path, name: object) -> dict[str, str]:
+    return {kind: f"ipc://{folder}/{name}-{kind}" for kind in SOCKETS}
+
+
+def plain_environment() -> dict[str, str]:
+    """The environment without the caller's settings of Phi."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("PHI_")}
+
+
+def until(what: str, find: Callable[..., Value | Literal[False] | None], program: Program | None = None, seconds: float = MAX_WAIT) -> Value:
+    """The first true result of `find`. Fails, with the last lines of `program`, if there is none in time or the program has ended."""
+    end = time.monotonic() + seconds
+    while not (found := find()):
+        if time.monotonic() > end:
+            raise Failure(f"waited in vain for {what}" + (f": {program.report(20)}" if program else ""))
+        if program and program.poll() is not None:
+            end = min(end, time.monotonic() + 2)  # its last lines may not be read yet
+        time.sleep(0.05)
+    return found
+
+
+def free_port() -> int:
+    """A TCP port below those that the system gives to connections.
+
+    This process keeps the UDP port of the same number, so no other call, in any process, returns the port before a program binds it.
+    """
+    reservation = socket.socket(type=socket.SOCK_DGRAM)
+    _port_reservations.append(reservation)
+    for port in random.sample(range(20_000, 32_000), 1000):
+        with socket.socket() as trial, contextlib.suppress(OSError):
+            trial.bind(("127.0.0.1", port))
+            reservation.bind(("127.0.0.1", port))
+            return port
+    raise Failure("no port is free on 127.0.0.1")
