@@ -186,6 +186,7 @@ def cursor(stage: Stage, target: Path) -> None:
     until("a running hook", lambda: file.exists() and len(json.loads(file.read_text())["started"]) == 1)
     time.sleep(3)
     watch.kill()
+    watch.wait()
     pack(file, target)
 
 
