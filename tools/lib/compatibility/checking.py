@@ -53,20 +53,14 @@ def check_layouts(build: Build, releases: list[Release]) -> list[Finding]:
     return [finding for release in releases for finding in layouts.check(release.version, release.promises("layouts"), present, build.source)]
 
 
-def check_scene(build: Build, releases: list[Release], scene: Script, runs: int = 2) -> list[Finding]:
-    """A busy machine can keep a key from appearing, but cannot bring back a removed one: so a finding must show in every run."""
-    promised = {release.version: release.promises(f"scene-{scene.__name__}") for release in releases}
-    for _ in range(runs):
-        outcome = play(build, scene)
-        findings = [
-            finding for version, promises in promised.items() for finding in broken(version, promises, outcome.facts, KEEP, shapes.keeps)]
-        promised = {
-            version: {(finding.section, finding.thing): promises[finding.section, finding.thing] for finding in findings if finding.release == version}
-            for version, promises in promised.items()}
-        if not findings:
-            return []
+def check_scene(build: Build, releases: list[Release], scene: Script) -> list[Finding]:
+    outcome = play(build, scene)
+    findings: list[Finding] = []
+    for release in releases:
+        findings += broken(release.version, release.promises(f"scene-{scene.__name__}"), outcome.facts, KEEP, shapes.keeps)
     if outcome.failure:
-        return [stopped(version, f"the script {scene.__name__}", outcome.failure) for version, left in promised.items() if left]
+        versions = sorted({finding.release for finding in findings})
+        return [stopped(version, f"the script {scene.__name__}", outcome.failure) for version in versions]
     # An object that is gone stands for its keys.
     gone = [(finding.release, finding.name) for finding in findings]
     return [
@@ -75,12 +69,8 @@ def check_scene(build: Build, releases: list[Release], scene: Script, runs: int 
 
 
 def check_fixture(build: Build, release: Release, fixture: Path) -> list[Finding]:
-    """Another program can take a free port before a script binds it: so a script that stops gets a second run."""
     promised: Facts = {key: value for key, value in release.promises("stored").items() if key[0] == fixture.name}
-    script = partial(stored.observe, fixture=fixture)
-    outcome = play(build, script)
-    if outcome.failure:
-        outcome = play(build, script)
+    outcome = play(build, partial(stored.observe, fixture=fixture))
     if outcome.failure:
         return [Finding(release.version, fixture.name, f"the fixture {fixture.relative_to(release.root)}", f"does not open: {outcome.failure}", READ)]
     return list(broken(release.version, stored.still_due(promised, release.fixtures), outcome.facts, READ))

@@ -60,13 +60,13 @@ def option(build: Build, release: Release, folder: Path) -> Planted:
 
 
 def key(build: Build, release: Release, folder: Path) -> Planted:
-    findings = checking.check_scene(wrapped(build, folder), [release], of_files.analyses, runs=1)
+    findings = checking.check_scene(wrapped(build, folder), [release], of_files.analyses)
     return {"a removed JSON key": f"phi replay --json: .{planted_phi.KEY}"}, findings
 
 
 def web(build: Build, release: Release, folder: Path) -> Planted:
     names = {"a removed metric": f"metrics: {planted_phi.METRIC}", "a removed route": f"routes: GET {planted_phi.ROUTE}"}
-    return names, checking.check_scene(wrapped(build, folder), [release], of_detector.web, runs=1)
+    return names, checking.check_scene(wrapped(build, folder), [release], of_detector.web)
 
 
 def library(build: Build, release: Release, folder: Path) -> Planted:
@@ -138,7 +138,7 @@ def unread(build: Build, release: Release, folder: Path) -> Planted:
 
 
 def variable(build: Build, release: Release, folder: Path) -> Planted:
-    findings = checking.check_scene(wrapped(build, folder), [release], of_files.variables, runs=1)
+    findings = checking.check_scene(wrapped(build, folder), [release], of_files.variables)
     return {"a removed variable": f"variables of phi relay: {planted_phi.VARIABLE}"}, findings
 
 

@@ -7,7 +7,7 @@ import signal
 import time
 from typing import Any
 
-from harness import Failure, until
+from harness import until
 
 from ..build import Build
 from ..peers import FAILURE, GOODBYE, LONG, Feed, Node, StagedDetector, see_event, teach
@@ -17,10 +17,10 @@ from ..web import see_metrics, see_route, see_stream
 HASTY = "mistakes=1/1h,within=300ms"
 
 
-def levels(build: Build) -> str:
+def levels(build: Build, hasty: str = HASTY) -> str:
     """Options for two levels that are patient, except with the group `hasty`."""
     patient = "mistakes=1/1d,after=1h,within=2h" if build.since("0.2.0") else "mistakes=1/365d"
-    return " ".join(f"--level {level}={patient} --group-level hasty/{level}={HASTY}" for level in ("suspect", "evict"))
+    return " ".join(f"--level {level}={patient} --group-level hasty/{level}={hasty}" for level in ("suspect", "evict"))
 
 
 def token(stage: Stage) -> dict[str, str]:
@@ -165,7 +165,7 @@ def events(stage: Stage) -> None:
         up.send(LONG | FAILURE)
         feed.see(node="up", cause="failure-reported")
         detector.program.send_signal(signal.SIGSTOP)
-        time.sleep(0.5)
+        time.sleep(1)  # longer than the detector ever sleeps, so that it wakes late
         detector.program.send_signal(signal.SIGCONT)
         see_event(stage, detector.logged(code="detector-paused"))
         file.write_text("damping: {flaps: 2}\n")
@@ -178,21 +178,13 @@ def events(stage: Stage) -> None:
 
 
 def holds(stage: Stage) -> None:
-    """A mass silence. On a busy machine the detector may not see the nodes fall silent at once, so they try again."""
-    detector = StagedDetector(stage, f"detect {levels(stage.build)}")
+    """A mass silence. The timeout is far above the gaps of a busy machine, so all nodes are overdue when the first one is due."""
+    policy = "mistakes=1/1h,after=5s,within=6s" if stage.build.since("0.2.0") else HASTY
+    detector = StagedDetector(stage, f"detect {levels(stage.build, policy)}")
     feed = Feed(detector)
     nodes = [Node(f"hasty/n{number}", detector) for number in range(6)]
-
-    def states() -> set[str]:
-        return {node["levels"]["suspect"]["state"] for node in detector.ask("nodes")["nodes"]}
-    for attempt in range(1, 6):
-        teach(detector, 25 * attempt, *nodes)
-        begins = until("a verdict", lambda: feed.find(kind="hold", code="begins") or states() == {"suspected"})
-        if begins is not True:
-            break
-    else:
-        raise Failure("no mass silence was held")
-    see_event(stage, begins)
+    teach(detector, 25, *nodes)
+    feed.see(kind="hold", code="begins")
     held = until("a held node", lambda: [
         answer for node in nodes if "held_seconds" in (answer := detector.ask("explain", node=node.name))])
     stage.see("request explain in a hold", {"held_seconds": held[0]["held_seconds"]})

@@ -89,14 +89,14 @@ def cluster(stage: Stage) -> None:
 def quorum(stage: Stage) -> None:
     detectors = [StagedDetector(stage, f"detect {levels(stage.build)}", name) for name in ("one", "two")]
     both = " ".join(detector.watching for detector in detectors)
-    watch = stage.start(f"watch --json {both}")
+    watch = stage.start(f"watch --json --timeout {PATIENCE}s {both}")
     nodes = [Node(name, *detectors) for name in ("lab/up", "hasty/down")]
     for detector in detectors:
         teach(detector, 5, *nodes)
     until("two suspicions", lambda: all(
         detector.ask("explain", node="hasty/down")["node"]["levels"]["evict"]["state"] == "suspected" for detector in detectors))
     stage.see("phi watch --json of a quorum", watch.json_line(node="down", to="suspected", level="evict"))
-    stage.see_command("status", both, "status of a quorum")
+    stage.see_command("status", f"{both} --timeout {PATIENCE}s", "status of a quorum")
 
 
 def gossip(stage: Stage) -> None:
