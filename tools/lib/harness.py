@@ -152,6 +152,16 @@ class Detector(Service):
         return self.run.output(*arguments, "--control", self.at["control"], "--timeout=60s", statuses=statuses)
 
 
+def prioritise(process: int) -> None:
+    """Lets a detector that is ready wake on time on a busy machine. Without root, it does nothing.
+
+    A detector that has just woken 10 ms late ignores closed connections. Call this only after the start, which would starve other programs.
+    """
+    for thread in os.listdir(f"/proc/{process}/task"):
+        with contextlib.suppress(PermissionError, ProcessLookupError):
+            os.setpriority(os.PRIO_PROCESS, int(thread), -20)
+
+
 def socket_files(folder: Path, name: object) -> dict[str, str]:
     return {kind: f"ipc://{folder}/{name}-{kind}" for kind in SOCKETS}
 
