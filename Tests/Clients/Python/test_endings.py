@@ -3,11 +3,10 @@ import importlib.util
 import signal
 import subprocess
 import textwrap
-import time
 from typing import NamedTuple
 
 import pytest
-from harness import until
+from harness import prioritise, until
 from support import BOUND, read
 
 # Each host runs BODY within a block of the node NAME, and can make another of its tasks fail. `ready` waits for the detector.
@@ -60,7 +59,8 @@ PRELUDE = """
 def ready(node):
     while not node.is_subscribed:
         time.sleep(0.01)
-    time.sleep(0.5)
+    while not any(known.get("node") == NAME for known in phi.Client(timeout=60).nodes(group="lab")):
+        time.sleep(0.05)
 
 def stuck(library=ctypes.CDLL):
     import subprocess
@@ -259,15 +259,11 @@ def test_a_goodbye_needs_a_clean_end(bed, names):
 
 
 def test_a_node_that_is_killed_while_it_loads_is_suspected(detector):
+    prioritise(detector.program.pid)
     until("the end of the start", lambda: detector.client.status()["uptime_seconds"] > 6)  # before that, a closed connection is no evidence
     feed = detector.feed()
-    # A closing is no evidence either if a busy machine has just woken the detector late. Then another node is killed.
-    for number in range(5):
-        program = detector.script(f"with phi.Node('lab', 'node-{number}'): input()")
-        until("the node", lambda number=number: any(node.get("node") == f"node-{number}" for node in detector.client.nodes(group="lab")))
-        program.kill()
-        time.sleep(3)  # the node has two intervals to reconnect
-        if any(node["state"] == "suspected" for node in detector.client.nodes(group="lab")):
-            break
+    program = detector.script("with phi.Node('lab', 'n'): input()")
+    read(feed, to="learning")
+    program.kill()
     suspicion = read(feed, to="suspected")[-1]
     assert (suspicion.from_, suspicion.cause) == ("learning", "connection-closed")
