@@ -59,6 +59,7 @@ class Node(Service):
         ends = [word for detector in detectors for word in ("--to", detector.beats)]
         super().__init__(RUN, PHI, "beat", "--group", "db", "--node", name, "--every", "100ms", *ends, *options)
         self.becomes("trusted")
+        self.trusted_at = time.time()
 
     def becomes(self, state):
         until(f"{self.name} is {state}", lambda: all(detector.has(self.name, state) for detector in self.detectors))
@@ -72,6 +73,8 @@ class Node(Service):
 
     def returns(self, *options):
         """With an interval so long that its short timeout never passes."""
+        # A program that starts in the same second has the same incarnation, and is accepted only after three heartbeats.
+        until("the next second", lambda: int(time.time()) > self.trusted_at)
         self.line = [*self.line[:self.line.index("--every")], "--every", "10m", "--to", self.detectors[0].beats, *options]
         self.start()
         until(f"{self.name} is back", lambda: not self.detectors[0].has(self.name, "suspected"))
