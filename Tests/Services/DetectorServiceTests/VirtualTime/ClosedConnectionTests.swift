@@ -38,7 +38,8 @@ import Testing
             node.isSilent = true
             try world.disconnect(node)
         }
-        try world.run(for: .seconds(3))
+        // Their next heartbeats come after the grace time, and before their timeouts.
+        try world.run(for: .seconds(2))
         for node in behindProxy { node.isSilent = false }
         try world.run(for: .seconds(10))
         #expect(try world.newEvents().suspicions.isEmpty)

@@ -2,6 +2,7 @@ import HeartbeatProtocol
 import NetworkProfiles
 import PhiAccrual
 import Simulation
+import TestSupport
 import Testing
 
 @testable import DetectorService
@@ -29,14 +30,13 @@ import Testing
         var at: Int64
     }
 
-    @Test(arguments: scenarios) func `in its main scenarios`(scenario: String) throws {
+    @Test(arguments: cases(scenarios, quicklyOneIn: 2)) func `in its main scenarios`(scenario: String) throws {
         let simulation = Simulation(try Scenario(parsing: Self.head + scenario, file: "scenario"), seed: 1)
-        let simulated = try simulatedChanges(in: simulation)
-        let live = try liveChanges(in: simulation)
+        let simulated = try simulatedChanges(in: simulation).sorted { $0.words < $1.words }
+        let live = try liveChanges(in: simulation).sorted { $0.words < $1.words }
         #expect(!simulated.isEmpty)
         try #require(live.map(\.words) == simulated.map(\.words))
-        // Deadlines are rounded to the ticks of the timing wheel, which differ between the two clocks.
-        for (live, simulated) in zip(live, simulated) { #expect(abs(live.at - simulated.at) < 2_000_000) }
+        #expect(zip(live, simulated).map { abs($0.at - $1.at) }.max() == 0)
     }
 
     private func simulatedChanges(in simulation: Simulation) throws -> [Change] {
