@@ -83,7 +83,12 @@ import Traces
         #expect(Reading(text).error != nil)
     }
     @Test func `is not a list of gaps`() {
-        let gaps = (0..<40).map { "\(1 + Double($0 * 7 % 3) / 8 + Double($0 % 2) / 3)\n" }.joined()
+        var gaps = ""
+        for row in 0..<40 {
+            let eighths = Double(row * 7 % 3)
+            let thirds = Double(row % 2)
+            gaps += "\(1 + eighths / 8 + thirds / 3)\n"
+        }
         #expect(Reading(gaps).error?.reason.contains("do not advance") == true)
     }
 }

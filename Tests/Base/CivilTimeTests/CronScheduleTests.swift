@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("*/5 * * * *", 300), ("0 6 * * 1-5", 3 * 86_400), ("0 9-17 * * *", 16 * 3600), ("@monthly", 31 * 86_400),
+        ("*/5 * * * *", 300), ("0 6 * * 1-5", 259_200), ("0 9-17 * * *", 57_600), ("@monthly", 2_678_400),
     ])
     func `knows its longest gap`(text: String, seconds: Int64) throws {
         #expect(try CronSchedule(parsing: text).longestGap == seconds)

@@ -114,13 +114,11 @@ private enum Compiler {
             at: sources.appending(path: "Base/C"), includingPropertiesForKeys: nil
         )
         .filter { FileManager.default.fileExists(atPath: $0.appending(path: "module.modulemap").path) }
-        process.arguments =
-            [
-                "-swift-version", "6", "-package-name", package, "-parse-as-library", "-emit-sil", "-o", "/dev/null",
-                "-I", modules.path,
-            ]
-            + ["-I", modules.deletingLastPathComponent().appending(path: "CRandomFill.build").path]
-            + modulesOfC.flatMap { ["-I", $0.path] } + [file.path]
+        var arguments = ["-swift-version", "6", "-package-name", package, "-parse-as-library"]
+        arguments += ["-emit-sil", "-o", "/dev/null", file.path]
+        let randomFill = modules.deletingLastPathComponent().appending(path: "CRandomFill.build")
+        for folder in [modules, randomFill] + modulesOfC { arguments += ["-I", folder.path] }
+        process.arguments = arguments
         (process.standardOutput, process.standardError) = (output, output)
         try process.run()
         let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
