@@ -81,6 +81,14 @@ def isolate() -> bool:
     return True
 
 
+def set_priority(kind: Kind) -> None:
+    """Puts waiting jobs before computing ones. Only root can do that without putting the latter behind all other programs."""
+    with contextlib.suppress(PermissionError):
+        os.nice(-10)
+    if kind is Kind.COMPUTING:
+        os.nice(10)
+
+
 class Started:
     """A job that runs."""
 
@@ -96,8 +104,8 @@ class Started:
     def prepare(self) -> None:
         if self.job.is_isolated:
             isolate()
-        if self.job.kind is Kind.COMPUTING and not self.is_alone:
-            os.nice(10)
+        if not self.is_alone:
+            set_priority(self.job.kind)
         signal.alarm(self.limit)  # it outlasts exec, and ends the program
 
     def text(self) -> str:
