@@ -9,6 +9,7 @@ package struct ReplayedHeartbeat: Sendable {
 }
 
 extension Detector {
+    // swift-format-ignore
     /// Does what `phi(of:at:)`, `deadline(of:level:)`, `receive`, and `deadline(of:level:)` do in turn, with one look-up.
     ///
     /// - Parameter needsEveryPhi: If false, a φ below 1 may be given as 0. Most are below 1, and that takes a fraction of the time.
@@ -16,11 +17,14 @@ extension Detector {
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
     #if !DEBUG
-        @specialized(where Model == FixedModel)@specialized(where Model == LogisticModel)@specialized(
-            where Model == ExponentialModel
-        )@specialized(where Model == ChenModel)@specialized(where Model == BertierModel)@specialized(
-            where Model == TwoWindowModel
-        )@specialized(where Model == EmpiricalModel)@specialized(where Model == SelfTuningModel)
+        @specialized(where Model == FixedModel)
+        @specialized(where Model == LogisticModel)
+        @specialized(where Model == ExponentialModel)
+        @specialized(where Model == ChenModel)
+        @specialized(where Model == BertierModel)
+        @specialized(where Model == TwoWindowModel)
+        @specialized(where Model == EmpiricalModel)
+        @specialized(where Model == SelfTuningModel)
     #endif
     package mutating func replay(
         _ heartbeat: Heartbeat, at now: Instant, level: Int = 0, needsEveryPhi: Bool = true, into events: inout [Event]

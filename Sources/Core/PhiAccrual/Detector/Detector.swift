@@ -103,17 +103,22 @@ package struct Detector<Model: ArrivalModel>: Sendable {
 
     // Other modules call a generic method in its unspecialised form, whatever their optimisation level. Everything that
     // runs for each heartbeat is therefore specialised here for every model: otherwise it takes five to ten times as
-    // long. Each copy lengthens the build, so debug builds have only the two that most tests use.
+    // long. Each copy lengthens the build, so debug builds have only the two that most tests use. swift-format would join
+    // the attributes within `#if` into one line.
 
+    // swift-format-ignore
     /// Applies heartbeats that all arrived at one instant, in order.
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
     #if !DEBUG
-        @specialized(where Model == FixedModel)@specialized(where Model == LogisticModel)@specialized(
-            where Model == ExponentialModel
-        )@specialized(where Model == ChenModel)@specialized(where Model == BertierModel)@specialized(
-            where Model == TwoWindowModel
-        )@specialized(where Model == EmpiricalModel)@specialized(where Model == SelfTuningModel)
+        @specialized(where Model == FixedModel)
+        @specialized(where Model == LogisticModel)
+        @specialized(where Model == ExponentialModel)
+        @specialized(where Model == ChenModel)
+        @specialized(where Model == BertierModel)
+        @specialized(where Model == TwoWindowModel)
+        @specialized(where Model == EmpiricalModel)
+        @specialized(where Model == SelfTuningModel)
     #endif
     package mutating func receive(_ batch: Span<Heartbeat>, at now: Instant, into events: inout [Event]) {
         // Nodes lie far apart in memory. While one heartbeat is applied, the processor fetches the node of a later one, and the
@@ -139,6 +144,7 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     /// Fewer nodes stay in the cache.
     private static var minPrefetchedNodes: Int { 512 }
 
+    // swift-format-ignore
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
     #if !DEBUG
@@ -179,15 +185,19 @@ package struct Detector<Model: ArrivalModel>: Sendable {
         exchange(&shortestInterval, with: .max)
     }
 
+    // swift-format-ignore
     /// Handles every deadline up to and including `now`, in the order of the deadlines.
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
     #if !DEBUG
-        @specialized(where Model == FixedModel)@specialized(where Model == LogisticModel)@specialized(
-            where Model == ExponentialModel
-        )@specialized(where Model == ChenModel)@specialized(where Model == BertierModel)@specialized(
-            where Model == TwoWindowModel
-        )@specialized(where Model == EmpiricalModel)@specialized(where Model == SelfTuningModel)
+        @specialized(where Model == FixedModel)
+        @specialized(where Model == LogisticModel)
+        @specialized(where Model == ExponentialModel)
+        @specialized(where Model == ChenModel)
+        @specialized(where Model == BertierModel)
+        @specialized(where Model == TwoWindowModel)
+        @specialized(where Model == EmpiricalModel)
+        @specialized(where Model == SelfTuningModel)
     #endif
     package mutating func advance(to now: Instant, into events: inout [Event]) {
         if nodes.hasExcess { releaseExcess() }
