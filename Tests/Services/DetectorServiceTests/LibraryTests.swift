@@ -76,8 +76,11 @@ import ZeroMQ
             await node.leave()
         }
         var events = PhiEvents(from: endpoint, control: control, start: .beginning).makeAsyncIterator()
-        guard case .gap(let number)? = try await events.next() else {
-            Issue.record("no gap was reported")
+        var element = try await events.next()
+        // Beacons of a detector that has just started may come before its answer.
+        while case .listening? = element { element = try await events.next() }
+        guard case .gap(let number)? = element else {
+            Issue.record("expected a gap, and got \(String(describing: element))")
             return
         }
         #expect(number == 0)
