@@ -128,6 +128,7 @@ class Runner(unittest.TestCase):
         self.assertEqual(output.splitlines()[-1], "51 passed, 1 failed, 0 skipped")
 
     def test_a_failing_setup_prints_its_whole_output(self):
+        self.program("bin/swift", "exec sleep infinity")  # the download must not delay the message
         self.program("tools/setup", "echo no such package; exit 2")
         self.assertIn("no such package\ntools/test: tools/setup failed with status 2", self.output(1, []))
 
@@ -169,7 +170,7 @@ class Runner(unittest.TestCase):
         return ["UnitTests.S/a/WindowTests.swift:1:1", "OtherTests.LongWindowTests/a/ClockTests.swift:1:1", "SystemTests.S/a/WallClockTests.swift:1:1"]
 
     def built(self, *options):
-        self.program("bin/swift", 'printf %s "${PHI_TEST_MODULES-everything}" >built')
+        self.program("bin/swift", '[ "$1" != build ] || printf %s "${PHI_TEST_MODULES-everything}" >built')
         self.output(0, self.modules(), *options)
         return (self.root / "built").read_text()
 
