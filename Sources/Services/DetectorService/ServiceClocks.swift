@@ -5,6 +5,7 @@ import PhiAccrual
 /// The clocks of a service, which tests can replace. Verdicts rest only on the monotonic clock, because the others may jump.
 ///
 /// The threads that wait for the disk, for receivers of alerts, and for the system's connections keep the system's clocks.
+/// So do times that serve as identifiers, which must differ even if a test's clock stands still.
 struct ServiceClocks: Sendable {
     var monotonic = LoopClock.system
     var boot: @Sendable () -> Instant

@@ -217,6 +217,7 @@ import ZeroMQ
     @Test func `publishes what it knows before it stops`() async throws {
         let nodeCount = EventPublisher.eventsPerTurn + 100
         let stage = try Stage { $0.limits.newNodes = nil }
+        defer { stage.service.stop() }  // a second stop does nothing
         let context = try Context()
         let subscriber = try Socket(.subscribe, in: context)
         try subscriber.set(.receiveHighWaterMark, to: 0)
@@ -229,7 +230,9 @@ import ZeroMQ
             stage.service.monitor.links.publisher.put(
                 .reading { [stop = stage.service.stopPublisher] _ in
                     isHeldUp.resume()
-                    _ = try? repeatedly { stop.isSignalled }
+                    var poller = Poller()
+                    poller.add(stop)
+                    _ = try? poller.wait(until: nil)
                 })
         }
         let nodes = try Socket.bestEffortPublisher(queue: Int32(nodeCount), in: context)
@@ -240,9 +243,11 @@ import ZeroMQ
             let heartbeat = Heartbeat(key: node.key, sequence: 0, announcedInterval: 3_600_000_000_000)
             try nodes.send(HeartbeatFrame.encode(heartbeat, announcing: node))
         }
-        while await stage.service.monitor.measure().detector?.status.nodes != nodeCount {}
+        let end = MonotonicClock.now + testTimeout
+        while await stage.service.monitor.measure().detector?.status.nodes != nodeCount {
+            try #require(MonotonicClock.now < end, "the detector has not heard all nodes")
+        }
         stage.service.stop()
-        stage.service.stop()  // a second stop does nothing
 
         var events: [EventMessage] = []
         let hasEnded = try repeatedly {

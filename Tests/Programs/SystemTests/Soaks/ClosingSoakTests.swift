@@ -19,14 +19,14 @@ enum ClosingReason: Hashable, Sendable {
     /// Some versions of libzmq close connections of JeroMQ every few seconds.
     case jeroMQ
 
-    /// The cases of this form of the soak. Those that let time pass also run in virtual time, in `ClosedConnectionTests`.
+    /// The cases of this form of the soak. `ClosedConnectionTests` checks the exact times.
     static let selected: [ClosingReason] =
         Soak.isFull
         ? [
             .reset, .proxyRestart(nodes: 20, seconds: 0.2), .proxyRestart(nodes: 5, seconds: 0.2),
             .proxyRestart(nodes: 20, seconds: 2), .proxyRestart(nodes: 5, seconds: 2), .hostCrash, .crashBehindRelay,
             .oneShotJob,
-        ] + (JeroMQ.isInstalled ? [.jeroMQ] : []) : [.crashBehindRelay]
+        ] + (JeroMQ.isInstalled ? [.jeroMQ] : []) : [.reset, .oneShotJob, .proxyRestart(nodes: 5, seconds: 3)]
 }
 
 extension SystemTests.Soaks {
@@ -41,8 +41,8 @@ extension SystemTests.Soaks {
             let watch = try await bed.watch(detector, for: "20m")
             let soak = ClosingSoak(bed: bed, detector: detector, watch: watch)
             switch reason {
-            case .reset: try await soak.resetConnection(times: 10, using: &random)
-            case .oneShotJob: try await soak.runJobs(for: 600)
+            case .reset: try await soak.resetConnection(times: Soak.isFull ? 10 : 1, using: &random)
+            case .oneShotJob: try await soak.runJobs(for: Soak.isFull ? 600 : 4)
             case .proxyRestart(let nodes, let seconds): try await soak.restartProxy(of: nodes, downFor: seconds)
             case .hostCrash: try await soak.killThreeNodes()
             case .crashBehindRelay: try await soak.killBehindRelay()
@@ -69,7 +69,8 @@ private struct ClosingSoak {
         }
         try await expectNoFalseSuspicion()
 
-        // Closings of this connection are evidence: a crash is suspected because of it.
+        // Closings of this connection are evidence: a crash is suspected because of it. That needs an idle machine.
+        guard Soak.isFull else { return }
         nodes[0].crash()
         let suspicion = try await watch.transition(of: "node-1", to: .suspected)
         let isPaused = try await detector.wasStopped(seenBy: watch)
@@ -77,7 +78,7 @@ private struct ClosingSoak {
     }
 
     func runJobs(for seconds: Double) async throws {
-        try await startJobs(every: 10)
+        try await startJobs(every: Soak.isFull ? 10 : 1)
         try await sleep(seconds)
         try await expectTrustInJobs()
         try await expectNoFalseSuspicion()
@@ -87,7 +88,7 @@ private struct ClosingSoak {
         let proxy = try await proxy(downFor: seconds)
         try await startNodes(20) { $0 <= count ? proxy.endpoint : detector.heartbeats }
         try await close(count, by: SIGUSR2, to: proxy.program)
-        try await sleep(seconds + 15)
+        try await sleep(seconds + (Soak.isFull ? 15 : 1))
         if seconds < 1 {
             try await expectNoFalseSuspicion()
         } else {

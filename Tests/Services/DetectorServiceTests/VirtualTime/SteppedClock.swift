@@ -49,25 +49,33 @@ final class SteppedClock: VirtualClock, @unchecked Sendable {
         try waitUntilIdle()
         let turnsBefore = condition.withLock { loops[0].turns }
         try action()
-        try condition.withLock {
-            while loops[0].turns == turnsBefore { try waitForChange() }
-        }
+        try wait { loops[0].turns != turnsBefore }
+        try waitUntilIdle()
+    }
+
+    /// Waits until threads that have just started have created their loops, and these are idle.
+    func waitForLoops(_ count: Int) throws {
+        try wait { loops.count == count }
         try waitUntilIdle()
     }
 
     private func waitUntilIdle() throws {
-        try condition.withLock {
-            // Each loop must look again, because the caller may have changed the time or sent something.
-            turnsOfAll += 1
-            while let busy = loops.first(where: { $0.idleAfter != turnsOfAll }) {
-                busy.bell.signal()
-                try waitForChange()
-            }
+        // Each loop must look again, because the caller may have changed the time or sent something.
+        condition.withLock { turnsOfAll += 1 }
+        try wait {
+            let busy = loops.first { $0.idleAfter != turnsOfAll }
+            busy?.bell.signal()
+            return busy == nil
         }
     }
 
-    private func waitForChange() throws {
-        guard condition.wait(until: .now + testTimeout.nanoseconds.seconds) else { throw LoopIsStuck() }
+    private func wait(until isDone: () -> Bool) throws {
+        let end = Date.now + testTimeout.nanoseconds.seconds
+        try condition.withLock {
+            while !isDone() {
+                guard condition.wait(until: end), Date.now < end else { throw LoopIsStuck() }
+            }
+        }
     }
 
     // MARK: The side of the loops

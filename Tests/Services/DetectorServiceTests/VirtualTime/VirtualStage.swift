@@ -52,6 +52,9 @@ final class VirtualStage {
         let values = Mutex((boot: Int64(0), wall: WallClock.now))
     }
 
+    /// For detection, events, incidents, and availability.
+    private static let loopCount = 4
+
     let clock = SteppedClock()
     let clocks: ServiceClocks
     private let offsets = Offsets()
@@ -69,7 +72,7 @@ final class VirtualStage {
             boot: { [clock, offsets] in clock.now + .nanoseconds(offsets.values.withLock { $0.boot }) },
             wall: { [clock, offsets] in clock.now.nanoseconds + offsets.values.withLock { $0.wall } })
         stage = try Stage(ServiceConfiguration(), clocks: clocks, change)
-        try clock.advance(to: clock.now)
+        try clock.waitForLoops(Self.loopCount)
     }
 
     deinit { stage.service.stop() }
@@ -81,6 +84,7 @@ final class VirtualStage {
         try clock.jump(to: clock.now + .seconds(1))
         for node in nodes { node.connection = nil }
         stage = try Stage(ServiceConfiguration(), clocks: clocks, change)
+        try clock.waitForLoops(Self.loopCount)
     }
 
     // MARK: Time
