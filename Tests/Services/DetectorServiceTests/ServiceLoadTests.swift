@@ -28,11 +28,11 @@ import Testing
         var checkpoints = LearnedStateSchedule(unpersisted: keys + keys, nodes: 0, at: at(0))
         #expect(checkpoints.next(of: 0, at: at(9)) == nil)
         let pages = (1...7).map { checkpoints.next(of: 0, at: at($0 * 60)) }
+        let first = Array(keys[..<5])
+        let second = Array(keys[5..<10])
+        let rest = Array(keys[10...])
         #expect(
-            pages == [
-                .unpersisted(Array(keys[..<5])), .groups, .unpersisted(Array(keys[5..<10])), .pass(0),
-                .unpersisted(Array(keys[10...])), .pass(0), nil,
-            ])
+            pages == [.unpersisted(first), .groups, .unpersisted(second), .pass(0), .unpersisted(rest), .pass(0), nil])
         #expect(checkpoints.next(of: 0, at: at(10_200)) == .groups)
     }
 
