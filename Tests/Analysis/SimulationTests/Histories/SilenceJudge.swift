@@ -1,0 +1,266 @@
+import PhiAccrual
+
+/// Judges the verdicts on one node by "How long a dead node can go unnoticed" in `docs/explanation/failures.md`.
+///
+/// It sees only the steps and the events. It keeps no deadline: it adds up the time that counts, and compares the sum with the
+/// shortest and the longest allowance that the manual permits. Times are seconds.
+struct SilenceJudge {
+    enum Promise: String, CaseIterable {
+        case notEarly = "no level suspects before its allowance has passed"
+        case notLate = "each watched node is suspected within the bound"
+        case inOrder = "a later level never suspects alone"
+        case evidence = "only the node itself ends a suspicion by trust"
+        case consecutive = "trust needs consecutive heartbeats"
+        case damping = "a flapping node needs a quiet period"
+    }
+
+    struct Breach: Error {
+        var promise: Promise
+        var details: String
+    }
+
+    /// What has happened since the node was last heard.
+    private struct Silence {
+        var start: Double
+        /// For each level, the allowances of all policies that were in force.
+        var shortest: [Double] = [.infinity, .infinity]
+        var longest: [Double] = [0, 0]
+        /// From when on the node was missed, if that is later than the start.
+        var awaitedSince: Double?
+        var mayBeHeld = false
+        var mayNeedPeers = false
+        var kinds: Set<Step.Kind> = []
+    }
+
+    private enum Presence { case unknown, named, heard, left }
+
+    /// What a node loses when it is forgotten.
+    private struct Life {
+        var presence = Presence.unknown
+        var isExpected = false
+        /// When the heartbeats since the last suspicion or failure arrived.
+        var heartbeatsInRow: [Double] = []
+        var isSuspected = [false, false]
+        /// The suspicions of the first level, under the present rule of recovery.
+        var suspicions: [Double] = []
+        var pauses: [Range<Double>] = []
+        /// A job learns the time limit of its runs from those that have ended.
+        var longestRun = 0.0
+    }
+
+    private static let tolerance = 0.01
+    private static let reconnectionTime = 5.0
+    private static let allowanceWithoutInterval = [300.0, 600.0]
+
+    private let sender: HistoryGenerator.Sender
+    private var life = Life()
+    private var silence = Silence(start: 0)
+    /// The times in which the detector could hear no node.
+    private var outages: [Range<Double>] = []
+    private var policies: [Policy] = []
+    private var rules = NodeRules()
+
+    init(_ sender: HistoryGenerator.Sender) { self.sender = sender }
+
+    var isExpected: Bool { life.isExpected }
+    /// The kinds of steps that have met in the present silence.
+    var kinds: Set<Step.Kind> { silence.kinds }
+
+    /// Call it for each step that concerns the node, with the events of that step.
+    mutating func judge(_ step: Step, _ events: [Event]) throws(Breach) {
+        let kind = step.subject.kind
+        note(step)
+        silence.kinds.insert(kind)
+        noteSettings()
+        for event in events {
+            switch event {
+            case .transition(let change) where change.node == sender.identity: try judge(change, after: kind)
+            // The node has returned, which ends a pause "until heard".
+            case .notice(let notice) where notice.code == .resumed && kind == .heartbeat:
+                endPause(at: notice.at.seconds)
+            default: break
+            }
+        }
+        if life.isSuspected == [false, true] { throw Breach(promise: .inOrder, details: "after \(kind)") }
+        if case .input(.advance(let now)) = step { try judgeLateness(at: now.seconds) }
+    }
+
+    // MARK: What happens
+
+    private mutating func note(_ step: Step) {
+        switch step {
+        case .restart(let stop, let start):
+            outages.append(stop.seconds..<start.seconds + Self.reconnectionTime)
+            if life.presence == .named, !life.isExpected, !life.isSuspected[0] { life = Life() }
+        case .input(.ignoredSilence(let start, let end)): outages.append(start.seconds..<end.seconds)
+        case .input(.announcement(_, _, let now)): appear(at: now.seconds)
+        case .input(.expectation(_, _, _, let now)):
+            appear(at: now.seconds)
+            if !life.isExpected, life.presence != .heard { silence.awaitedSince = now.seconds }
+            life.isExpected = true
+        case .input(.noExpectation):
+            life.isExpected = false
+            if life.presence == .named, !(sender.isJob && silence.kinds.contains(.failure)) { life = Life() }
+        case .input(.forgetting): life = Life()
+        case .input(.heartbeats(let batch, let now)): note(batch[0].report, at: now.seconds)
+        case .input(.runStart(_, _, let now)):
+            guard life.presence != .unknown, !silence.kinds.contains(.runStart) else { return }
+            silence.awaitedSince = now.seconds
+            if !life.isSuspected[0] { life.presence = .heard }
+        case .input(.pause(_, let until, _, _, let now)):
+            endPause(at: now.seconds)
+            if life.presence != .unknown { life.pauses.append(now.seconds..<until.seconds) }
+        case .input(.resumption(_, let now)): endPause(at: now.seconds)
+        case .input(.policies(let table, _, _)):
+            policies = [0, 1].map { table.effectivePolicy(sender.identity, level: $0).policy }
+        case .input(.rules(let table, _)): replaceRules(with: table[sender.identity.group])
+        case .input(.formerRules(let recovery, let hold)) where sender.identity.group != "db":
+            var changed = rules
+            changed.recovery = recovery
+            changed.hold = hold
+            replaceRules(with: changed)
+        default: break
+        }
+    }
+
+    private mutating func appear(at now: Double) {
+        guard life.presence == .unknown else { return }
+        life.presence = .named
+        silence = Silence(start: now)
+    }
+
+    private mutating func note(_ report: Heartbeat.Report, at now: Double) {
+        if silence.kinds.contains(.runStart) { life.longestRun = max(life.longestRun, now - silence.start) }
+        switch report {
+        case .alive:
+            life.presence = .heard
+            life.heartbeatsInRow.append(now)
+            silence = Silence(start: now)
+        case .leaving:
+            guard life.presence != .unknown else { return }
+            life.presence = .left
+            silence = Silence(start: now)
+        case .failed:
+            appear(at: now)
+            if !isPaused(at: now) { life.heartbeatsInRow = [] }
+        }
+    }
+
+    private mutating func endPause(at now: Double) {
+        life.pauses = life.pauses.map { $0.clamped(to: 0..<now) }
+    }
+
+    private mutating func replaceRules(with new: NodeRules) {
+        if new.recovery != rules.recovery { life.suspicions = [] }
+        rules = new
+    }
+
+    private mutating func noteSettings() {
+        if rules.hold != nil { silence.mayBeHeld = true }
+        if rules.confirmations > 0 { silence.mayNeedPeers = true }
+        for level in policies.indices {
+            let allowance = allowance(atLevel: level)
+            silence.shortest[level] = min(silence.shortest[level], allowance.lowerBound)
+            silence.longest[level] = max(silence.longest[level], allowance.upperBound)
+        }
+    }
+
+    // MARK: The manual
+
+    private func allowance(atLevel level: Int) -> ClosedRange<Double> {
+        let jobInterval = HistoryGenerator.jobInterval.nanoseconds.seconds
+        let mayLackInterval = !sender.isJob && sender.last.announcedInterval == 0
+        guard life.presence == .heard else {
+            // The default of `join_within` is at least three intervals.
+            let longest = mayLackInterval ? Self.allowanceWithoutInterval[0] : 3 * jobInterval
+            return HistoryGenerator.joinWithin.nanoseconds.seconds...longest
+        }
+        if sender.isJob {
+            let overdue = Double(level + 1) * jobInterval + HistoryGenerator.jobGrace.nanoseconds.seconds
+            return overdue...overdue
+        }
+        let policy = policies[level]
+        if case .timeout(.time(let time)) = policy.rule { return time.seconds...time.seconds }
+        guard case .time(let after)? = policy.after, case .time(let within)? = policy.within else {
+            preconditionFailure("the generator states both bounds in seconds")
+        }
+        return after.seconds...(mayLackInterval ? Self.allowanceWithoutInterval[level] : within.seconds)
+    }
+
+    private func isPaused(at now: Double) -> Bool { life.pauses.contains { $0.contains(now) } }
+
+    /// The periods may overlap.
+    private func time(from start: Double, to end: Double, without periods: [Range<Double>]) -> Double {
+        var counted = 0.0
+        var position = start
+        for excluded in periods.sorted(by: { $0.lowerBound < $1.lowerBound }) {
+            counted += max(0, min(end, excluded.lowerBound) - position)
+            position = max(position, excluded.upperBound)
+        }
+        return counted + max(0, end - position)
+    }
+
+    private mutating func judge(_ change: Transition, after kind: Step.Kind) throws(Breach) {
+        let now = change.at.seconds
+        life.isSuspected[change.level] = change.to == .suspected
+        switch change.to {
+        case .forgotten: life = Life()
+        case .suspected:
+            try judgeSuspicion(change, at: now)
+            // A suspicion that is published with a late name was decided under the rules of all nodes.
+            guard change.level == 0, kind != .announcement else { return }
+            life.heartbeatsInRow = []
+            life.suspicions.append(now)
+        case .trusted, .learning:
+            guard change.from == .suspected else { return }
+            guard kind == .heartbeat else { throw Breach(promise: .evidence, details: "after \(kind) at \(now)") }
+            if change.level == 0 { try judgeRecovery(at: now) }
+        case .new, .left: break
+        }
+    }
+
+    private func judgeSuspicion(_ change: Transition, at now: Double) throws(Breach) {
+        if isPaused(at: now) { throw Breach(promise: .notEarly, details: "in a pause at \(now)") }
+        var allowance = silence.shortest[change.level]
+        if silence.kinds.contains(.runStart) { allowance = HistoryGenerator.jobGrace.nanoseconds.seconds }
+        if silence.kinds.contains(.closing), change.level == 0, !sender.isJob { allowance = 1 }
+        if silence.kinds.contains(.failure), change.level == 0 || life.presence != .heard { allowance = 0 }
+        // A job's deadline is a wall-clock time. The time to reconnect is only for nodes that were not heard yet.
+        let excluded = life.pauses + outages.filter { $0.lowerBound >= silence.start }
+        let counted = sender.isJob ? now - silence.start : time(from: silence.start, to: now, without: excluded)
+        guard counted < allowance - Self.tolerance else { return }
+        throw Breach(promise: .notEarly, details: "level \(change.level) at \(now): \(counted) of \(allowance)")
+    }
+
+    private func judgeLateness(at now: Double) throws(Breach) {
+        guard life.presence == .heard || life.isExpected, !isPaused(at: now) else { return }
+        let interval = (sender.isJob ? HistoryGenerator.jobInterval : HistoryGenerator.interval).nanoseconds.seconds
+        let counted = time(from: silence.awaitedSince ?? silence.start, to: now, without: life.pauses + outages)
+        for level in 0...1 where !life.isSuspected[level] {
+            var bound = silence.longest[level] + interval
+            if silence.mayBeHeld { bound += HistoryGenerator.longestHold.nanoseconds.seconds + interval }
+            if silence.mayNeedPeers { bound += silence.longest[0] }
+            if life.pauses.contains(where: { $0.upperBound > silence.start }) { bound += silence.longest[level] }
+            if silence.kinds.contains(.restart) { bound += 1.5 * interval }
+            if silence.kinds.contains(.runStart) { bound += 2 * life.longestRun }
+            guard counted > bound + Self.tolerance else { continue }
+            throw Breach(promise: .notLate, details: "level \(level) at \(now): \(counted) of \(bound)")
+        }
+    }
+
+    private func judgeRecovery(at now: Double) throws(Breach) {
+        guard !life.suspicions.isEmpty, let first = life.heartbeatsInRow.first else { return }
+        let rule = rules.recovery
+        if life.heartbeatsInRow.count < rule.minConsecutive {
+            throw Breach(promise: .consecutive, details: "\(life.heartbeatsInRow.count) at \(now)")
+        }
+        let flaps = life.suspicions.count { now - $0 < rule.within.seconds }
+        if flaps >= rule.flaps ?? .max, now - first < rule.quietPeriod.seconds - Self.tolerance {
+            throw Breach(promise: .damping, details: "quiet for \(now - first) at \(now)")
+        }
+    }
+}
+
+extension Instant {
+    fileprivate var seconds: Double { nanoseconds.seconds }
+}

@@ -1,0 +1,53 @@
+import PhiAccrual
+
+/// Something that happens to a detector in a generated history.
+enum Step {
+    case input(DetectorInput)
+    /// The detector stops, and starts again with its state store.
+    case restart(from: Instant, to: Instant)
+
+    /// A new case of `DetectorInput` does not compile until it has a kind, and a new kind not until `HistoryGenerator` makes it.
+    enum Kind: CaseIterable {
+        case announcement, expectation, noExpectation, forgetting
+        case heartbeat, goodbye, failure, pingDetails, runStart, refusal
+        case closing, peerAnswer, commonCause
+        case policies, rules, formerRules, pause, resumption
+        case advance, ignoredSilence, timestampUncertainty, backlog, wallOffset, restart
+    }
+
+    /// Its kind, and the nodes that it names. A step that names no node concerns all nodes.
+    var subject: (kind: Kind, nodes: [NodeKey]) {
+        guard case .input(let input) = self else { return (.restart, []) }
+        return switch input {
+        case .announcement(_, let key, _): (.announcement, [key])
+        case .expectation(_, let key, _, _): (.expectation, [key])
+        case .noExpectation(let key, _): (.noExpectation, [key])
+        case .forgetting(let key, _): (.forgetting, [key])
+        case .heartbeats(let batch, _): (Self.kind(of: batch[0]), batch.map(\.key))
+        case .pingDetails(_, let key, _): (.pingDetails, [key])
+        case .runStart(_, let key, _): (.runStart, [key])
+        case .refusal(_, let key, _): (.refusal, [key])
+        case .closing(let connection, _): (.closing, connection.nodes)
+        case .peerAnswer(let answer, _): (.peerAnswer, [answer.node])
+        case .commonCause(let keys, _): (.commonCause, keys)
+        case .policies: (.policies, [])
+        case .rules: (.rules, [])
+        case .formerRules: (.formerRules, [])
+        case .pause(let key, _, _, _, _): (.pause, [key])
+        case .resumption(let key, _): (.resumption, [key])
+        case .advance: (.advance, [])
+        case .ignoredSilence: (.ignoredSilence, [])
+        case .timestampUncertainty: (.timestampUncertainty, [])
+        case .backlog: (.backlog, [])
+        case .wallOffset: (.wallOffset, [])
+        }
+    }
+
+    private static func kind(of heartbeat: Heartbeat) -> Kind {
+        switch heartbeat.report {
+        case .alive: .heartbeat
+        case .leaving: .goodbye
+        case .failed: .failure
+        }
+    }
+}
