@@ -310,9 +310,8 @@ let tests: [Target] = [
     .tests(
         .programs, "SystemTests",
         [
-            "BinaryCoding", "ChildProcesses", "Comparison", "HeartbeatProtocol", "NetworkProfiles", "phi", "PhiAccrual",
-            "PhiClient", "PhiConfiguration", "Platform", "Recordings", "Simulation", "StateStore", "TestSupport",
-            "ZeroMQ",
+            "BinaryCoding", "ChildProcesses", "Comparison", "HeartbeatProtocol", "phi", "PhiAccrual", "PhiClient",
+            "PhiConfiguration", "Platform", "Recordings", "StateStore", "TestSupport", "ZeroMQ",
         ], exclude: ["Scripts"]),
 ]
 
