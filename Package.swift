@@ -204,6 +204,7 @@ let tests: [Target] = [
         name: "TestSupport", dependencies: ["CZlib", "PhiAccrual"], path: "Tests/TestSupport", swiftSettings: .strict),
     .target(
         name: "SocketTestSupport", dependencies: ["ZeroMQ"], path: "Tests/SocketTestSupport", swiftSettings: .strict),
+    .target(name: "CSerialTests", path: "Tests/CSerialTests"),
     .tests(.base, "BinaryCodingTests", ["BinaryCoding"]),
     .tests(.base, "CivilTimeTests", ["CivilTime", "Platform"]),
     .tests(.base, "CurlTests", ["Curl"]),
@@ -310,8 +311,8 @@ let tests: [Target] = [
     .tests(
         .programs, "SystemTests",
         [
-            "BinaryCoding", "ChildProcesses", "Comparison", "HeartbeatProtocol", "phi", "PhiAccrual", "PhiClient",
-            "PhiConfiguration", "Platform", "Recordings", "StateStore", "TestSupport", "ZeroMQ",
+            "BinaryCoding", "ChildProcesses", "Comparison", "CSerialTests", "HeartbeatProtocol", "phi", "PhiAccrual",
+            "PhiClient", "PhiConfiguration", "Platform", "Recordings", "StateStore", "TestSupport", "ZeroMQ",
         ], exclude: ["Scripts"]),
 ]
 

@@ -1,3 +1,4 @@
+import CSerialTests
 import Foundation
 import Synchronization
 import TestSupport
