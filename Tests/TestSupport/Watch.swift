@@ -104,7 +104,7 @@ package struct Watch: Sendable {
 
     package func census(maxGroups: Int = 1000, maxNodes: Int = 1000, at now: Int64) -> NodeCensus {
         var census = NodeCensus(maxGroups: maxGroups, maxNodes: maxNodes)
-        for _ in 0..<1000 where detector.proceed(with: &census, at: Instant(nanoseconds: now)) { break }
+        for _ in 0..<1000 where detector.inspector.proceed(with: &census, at: Instant(nanoseconds: now)) { break }
         return census
     }
 

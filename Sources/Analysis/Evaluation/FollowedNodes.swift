@@ -81,7 +81,7 @@ package struct FollowedNodes: Sendable {
             end: now.nanoseconds, seconds: (now - last).nanoseconds.seconds,
             lost: max(1, Int64(Int32(bitPattern: heartbeat.sequence &- sequence))) - 1, phi: status.phi,
             timeout: level.timeout?.seconds,
-            thresholdPhi: detector.thresholdPhi(of: heartbeat.key, level: 0),
+            thresholdPhi: detector.inspector.thresholdPhi(of: heartbeat.key, level: 0),
             isLate: isLate, ending: isLate || isReported ? ending : nil)
     }
 }

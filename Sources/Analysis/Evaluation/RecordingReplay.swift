@@ -123,6 +123,6 @@ struct DetectorMismatch: Error, CustomStringConvertible {
 extension Detector {
     /// The last arrival over all nodes. Two successive files have the same value if nothing is missing between them.
     fileprivate var lastArrival: Instant? {
-        statuses(from: 0, limit: .max, at: Instant(nanoseconds: 0)).page.compactMap(\.lastArrival).max()
+        inspector.statuses(from: 0, limit: .max, at: Instant(nanoseconds: 0)).page.compactMap(\.lastArrival).max()
     }
 }

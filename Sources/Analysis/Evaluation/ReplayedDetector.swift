@@ -37,7 +37,7 @@ package struct ReplayedDetector<Model: ArrivalModel> {
     ) {
         self.detector = detector
         (self.level, self.policies, self.isJudged) = (level, policies, isJudged)
-        for (key, identity) in detector.identities { keys[identity] = key }
+        for (key, identity) in detector.inspector.identities { keys[identity] = key }
         if let policies { self.detector.apply(.policies(policies(detector.policies), at: start), into: &events) }
     }
 

@@ -125,8 +125,7 @@ package struct SuspicionEndings: Sendable {
         if change.to == .forgotten || change.life != open[change.node]?.life || isMissedRun {
             noteOutage(of: change.node)
         }
-        // A policy that ends a suspicion says nothing about the node.
-        guard let suspicion = open.removeValue(forKey: change.node), !change.evidence.isByPolicy else { return nil }
+        guard let suspicion = open.removeValue(forKey: change.node) else { return nil }
         if suspicion.ending == .mistake { counts.mistakes += 1 }
         if suspicion.ending == .closingMistake { counts.closingMistakes += 1 }
         return (suspicion.start, suspicion.ending)

@@ -210,7 +210,7 @@ package struct TraceReplay<Model: ArrivalModel> {
     /// The state of the first nodes at the end of the trace.
     package func statuses(limit: Int) -> [NodeStatus] {
         let end = Instant(nanoseconds: nodes.map(\.lastArrival).max() ?? 0)
-        return detector.statuses(from: 0, limit: limit, at: end).page
+        return detector.inspector.statuses(from: 0, limit: limit, at: end).page
     }
 
     /// Six hours and a thousand usual gaps without any arrival are no silence of nodes: the recording has a hole.

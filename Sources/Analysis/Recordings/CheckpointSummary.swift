@@ -44,7 +44,7 @@ package struct CheckpointSummary: Sendable {
             summary.timestampUncertainty = detector.timestampUncertainty
             var cursor: Int? = 0
             while let first = cursor {
-                let (page, next) = detector.statuses(from: first, limit: 4096, at: start)
+                let (page, next) = detector.inspector.statuses(from: first, limit: 4096, at: start)
                 for node in page {
                     if let arrival = node.lastArrival {
                         summary.lastArrival = max(summary.lastArrival ?? arrival, arrival)

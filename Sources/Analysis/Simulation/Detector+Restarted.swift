@@ -5,10 +5,12 @@ extension Detector {
     func restarted(after stop: Instant, at now: Instant, expecting expected: Set<NodeKey>, into events: inout [Event])
         -> Detector
     {
+        var configuration = configuration
+        configuration.policies = policies
         var next = Detector(configuration)
         for (group, bytes) in persistedGroups { try? next.restore(group: group, bytes: bytes) }
         let soonest = now + SelfObservation.reconnectionTime
-        for node in persistedNodes(from: 0, limit: .max, at: stop).page {
+        for node in inspector.persistedNodes(from: 0, limit: .max, at: stop).page {
             guard let status = status(of: node.key, at: stop) else { continue }
             let joinWithin = Duration.nanoseconds(configuration.rules[node.identity.group].joinWithin ?? 0)
             next.restore(

@@ -19,7 +19,7 @@ import Testing
             let twice = batch + batch
             followed.pass(twice.span, to: &detector, at: instant(second), into: &events)
         }
-        return detector.statuses(from: 0, limit: 3, at: instant(100)).page
+        return detector.inspector.statuses(from: 0, limit: 3, at: instant(100)).page
     }
 
     @Test func `has each of its own gaps once, and is judged as if it were not followed`() throws {

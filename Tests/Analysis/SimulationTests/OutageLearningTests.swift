@@ -185,7 +185,8 @@ private struct PunctualNode {
         for _ in 0..<20 { node.stop(60, .queued, in: &watch) }
         #expect(watch.transitions.count { $0.to == .suspected && $0.level == 0 } == 3)
         #expect(
-            watch.detector.longTimeout(of: .named("a"))?.explanation(afterSilence: 0).contains("in batches") == true)
+            watch.detector.inspector.longTimeout(of: .named("a"))?.explanation(afterSilence: 0).contains("in batches")
+                == true)
     }
 
     @Test(arguments: 1...2) func `a long timeout says why, and for how long`(outages: Int) throws {
@@ -193,11 +194,11 @@ private struct PunctualNode {
         var watch = try DefaultDetector()
         for _ in 0..<outages {
             node.live(100, in: &watch)
-            #expect(watch.detector.longTimeout(of: .named("a")) == nil)
+            #expect(watch.detector.inspector.longTimeout(of: .named("a")) == nil)
             node.stop(24, in: &watch)
         }
         node.live(11, in: &watch)
-        let long = try #require(watch.detector.longTimeout(of: .named("a")))
+        let long = try #require(watch.detector.inspector.longTimeout(of: .named("a")))
         let cause =
             outages == 1
             ? "heartbeats stopped for 25 s and returned 10 s ago" : "2 of the last 210 heartbeats came after"

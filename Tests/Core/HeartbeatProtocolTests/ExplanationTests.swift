@@ -8,7 +8,7 @@ import Testing
     private func explanation(
         _ from: Verdict, _ to: Verdict, silence: Int64 = .seconds(12), expected: Int64? = .seconds(1),
         timeout: Int64? = .seconds(2),
-        missing: Int64 = 0, samples: Int = 50, policy: Policy = .phi(8), isByPolicy: Bool = false
+        missing: Int64 = 0, samples: Int = 50, policy: Policy = .phi(8)
     ) throws -> String {
         let transition = Transition(
             node: try NodeIdentity(group: "lab", name: "a"), incarnation: 1, life: 2, level: 0,
@@ -18,7 +18,7 @@ import Testing
             evidence: Evidence(
                 phi: 9, silence: silence, expected: expected, timeout: timeout, missing: missing, senderLate: nil,
                 ownLate: 0,
-                samples: samples, isByPolicy: isByPolicy))
+                samples: samples))
         return Explanation.of(transition)
     }
 
@@ -97,16 +97,6 @@ import Testing
             try explanation(.trusted, .suspected, policy: .mistakes(MistakeBudget(.every(86_400e9))))
                 == "No heartbeat for 12 s; it usually sends one every second. Its timeout is 2 s."
         )
-    }
-    @Test func `names a changed policy as the end of a suspicion`() throws {
-        for to in [Verdict.learning, .trusted] {
-            #expect(
-                try explanation(.suspected, to, silence: .seconds(3), timeout: .seconds(9), isByPolicy: true)
-                    == "The policy was changed. The node has been silent for 3 s, and its timeout is now 9 s.")
-            #expect(
-                try explanation(.suspected, to, timeout: nil, isByPolicy: true)
-                    == "The policy was changed. The node has been silent for 12 s, and it has no timeout now.")
-        }
     }
     @Test func `of a notice states the fact and the consequence`() throws {
         let node = try NodeIdentity(group: "lab", name: "a")

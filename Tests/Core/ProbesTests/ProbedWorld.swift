@@ -92,7 +92,7 @@ struct ProbedWorld {
         var next = Detector<AdaptiveModel>(.init(levels: Level.standard, model: .init()))
         var events: [Event] = []
         if restoring, let (before, stop) = stopped {
-            for node in before.persistedNodes(from: 0, limit: .max, at: stop).page {
+            for node in before.inspector.persistedNodes(from: 0, limit: .max, at: stop).page {
                 next.restore(
                     node.identity, key: node.key, bytes: node.bytes,
                     verdicts: before.status(of: node.key, at: stop)?.levels.map(\.verdict) ?? [], incarnation: 0,

@@ -168,7 +168,7 @@ private struct Restart: ModelVisitor {
             try Detector<Model>(model: parameters, from: &reader), Instant(nanoseconds: 5_000_000_000)
         )
         let node = try accepted(
-            writer.persistedNodes(from: 0, limit: 9, at: start).page.first { $0.identity.name == "a" })
+            writer.inspector.persistedNodes(from: 0, limit: 9, at: start).page.first { $0.identity.name == "a" })
         let (identity, key) = (node.identity, node.key)
         return { state in
             var reader = BinaryReader(state)

@@ -66,7 +66,7 @@ import Testing
         let nodes = try store.learnedNodes
         #expect(Set(nodes.compactMap(\.identity?.name)) == ["node-1", "node-2", "dead", "resting", "gone", "back"])
         #expect(Set(nodes.map(\.model) + found.groups.map(\.model)) == ["adaptive/2 node/1"])
-        #expect(Detector<AdaptiveModel>.canRead("adaptive/2 node/1"))
+        #expect(AdaptiveModel.canRead("adaptive/2 node/1"))
         // All of it is read: each node continues with its samples.
         var detector = Detector<AdaptiveModel>(.init(levels: [.suspect()], model: .init(), seed: 1))
         var events: [Event] = []

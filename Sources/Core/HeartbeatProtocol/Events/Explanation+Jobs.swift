@@ -6,7 +6,7 @@ extension Explanation {
     /// Nil where the sentence for any node fits, such as after a goodbye, or if a policy decides.
     static func ofJob(_ transition: Transition) -> String? {
         let evidence = transition.evidence
-        guard transition.isJob, !evidence.isByPolicy else { return nil }
+        guard transition.isJob else { return nil }
         switch (transition.to, evidence.cause) {
         case (.learning, nil), (.trusted, nil): return arrival(transition)
         case (.suspected, .failureReported): return "The job reported a failed run. " + lastSuccess(transition)

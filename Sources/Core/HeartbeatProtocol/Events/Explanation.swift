@@ -9,8 +9,6 @@ enum Explanation {
         switch transition.to {
         case _ where evidence.cause == .restored:
             return "State restored after the detector's restart; the node's first event at this level."
-        case .learning where evidence.isByPolicy, .trusted where evidence.isByPolicy:
-            return policyChange(evidence, silence)
         case .new: return "Node expected; no heartbeat received yet."
         case .learning where transition.from == .left, .trusted where transition.from == .left:
             return "The node sends heartbeats again after its goodbye."
@@ -53,11 +51,6 @@ enum Explanation {
         case .left: "It said goodbye \(silence) ago."
         default: "Last heartbeat \(silence) ago."
         }
-    }
-
-    private static func policyChange(_ evidence: Evidence, _ silence: String) -> String {
-        let timeout = evidence.timeout.map { "its timeout is now \(formatted($0))" } ?? "it has no timeout now"
-        return "The policy was changed. The node has been silent for \(silence), and \(timeout)."
     }
 
     private static func recovery(_ evidence: Evidence, _ silence: String) -> String {

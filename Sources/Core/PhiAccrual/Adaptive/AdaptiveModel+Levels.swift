@@ -160,7 +160,7 @@ extension AdaptiveModel {
         for level in thresholds.indices.reversed() {
             later =
                 thresholds[level].timeoutWithoutInterval
-                ?? min(later, Detector<Self>.timeoutWithoutInterval << Int64(level))
+                ?? min(later, Allowance.withoutInterval(atLevel: level))
             levelStates[level].timeout = later
         }
         for level in thresholds.indices {

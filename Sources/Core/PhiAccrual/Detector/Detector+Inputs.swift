@@ -24,15 +24,17 @@ extension Detector {
         case .formerRules(let recovery, let hold):
             var rules = configuration.rules
             (rules.all.recovery, rules.all.hold) = (recovery, hold)
-            apply(rules, at: Instant(nanoseconds: .min))
+            apply(rules, at: .earliest)
         case .pause(let key, let until, let reason, let endsWhenHeard, let now):
             pause(key, Pause(until: until, reason: reason, endsWhenHeard: endsWhenHeard), at: now, into: &events)
         case .resumption(let key, let now): resume(key, at: now, into: &events)
         case .forgetting(let key, let now): forget(key, at: now, into: &events)
         case .closing(let connection, let now): close(connection, at: now)
-        case .peerAnswer(let answer, let now): apply(answer, at: now)
-        case .refusal(let heartbeats, let key, _): refuse(heartbeats, of: key)
-        case .commonCause(let keys, _): noteCommonCause(of: keys)
+        case .peerAnswer(let answer, let now):
+            if let slot = nodes.slot(of: answer.node) { clocks.answered(slot, answer, in: nodes, at: now) }
+        case .refusal(let heartbeats, let key, _): nodes.noteRefused(heartbeats, of: key)
+        case .commonCause(let keys, _):
+            for slot in keys.compactMap({ nodes.slot(of: $0) }) { nodes[verdictsOf: slot].noteKnownCause() }
         case .pingDetails(let details, let key, _): nextPing = (key, details)
         case .runStart(let details, let key, let now): applyStart(details, of: key, at: now, into: &events)
         case .wallOffset(let offset, let now): setWallOffset(offset, at: now)
@@ -41,18 +43,47 @@ extension Detector {
 
     /// Why the model refuses these policies; nil if it accepts them.
     package func refusal(of policies: PolicyTable) -> InvalidPolicy? { Configuration.refusal(of: policies) }
-}
 
-extension Detector.Configuration {
-    /// Why the model refuses its policies; nil if it accepts them.
-    package var refusal: InvalidPolicy? { Self.refusal(of: policies) }
+    /// Replaces the policies. A node whose silence exceeds its new timeout is suspected at the next step. No suspicion ends.
+    ///
+    /// - Parameter isGradual: Whether most nodes get their policies in the next calls of `advance`, so that no deadline waits for them.
+    /// - Precondition: The table has the same levels by name, no policy that the model refuses, and is not too large.
+    package mutating func apply(
+        _ policies: PolicyTable, isGradual: Bool = false, at now: Instant, into events: inout [Event]
+    ) {
+        precondition(policies.levels.map(\.name) == levels.map(\.name), "a detector keeps its levels")
+        nodes.settings.replace(policies)
+        policyChange.begin(slots: nodes.slots.count)
+        repeat { continuePolicyChange(at: now, into: &events) } while isChangingPolicies && !isGradual
+    }
 
-    fileprivate static func refusal(of policies: PolicyTable) -> InvalidPolicy? {
-        for policy in policies.allPolicies {
-            if let reason = Model.refusal(of: policy) {
-                return InvalidPolicy(policy, refusedBecause: reason)
-            }
+    mutating func continuePolicyChange(at now: Instant, into events: inout [Event]) {
+        for slot in policyChange.advance(slots: nodes.slots.count) where nodes.isInUse(slot) {
+            let hasChanged = learner.adoptPolicies(slot, in: &nodes, budgets: &budgets, at: now, into: &events)
+            if hasChanged { clocks.settingsChanged(slot, in: nodes, at: now) }
         }
-        return nil
+    }
+
+    mutating func apply(_ rules: RuleTable, at now: Instant) {
+        let before = nodes.settings.rules
+        nodes.replace(rules)
+        guard rules.differsInTimes(from: before) else { return }
+        for slot in nodes.slots where nodes.isInUse(slot) { applyRules(to: slot, at: now) }
+    }
+
+    mutating func applyRules(to slot: Int, at now: Instant) {
+        if jobs.configure(slot, in: &nodes, at: now) { return clocks.jobChanged(slot, in: nodes, at: now) }
+        clocks.settingsChanged(slot, in: nodes, at: now)
+    }
+
+    /// For jobs, a time that the wall clock skips is a downtime, as after the machine was suspended.
+    private mutating func setWallOffset(_ offset: Int64, at now: Instant) {
+        let before = nodes.wallTime(of: now)
+        nodes.settings.wallOffset = offset
+        guard nodes.wallTime(of: now).subtractingSaturated(before).magnitude > 1_000_000_000 else { return }
+        for slot in nodes.slots where nodes.followsJob(slot) {
+            jobs.endDowntime(slot, from: before, to: now, in: &nodes)
+            clocks.jobChanged(slot, in: nodes, at: now)
+        }
     }
 }

@@ -32,14 +32,14 @@ extension Detector {
         var replayed = ReplayedHeartbeat()
         let known = nodes.slot(of: heartbeat.key)
         if let slot = known {
-            replayed.previousDeadline = deadline(ofSlot: slot, level: level)
+            replayed.previousDeadline = clocks.shownDeadline(slot, level, in: nodes)
             if nodes[slot].state.isWatched { replayed.phi = phi(ofSlot: slot, at: now, isExact: needsEveryPhi) }
-            if needsEveryPhi, replayed.phi != nil { replayed.thresholdPhi = thresholdPhi(slot, level) }
+            if needsEveryPhi, replayed.phi != nil { replayed.thresholdPhi = nodes.thresholdPhi(slot, level) }
         }
         guard receive(heartbeat, known, at: now, into: &events).isNew else { return nil }
         // Not `??`, whose closure would copy the detector.
         guard let slot = known == nil ? nodes.slot(of: heartbeat.key) : known else { return replayed }
-        replayed.deadline = deadline(ofSlot: slot, level: level)
+        replayed.deadline = clocks.shownDeadline(slot, level, in: nodes)
         return replayed
     }
 
@@ -47,5 +47,10 @@ extension Detector {
         let silence = nodes[slot].silence(at: now.nanoseconds)
         if !isExact, nodes.models[slot].isPhiSurelyBelowOne(after: silence) { return 0 }
         return nodes.models[slot].phi(after: silence)
+    }
+
+    /// Keeps the node's present silence from being learned as a gap. For replays, which know its cause in hindsight.
+    package mutating func exemptSilence(of key: NodeKey) {
+        if let slot = nodes.slot(of: key) { nodes[slot].flags.insert(.exempt) }
     }
 }

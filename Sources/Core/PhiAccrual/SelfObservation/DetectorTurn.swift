@@ -161,7 +161,3 @@ package struct DetectorTurn: Sendable {
 
     private mutating func enqueue(_ effect: Effect) { effects.insert(effect, at: 0) }
 }
-
-extension Instant {
-    fileprivate static var never: Instant { Instant(nanoseconds: .max) }
-}

@@ -71,47 +71,53 @@ extension Pause: BinaryCodable {
 extension NodeColdState: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.write(identity) { $0.write($1) }
-        writer.write(others)
-        writer.write(discarded)
+        writer.write(senders.others)
+        writer.write(senders.discarded)
         writer.write(UInt8(emitted.count))
         for name in emitted.map(\.rawValue).sorted() { writer.write(name) }
         writer.write(pause) { $0.write($1) }
-        writer.write(silentSince)
         writer.write(disconnectedAt)
-        writer.write(UInt8(recoveries.count))
-        for recovery in recoveries { writer.write(recovery) }
+        let suspicions = suspicions
+        writer.write(UInt8(suspicions.recoveries.count))
+        for recovery in suspicions.recoveries { writer.write(recovery) }
         writer.write(announcesInterval)
-        writer.write(former) { $0.write($1) }
+        writer.write(senders.former) { $0.write($1) }
         writer.write(life)
         writer.write(restarts)
-        writer.write(heldSilence) { $0.write($1) }
-        writer.write(spared)
         writer.write(disprovedHold) { $0.write($1) }
         writer.write(closingKind) { $0.write($1.rawValue) }
         writer.write(wasAwayInPause)
         writer.write(job) { $0.write($1) }
-        writer.write(hasKnownCause)
-        writer.write(delayed) { $0.write($1) }
+        writer.write(suspicions.hasKnownCause)
+        writer.write(suspicions.delayed) { $0.write($1) }
+        writer.write(UInt8(suspicions.causes.count))
+        for cause in suspicions.causes { writer.write(cause?.rawValue ?? "") }
     }
+
     init(from reader: inout BinaryReader) throws(CorruptData) {
+        var former = FormerSilence()
+        try self.init(from: &reader, former: &former)
+    }
+
+    /// - Parameter former: Gets what earlier layouts have here about the node's silence.
+    init(from reader: inout BinaryReader, former: inout FormerSilence) throws(CorruptData) {
         self.init()
+        let isFormer = reader.layout < StateLayout.silences
         identity = try reader.optional { reader throws(CorruptData) in try reader.state() }
-        let others: OtherSenders = try reader.state()
-        discarded = try reader.integer(in: 0...(.max / 2))
+        senders.others = try reader.state()
+        senders.discarded = try reader.integer(in: 0...(.max / 2))
         emitted = try reader.emittedCodes()
         pause = try reader.optional { reader throws(CorruptData) in try reader.state() }
-        silentSince = try reader.optional { reader throws(CorruptData) in try reader.integer() }
+        if isFormer { former.silentSince = try reader.optionalInstant() }
         disconnectedAt = try reader.optional { reader throws(CorruptData) in try reader.integer() }
-        for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) { recoveries.append(try reader.state()) }
-        if others != OtherSenders() { self.others = others }
+        for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) { suspicions.recoveries.append(try reader.state()) }
         guard reader.layout >= StateLayout.initialBudgets else { return }
         announcesInterval = try reader.bool()
-        former = try reader.optional { reader throws(CorruptData) in try reader.state() }
+        senders.former = try reader.optional { reader throws(CorruptData) in try reader.state() }
         guard reader.layout >= StateLayout.lives else { return }
         restoreLife(try reader.integer(), restarts: try reader.integer())
-        heldSilence = try reader.optional { reader throws(CorruptData) in try reader.state() }
+        if isFormer { try former.readDelays(from: &reader) }
         guard reader.layout >= StateLayout.countdowns else { return }
-        spared = try reader.state()
         disprovedHold = try reader.optional { reader throws(CorruptData) in try reader.state() }
         closingKind = try reader.optional { reader throws(CorruptData) in
             guard let kind = ClosingKind(rawValue: try reader.integer()) else {
@@ -122,8 +128,12 @@ extension NodeColdState: BinaryCodable {
         wasAwayInPause = try reader.bool()
         if reader.layout >= StateLayout.jobs, try reader.bool() { job = try reader.state() as Job }
         guard reader.layout >= StateLayout.outages else { return }
-        hasKnownCause = try reader.bool()
-        delayed = try reader.optional { reader throws(CorruptData) in try reader.state() }
+        suspicions.hasKnownCause = try reader.bool()
+        suspicions.delayed = try reader.optional { reader throws(CorruptData) in try reader.state() }
+        guard !isFormer else { return }
+        for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) {
+            suspicions.causes.append(Evidence.Cause(rawValue: try reader.text()))
+        }
     }
 }
 

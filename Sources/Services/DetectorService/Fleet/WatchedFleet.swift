@@ -90,7 +90,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     mutating func labelled(_ events: [Event], at now: Instant) -> DetectorEvents {
         var texts = failures.texts(for: events)
         for case .transition(let change) in events where change.isJob && change.to == .suspected {
-            texts[change.node] = detector.job(of: NodeKey(of: change.node), at: now)?.failure ?? texts[change.node]
+            texts[change.node] =
+                detector.inspector.job(of: NodeKey(of: change.node), at: now)?.failure ?? texts[change.node]
         }
         let batch = DetectorEvents(
             events: events, labels: labels.of(events), failures: texts, wallOffset: wallOffset,

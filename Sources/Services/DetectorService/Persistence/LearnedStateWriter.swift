@@ -31,7 +31,8 @@ struct LearnedStateWriter {
     mutating func persistJobsAgain<Model>(of fleet: inout WatchedFleet<Model>) {
         let now = links.now
         persist(
-            jobs.prefix(Self.jobsAtOnce).compactMap { fleet.detector.persistedNode(of: $0, at: now) }, of: Model.self)
+            jobs.prefix(Self.jobsAtOnce).compactMap { fleet.detector.inspector.persistedNode(of: $0, at: now) },
+            of: Model.self)
         for key in jobs.dropFirst(Self.jobsAtOnce) { schedule.note(key) }
     }
 
@@ -46,7 +47,7 @@ struct LearnedStateWriter {
         let keys = Set(pinged).filter { persistedJobs.counts[$0, default: 0] < Self.maxWritesOfJobPerSecond }
         guard !keys.isEmpty else { return }
         for key in keys { persistedJobs.counts[key, default: 0] += 1 }
-        persist(keys.compactMap { fleet.detector.persistedNode(of: $0, at: now) }, of: Model.self)
+        persist(keys.compactMap { fleet.detector.inspector.persistedNode(of: $0, at: now) }, of: Model.self)
         guard !receipts.isEmpty else { return }
         links.publisher.put(.learned(.holding(receipts)))
         links.publisher.put(.reading { _ in withExtendedLifetime(receipts) {} })
@@ -58,7 +59,8 @@ struct LearnedStateWriter {
         guard schedule.isDue(at: now) else { return }
         switch schedule.next(of: fleet.detector.nodeCount, at: now, nextDeadline: fleet.recorded.nextDeadline) {
         case .unpersisted(let keys):
-            persist(keys.compactMap { fleet.detector.persistedNode(of: $0, at: receivedUntil) }, of: Model.self)
+            persist(
+                keys.compactMap { fleet.detector.inspector.persistedNode(of: $0, at: receivedUntil) }, of: Model.self)
         case .pass(let cursor): persistPage(from: cursor, of: fleet, receivedUntil: receivedUntil)
         case .groups: persistGroups(of: fleet)
         case nil: break
@@ -77,7 +79,7 @@ struct LearnedStateWriter {
     private mutating func persistPage<Model>(
         from cursor: Int, of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant
     ) {
-        let (page, next) = fleet.detector.persistedNodes(
+        let (page, next) = fleet.detector.inspector.persistedNodes(
             from: cursor, limit: LearnedStateSchedule.pageSize(for: fleet.detector.nodeCount), at: receivedUntil)
         persist(page, of: Model.self)
         schedule.cursor = next ?? 0
@@ -85,7 +87,7 @@ struct LearnedStateWriter {
 
     private func persist<Model: ArrivalModel>(_ persistedNodes: [PersistedNode], of model: Model.Type) {
         guard !persistedNodes.isEmpty else { return }
-        let (offset, version) = (links.clocks.civilOffset, Detector<Model>.persistedVersion)
+        let (offset, version) = (links.clocks.civilOffset, Model.persistedVersion)
         let nodes = persistedNodes.map { node in
             StoredNode(
                 key: node.key, identity: node.identity, model: version, state: node.bytes,
@@ -95,7 +97,7 @@ struct LearnedStateWriter {
     }
 
     private mutating func persistGroups<Model>(of fleet: borrowing WatchedFleet<Model>) {
-        let (version, groups) = (Detector<Model>.persistedVersion, fleet.detector.persistedGroups)
+        let (version, groups) = (Model.persistedVersion, fleet.detector.persistedGroups)
         for (group, bytes) in groups {
             links.publisher.put(.learned(.group(StoredGroup(group: group, model: version, state: bytes))))
         }

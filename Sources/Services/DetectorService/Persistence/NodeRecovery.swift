@@ -101,7 +101,7 @@ struct NodeRecovery {
         for group in found.groups { groups[group.group] = group }
         func restore(group name: String) {
             guard let group = groups.removeValue(forKey: name) else { return }
-            guard Detector<Model>.canRead(group.model) else { return result.unread += 1 }
+            guard Model.canRead(group.model) else { return result.unread += 1 }
             do throws(CorruptData) { try detector.restore(group: name, bytes: group.state, version: group.model) } catch
             {
                 result.unread += 1
@@ -134,7 +134,7 @@ struct NodeRecovery {
         do throws(StoreError) {
             result.unread += try store.forEachStoredNode { learned in
                 if learned.lastArrival > 0 {
-                    let silence = Detector<Model>.persistedSilence(in: learned.state, of: learned.model)
+                    let silence = Model.persistedSilence(in: learned.state, of: learned.model)
                     result.lastArrival = max(result.lastArrival, learned.lastArrival.addingSaturated(silence))
                 }
                 // A new log does not have events of all nodes yet. A forgotten node is forgotten in the state store as

@@ -86,7 +86,7 @@ struct LoopRecording {
         return {
             var checkpoint = BinaryWriter()
             detector.write(to: &checkpoint)
-            let names = detector.identities.map { KnownName($0.identity, key: $0.key) }
+            let names = detector.inspector.identities.map { KnownName($0.identity, key: $0.key) }
             return SegmentStart(header, checkpoint: checkpoint.bytes, names: names)
         }
     }

@@ -38,7 +38,7 @@ struct BulkChange: Sendable {
     mutating func proceed<Model>(in fleet: inout WatchedFleet<Model>, civilOffset: Int64, at now: Instant)
         throws(ControlError) -> Bool
     {
-        let (page, next) = fleet.detector.identities(from: cursor, limit: Self.nodesPerStep)
+        let (page, next) = fleet.detector.inspector.identities(from: cursor, limit: Self.nodesPerStep)
         let selected = page.filter { fleet.isSelected($0.1, by: selection) }
         let selectedDropped =
             next != nil

@@ -102,7 +102,7 @@ struct OverviewSurvey: FleetSurvey {
         )
         (overview.selected, overview.problems) = (selected, problems)
         // Once more, so that all figures of a row are of the same instant.
-        let rows = first.flatMap { fleet.detector.glances(from: $0.glance.slot, limit: 1, at: now).page }
+        let rows = first.flatMap { fleet.detector.inspector.glances(from: $0.glance.slot, limit: 1, at: now).page }
             .compactMap { glance in
                 fleet.detector.status(of: glance.key, at: now).map { status in
                     (

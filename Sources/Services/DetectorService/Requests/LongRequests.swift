@@ -75,7 +75,7 @@ struct LongRequests {
         var (cursor, now) = (first, links.now)
         let limit = now + .microseconds(150)
         while now < limit {
-            let (page, next) = fleet.detector.glances(from: cursor, limit: 64, at: now)
+            let (page, next) = fleet.detector.inspector.glances(from: cursor, limit: 64, at: now)
             let end = survey.add(page, in: fleet, at: now)
             guard end == nil, let next else { return survey.answer(endingAt: end, in: fleet, links, at: now) }
             (cursor, now) = (next, links.now)

@@ -61,11 +61,11 @@ extension WatchedFleet {
         let nodes: [(key: NodeKey, identity: NodeIdentity)] =
             switch scope {
             case .everyone: []  // jobs keep their rule
-            case .group(let name): detector.identities.filter { $0.identity.group == name }
+            case .group(let name): detector.inspector.identities.filter { $0.identity.group == name }
             case .node(let identity): [(NodeKey(of: identity), identity)]
             }
         return nodes.first { node in
-            detector.job(of: node.key, at: now) != nil
+            detector.inspector.job(of: node.key, at: now) != nil
                 && detector.status(of: node.key, at: now)?.levels[level].effectivePolicy.origin.source == .job
         }?.identity
     }
@@ -75,7 +75,7 @@ extension WatchedFleet {
         let hasNodes =
             switch scope {
             case .everyone: true
-            case .group(let name): detector.hasNodes(inGroup: name)
+            case .group(let name): detector.inspector.hasNodes(inGroup: name)
             case .node(let identity): detector.knows(NodeKey(of: identity))
             }
         guard !hasNodes else { return }

@@ -51,7 +51,7 @@ struct PolicySurvey: Sendable {
             }
         var end: Int?
         for level in levels {
-            let (page, next) = detector.timeouts(atLevel: level, from: cursor, limit: Self.nodesPerStep)
+            let (page, next) = detector.inspector.timeouts(atLevel: level, from: cursor, limit: Self.nodesPerStep)
             for (origin, timeout) in page {
                 timeouts[Place(level: level, origin: origin), default: .init()].add(timeout)
             }

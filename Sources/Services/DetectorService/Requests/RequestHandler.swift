@@ -84,7 +84,8 @@ struct RequestHandler {
         switch request {
         case .status: return .answered(.status(status(fleet, intake), to: sink))
         case .nodes(let cursor, let limit):
-            let (page, next) = fleet.detector.statuses(from: cursor, limit: min(limit, Self.maxDescribed), at: now)
+            let (page, next) = fleet.detector.inspector.statuses(
+                from: cursor, limit: min(limit, Self.maxDescribed), at: now)
             return .nodes(NodesAnswer(nodes: page.map { fleet.describe($0, at: now) }, cursor: next), to: sink)
         case .matchingNodes(let filter, let cursor, let limit):
             try longRequests.begin(
@@ -144,7 +145,7 @@ struct RequestHandler {
 
     mutating func continueCensus<Model>(of fleet: borrowing WatchedFleet<Model>, _ intake: borrowing HeartbeatIntake) {
         guard var pending = pendingCensus.take() else { return }  // so that its arrays change in place
-        guard fleet.detector.proceed(with: &pending.census, at: links.now) else {
+        guard fleet.detector.inspector.proceed(with: &pending.census, at: links.now) else {
             return pendingCensus = pending
         }
         pending.deliver(

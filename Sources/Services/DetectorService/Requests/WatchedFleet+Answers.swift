@@ -20,9 +20,9 @@ extension WatchedFleet {
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
         answer.failure = failure(of: status)
         answer.job = status.job.map(JobAnswer.init)
-        let lessons = detector.lessons(of: status.key)
+        let lessons = detector.inspector.lessons(of: status.key)
         answer.learned = lessons.isEmpty ? nil : lessons.map(\.explanation)
-        if let long = detector.longTimeout(of: status.key) {
+        if let long = detector.inspector.longTimeout(of: status.key) {
             let silence = status.lastArrival.map { (now - $0).nanoseconds } ?? 0
             answer.levels[0].timeoutReason = long.explanation(afterSilence: silence)
         }
@@ -40,7 +40,7 @@ extension WatchedFleet {
                 secondsLeft: state.secondsLeft(at: now),
                 budgetInForce: policy.budgetInForce(state.provisionalBudget),
                 budgetSchedule: state.provisionalBudget.flatMap(policy.schedule(of:)))
-            answer.effectivePhi = detector.thresholdPhi(of: status.key, level: index)
+            answer.effectivePhi = detector.inspector.thresholdPhi(of: status.key, level: index)
             return answer
         }
     }

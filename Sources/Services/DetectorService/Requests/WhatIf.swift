@@ -44,7 +44,7 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
         func note(_ key: NodeKey, _ identity: NodeIdentity) {
             if isChanged(identity) != selection.isExcluding { selection.keys.insert(key) }
         }
-        for (key, identity) in recent.beginning.detector.identities { note(key, identity) }
+        for (key, identity) in recent.beginning.detector.inspector.identities { note(key, identity) }
         recent.forEachInput { input in
             switch input {
             case .announcement(let identity, let key, _), .expectation(let identity, let key, _, _):
@@ -73,7 +73,7 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
                 suspected?.insert(Silence(of: change))
             }
         }
-        let jobs = judged.detector.statuses(from: 0, limit: .max, at: now).page.filter {
+        let jobs = judged.detector.inspector.statuses(from: 0, limit: .max, at: now).page.filter {
             nodes.contains($0.key) && $0.levels[level].effectivePolicy.origin.source == .job
         }
         return WhatIfResult(

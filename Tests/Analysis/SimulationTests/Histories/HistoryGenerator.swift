@@ -9,8 +9,15 @@ struct HistoryGenerator {
         let identity: NodeIdentity
         var last: Heartbeat
         var isSilent: Bool
+        /// Whether it dies after its first heartbeat, before its interval can be known.
+        var isShortLived = false
+        /// When it sent its last heartbeat; nil if it has left or was forgotten since.
+        var heardAt: Instant?
 
         var isJob: Bool { identity.group == "jobs" }
+
+        /// Whether the detector surely knows it. The shortest retention is longer than this silence.
+        func isWatched(at now: Instant) -> Bool { heardAt.map { now - $0 < .seconds(30) } ?? false }
     }
 
     static let interval = Duration.seconds(1)
@@ -31,7 +38,7 @@ struct HistoryGenerator {
             var first = Heartbeat(key: NodeKey(rawValue: UInt64(number + 1)), incarnation: 1, sequence: 0)
             first.isPing = group == "jobs"
             if group == "web" { first.announcedInterval = Self.interval.nanoseconds }
-            senders.append(Sender(identity: identity, last: first, isSilent: chance(0.2)))
+            senders.append(Sender(identity: identity, last: first, isSilent: chance(0.2), isShortLived: chance(0.1)))
         }
         let share = pick([0.15, 0.4, 1])
         let kinds = allowed.filter { _ in chance(share) } + [.advance]
@@ -46,6 +53,7 @@ struct HistoryGenerator {
         for index in senders.indices {
             if chance(senders[index].isSilent ? 0.06 : 0.03) { senders[index].isSilent.toggle() }
             if failsAsRack, senders[index].identity.group == "web" { senders[index].isSilent = true }
+            if senders[index].isShortLived, senders[index].heardAt != nil { continue }
             let isDue = !senders[index].isJob || second.isMultiple(of: 10)
             if isDue, !senders[index].isSilent { send(.alive, from: index) }
         }
@@ -63,15 +71,24 @@ struct HistoryGenerator {
         case .announcement: append(.announcement(sender.identity, key, at: now))
         case .expectation: append(.expectation(sender.identity, key, until: now + Self.joinWithin, at: now))
         case .noExpectation: append(.noExpectation(key, at: now))
-        case .forgetting: append(.forgetting(key, at: now))
+        case .forgetting:
+            senders[index].heardAt = nil
+            append(.forgetting(key, at: now))
         case .heartbeat:
             senders[index].last.incarnation += 1
             send(.alive, from: index)
         case .goodbye:
             send(.leaving, from: index)
             senders[index].isSilent = true
+        case .contender:
+            // Its numbers fall, so it never takes over.
+            guard !sender.isJob, sender.isWatched(at: now) else { return }
+            let heartbeat = Heartbeat(key: key, incarnation: 0, sequence: UInt32(1_000_000 - steps.count))
+            append(.heartbeats([heartbeat], at: now))
+        case .runStart where !sender.isJob && sender.isWatched(at: now):
+            append(.runStart(Self.details, of: key, at: now))
         case .failure: send(.failed, from: index)
-        case .pingDetails: append(.pingDetails(Self.details, of: job, at: now))
+        case .pingDetails: append(.pingDetails(Self.details, of: key, at: now))
         case .runStart: append(.runStart(Self.details, of: job, at: now))
         case .refusal: append(.refusal(DiscardedHeartbeats(count: 1, outcome: .keyNotValid), of: key, at: now))
         case .closing: append(.closing(ClosedConnection(nodes: [key], isShared: chance(0.2)), at: now))
@@ -105,6 +122,8 @@ struct HistoryGenerator {
     private mutating func send(_ report: Heartbeat.Report, from index: Int) {
         senders[index].last.sequence += 1
         senders[index].last.report = report
+        if report == .alive { senders[index].heardAt = now }
+        if report == .leaving { senders[index].heardAt = nil }
         let sender = senders[index]
         let announcement = DetectorInput.announcement(sender.identity, sender.last.key, at: now)
         let isNameLate = sender.identity.group == "db"
@@ -130,6 +149,11 @@ struct HistoryGenerator {
             try Level(name: "evict", policy: policy(in: 12...20)),
         ])
         if chance(0.5) { table.set(try policy(in: 3...8), level: 0, from: Origin(.tune, for: .group("db"))) }
+        guard chance(0.2) else { return table }
+        // Without any maximum, a node whose interval is unknown has no timeout.
+        for (level, text) in ["price=1000,after=3s", "price=1000,after=12s"].enumerated() {
+            table.set(try Policy(parsing: text), level: level, from: Origin(.tune, for: .group("db")))
+        }
         return table
     }
 
@@ -148,7 +172,7 @@ struct HistoryGenerator {
         rules.onClose = pick([.never, .intervals(2)])
         rules.interval = pick([nil, Self.interval.nanoseconds])
         rules.confirmations = pick([0, 0, 1])
-        rules.joinWithin = Self.joinWithin.nanoseconds
+        rules.joinWithin = (Self.joinWithin * pick([1, 2])).nanoseconds
         rules.stretchesRetention = chance(0.5)
         rules.stretchesJoinWithin = chance(0.5)
         return rules

@@ -1,4 +1,5 @@
-@testable import PhiAccrual
+import PhiAccrual
+
 @testable import Simulation
 
 /// A generated history that a detector has gone through, with a judge for each node.
@@ -30,12 +31,11 @@ struct JudgedHistory {
         }
     }
 
-    /// As the service does it, which keeps tuned policies and expects the configured nodes again.
+    /// As the service does it, which expects the configured nodes again.
     private static func restart(
         _ detector: inout Detector<AdaptiveModel>, from stop: Instant, to start: Instant,
         expecting expected: [HistoryGenerator.Sender], into events: inout [Event]
     ) {
-        detector.configuration.policies = detector.policies
         detector = detector.restarted(after: stop, at: start, expecting: Set(expected.map(\.last.key)), into: &events)
         for sender in expected {
             let until = start + HistoryGenerator.joinWithin

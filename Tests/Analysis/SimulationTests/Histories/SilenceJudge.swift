@@ -29,6 +29,7 @@ struct SilenceJudge {
         var awaitedSince: Double?
         var mayBeHeld = false
         var mayNeedPeers = false
+        var contenders = 0
         var kinds: Set<Step.Kind> = []
     }
 
@@ -38,6 +39,7 @@ struct SilenceJudge {
     private struct Life {
         var presence = Presence.unknown
         var isExpected = false
+        var heartbeats = 0
         /// When the heartbeats since the last suspicion or failure arrived.
         var heartbeatsInRow: [Double] = []
         var isSuspected = [false, false]
@@ -102,14 +104,16 @@ struct SilenceJudge {
             life.isExpected = false
             if life.presence == .named, !(sender.isJob && silence.kinds.contains(.failure)) { life = Life() }
         case .input(.forgetting): life = Life()
+        case .input(.heartbeats) where step.subject.kind == .contender: silence.contenders += 1
         case .input(.heartbeats(let batch, let now)): note(batch[0].report, at: now.seconds)
         case .input(.runStart(_, _, let now)):
-            guard life.presence != .unknown, !silence.kinds.contains(.runStart) else { return }
+            guard sender.isJob, life.presence != .unknown, !silence.kinds.contains(.runStart) else { return }
             silence.awaitedSince = now.seconds
             if !life.isSuspected[0] { life.presence = .heard }
         case .input(.pause(_, let until, _, _, let now)):
-            endPause(at: now.seconds)
-            if life.presence != .unknown { life.pauses.append(now.seconds..<until.seconds) }
+            // A further pause only changes the end of the present one.
+            let start = isPaused(at: now.seconds) ? life.pauses.removeLast().lowerBound : now.seconds
+            if life.presence != .unknown { life.pauses.append(start..<until.seconds) }
         case .input(.resumption(_, let now)): endPause(at: now.seconds)
         case .input(.policies(let table, _, _)):
             policies = [0, 1].map { table.effectivePolicy(sender.identity, level: $0).policy }
@@ -134,6 +138,7 @@ struct SilenceJudge {
         switch report {
         case .alive:
             life.presence = .heard
+            life.heartbeats += 1
             life.heartbeatsInRow.append(now)
             silence = Silence(start: now)
         case .leaving:
@@ -181,13 +186,26 @@ struct SilenceJudge {
         }
         let policy = policies[level]
         if case .timeout(.time(let time)) = policy.rule { return time.seconds...time.seconds }
-        guard case .time(let after)? = policy.after, case .time(let within)? = policy.within else {
-            preconditionFailure("the generator states both bounds in seconds")
+        guard case .time(let after)? = policy.after else { preconditionFailure("the generator states it in seconds") }
+        guard case .time(let within)? = policy.within else {
+            // The default maximum follows the learned interval, which the judge does not know.
+            return after.seconds...(life.heartbeats == 1 ? Self.allowanceWithoutInterval[level] : .infinity)
         }
         return after.seconds...(mayLackInterval ? Self.allowanceWithoutInterval[level] : within.seconds)
     }
 
+    private var hasStartedRun: Bool { sender.isJob && silence.kinds.contains(.runStart) }
+
     private func isPaused(at now: Double) -> Bool { life.pauses.contains { $0.contains(now) } }
+
+    /// Whether the first pause of this silence covered all the time in which the job's next run could have ended.
+    private var isRunExcused: Bool {
+        guard life.presence == .heard, let pause = life.pauses.first(where: { $0.upperBound > silence.start }) else {
+            return false
+        }
+        let due = silence.start + HistoryGenerator.jobInterval.nanoseconds.seconds
+        return pause.contains(due) && pause.contains(due + HistoryGenerator.jobGrace.nanoseconds.seconds)
+    }
 
     /// The periods may overlap.
     private func time(from start: Double, to end: Double, without periods: [Range<Double>]) -> Double {
@@ -222,7 +240,8 @@ struct SilenceJudge {
     private func judgeSuspicion(_ change: Transition, at now: Double) throws(Breach) {
         if isPaused(at: now) { throw Breach(promise: .notEarly, details: "in a pause at \(now)") }
         var allowance = silence.shortest[change.level]
-        if silence.kinds.contains(.runStart) { allowance = HistoryGenerator.jobGrace.nanoseconds.seconds }
+        if sender.isJob, isRunExcused { allowance += HistoryGenerator.jobInterval.nanoseconds.seconds }
+        if hasStartedRun { allowance = HistoryGenerator.jobGrace.nanoseconds.seconds }
         if silence.kinds.contains(.closing), change.level == 0, !sender.isJob { allowance = 1 }
         if silence.kinds.contains(.failure), change.level == 0 || life.presence != .heard { allowance = 0 }
         // A job's deadline is a wall-clock time. The time to reconnect is only for nodes that were not heard yet.
@@ -241,8 +260,9 @@ struct SilenceJudge {
             if silence.mayBeHeld { bound += HistoryGenerator.longestHold.nanoseconds.seconds + interval }
             if silence.mayNeedPeers { bound += silence.longest[0] }
             if life.pauses.contains(where: { $0.upperBound > silence.start }) { bound += silence.longest[level] }
+            for _ in 0..<min(3, silence.contenders) { bound += silence.longest[level] + interval }
             if silence.kinds.contains(.restart) { bound += 1.5 * interval }
-            if silence.kinds.contains(.runStart) { bound += 2 * life.longestRun }
+            if hasStartedRun { bound += 2 * life.longestRun }
             guard counted > bound + Self.tolerance else { continue }
             throw Breach(promise: .notLate, details: "level \(level) at \(now): \(counted) of \(bound)")
         }

@@ -4,8 +4,6 @@ import Testing
 @Suite struct `A detector in generated histories` {
     /// The steps that still break a promise when they meet a silence.
     private static let knownFaults: [(Step.Kind, [SilenceJudge.Promise])] = [
-        (.pause, [.notEarly]),  // paused time counts as silence
-        (.policies, [.evidence]),  // a longer timeout trusts a dead node
         (.failure, [.consecutive]),  // a failure between two successes is ignored
         (.restart, [.consecutive, .damping]),  // the progress of a recovery is not stored
         (.rules, [.inOrder]),  // under a new rule, the first level may recover before the second

@@ -9,7 +9,7 @@ enum Step {
     /// A new case of `DetectorInput` does not compile until it has a kind, and a new kind not until `HistoryGenerator` makes it.
     enum Kind: CaseIterable {
         case announcement, expectation, noExpectation, forgetting
-        case heartbeat, goodbye, failure, pingDetails, runStart, refusal
+        case heartbeat, goodbye, failure, pingDetails, runStart, refusal, contender
         case closing, peerAnswer, commonCause
         case policies, rules, formerRules, pause, resumption
         case advance, ignoredSilence, timestampUncertainty, backlog, wallOffset, restart
@@ -45,7 +45,7 @@ enum Step {
 
     private static func kind(of heartbeat: Heartbeat) -> Kind {
         switch heartbeat.report {
-        case .alive: .heartbeat
+        case .alive: heartbeat.incarnation == 0 ? .contender : .heartbeat
         case .leaving: .goodbye
         case .failed: .failure
         }

@@ -155,7 +155,9 @@ import Testing
     func `is the φ at which it is suspected`(policy: String?, spread: Spread) throws {
         var draw = LifeGenerator(seed: 2)
         var watch = try WatchedLife(draw.steps(500, at: 1, spread), policy: policy).watch
-        let shown = watch.detector.levels.indices.map { watch.detector.thresholdPhi(of: WatchedLife.key, level: $0) }
+        let shown = watch.detector.levels.indices.map {
+            watch.detector.inspector.thresholdPhi(of: WatchedLife.key, level: $0)
+        }
         watch.events = []
         watch.apply(.advance(to: Instant(nanoseconds: .hours(1))))
         #expect(!shown.contains(nil))

@@ -38,13 +38,13 @@ struct WatchedLife {
     func mistakes(in steps: some Sequence<Int>) -> Int { steps.count { life[$0].gap > timeouts[$0] } }
     func meanTimeout(in steps: Range<Int>) -> Double { timeouts[steps].reduce(0, +) / Double(steps.count) }
     func last(_ count: Int) -> Range<Int> { life.count - count..<life.count }
-    var lessons: [Lesson] { watch.detector.lessons(of: Self.key) }
+    var lessons: [Lesson] { watch.detector.inspector.lessons(of: Self.key) }
 
     private mutating func restartDetector(at now: Instant) throws {
         let former = watch.detector
         watch.detector = Detector(former.configuration)
         for group in former.persistedGroups { try watch.detector.restore(group: group.group, bytes: group.bytes) }
-        for node in former.persistedNodes(from: 0, limit: 100, at: now).page {
+        for node in former.inspector.persistedNodes(from: 0, limit: 100, at: now).page {
             let status = try #require(former.status(of: node.key, at: now))
             let wasRead = watch.detector.restore(
                 node.identity, key: node.key, bytes: node.bytes, verdicts: status.levels.map(\.verdict),

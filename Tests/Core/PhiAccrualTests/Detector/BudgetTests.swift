@@ -93,7 +93,7 @@ import Testing
         }
         before.announce(identity, key: .named("a"), at: Instant(nanoseconds: 0), into: &events)
         #expect(beat(&before, 0..<2000) == 1)
-        let persisted = try #require(before.persistedNode(of: .named("a"), at: Instant(nanoseconds: now)))
+        let persisted = try #require(before.inspector.persistedNode(of: .named("a"), at: Instant(nanoseconds: now)))
         var after = detector()
         after.restore(
             identity, key: .named("a"), bytes: persisted.bytes, verdicts: [.trusted], incarnation: 1,

@@ -38,7 +38,7 @@ import Testing
                 events += watch.live(step)
                 now = Instant(nanoseconds: step.now)
             }
-            for node in watch.detector.identities { watch.detector.forget(node.key, at: now, into: &events) }
+            for node in watch.detector.inspector.identities { watch.detector.forget(node.key, at: now, into: &events) }
             for case .transition(let transition) in events {
                 taken.insert(Change(from: transition.from, to: transition.to))
             }

@@ -26,16 +26,14 @@ import Testing
         _ = apply(&watch, at: after) { $0.set(nil, level: 0, from: Origin(.tune)) }
         #expect(watch.detector.policies.effectivePolicy(nil, level: 0).policy == .phi(3))
     }
-    @Test func `suspects a node at once if its silence is now too long, and trusts it again if not`() throws {
+    @Test func `suspects a node at once if its silence is now too long, and ends no suspicion`() throws {
         var watch = Watch.trusting("a", levels: [.suspect(.phi(9))])
         let strict = Watch.trusting("a", levels: [.suspect(.phi(1))])
         let now = try #require(strict.deadline("a")) + .milliseconds(1)
         #expect(apply(&watch, at: now) { $0.set(.phi(1), level: 0, from: Origin(.tune)) }.isEmpty)
         #expect(watch.advance(to: now) == [.change("a", .trusted, .suspected, at: now)])
-        #expect(
-            apply(&watch, at: now + 1) { $0.set(.phi(9), level: 0, from: Origin(.tune)) }
-                == [.change("a", .suspected, .trusted, at: now + 1)])
-        #expect(watch.advance(to: .hours(1)).count == 1)
+        #expect(apply(&watch, at: now + 1) { $0.set(.phi(9), level: 0, from: Origin(.tune)) }.isEmpty)
+        #expect(watch.advance(to: .hours(1)).isEmpty && watch.verdict("a") == .suspected)
     }
     @Test func `that is gradual reaches some nodes with each step, and gives the same deadlines`() throws {
         var watch = Watch(levels: [.suspect(.phi(3))])
@@ -85,7 +83,7 @@ import Testing
         for number in 1...100 {
             _ = apply(&watch, at: 0) { $0.set(.phi(Double(number)), level: 0, from: Origin(.tune)) }
         }
-        #expect(watch.detector.plans.effectivePolicies.count <= 2)
+        #expect(watch.detector.nodes.settings.plans.effectivePolicies.count <= 2)
     }
     @Test func `for a group or a node affects no other node`() throws {
         var watch = Watch(levels: [.suspect(.phi(3))])

@@ -109,7 +109,8 @@ import Testing
         #expect(singly.heartbeatCounts[.fresh] > 500)
         let end = Instant(nanoseconds: .days(1))
         #expect(
-            singly.statuses(from: 0, limit: 100, at: end).page == batched.statuses(from: 0, limit: 100, at: end).page)
+            singly.inspector.statuses(from: 0, limit: 100, at: end).page
+                == batched.inspector.statuses(from: 0, limit: 100, at: end).page)
     }
 
     @Test(arguments: 0..<10 as Range<UInt64>) func `each event begins where the last one ended`(seed: UInt64) throws {
@@ -143,7 +144,7 @@ import Testing
         }
         #expect(punctual > 100)
         // The emitted verdicts are the detector's present verdicts.
-        for status in watch.detector.statuses(from: 0, limit: 100, at: Instant(nanoseconds: last)).page {
+        for status in watch.detector.inspector.statuses(from: 0, limit: 100, at: Instant(nanoseconds: last)).page {
             guard let identity = status.identity else { continue }
             for (level, state) in status.levels.enumerated() {
                 #expect(state.verdict == verdicts[Place(node: identity, level: level)] ?? .new)

@@ -57,7 +57,7 @@ struct RandomRequests {
         let before = watch.detector
         var (after, nothing) = (self.watch(), [Event]())
         after.detector.apply(before.policies, at: now, into: &nothing)
-        for persisted in before.persistedNodes(from: 0, limit: 1000, at: now).page {
+        for persisted in before.inspector.persistedNodes(from: 0, limit: 1000, at: now).page {
             after.detector.restore(
                 persisted.identity, key: persisted.key, bytes: persisted.bytes,
                 verdicts: emitted[persisted.identity.name] ?? [], incarnation: 1000, soonest: now,

@@ -110,7 +110,8 @@ import Testing
     ) throws -> (watch: Watch, timeout: Int64, wasRead: Bool) {
         let before = Watch.trusting("a", levels: levels)
         let persisted = try #require(
-            before.detector.persistedNodes(from: 0, limit: 10, at: Instant(nanoseconds: before.lastArrival)).page.first)
+            before.detector.inspector.persistedNodes(from: 0, limit: 10, at: Instant(nanoseconds: before.lastArrival))
+                .page.first)
         var (watch, events) = (Watch(levels: levels), [Event]())
         let wasRead = watch.detector.restore(
             persisted.identity, key: persisted.key, bytes: bytes ? persisted.bytes : [1, 2, 3], verdicts: verdicts,
@@ -133,7 +134,7 @@ import Testing
         var (before, after) = (Watch(hold: HoldRule()), Watch(hold: HoldRule()))
         for node in 0..<10 { before.trust("\(node)", afterHeartbeats: 60, every: .seconds(1)) }
         var events: [Event] = []
-        for persisted in before.detector.persistedNodes(
+        for persisted in before.detector.inspector.persistedNodes(
             from: 0, limit: 10, at: Instant(nanoseconds: before.lastArrival)
         ).page {
             after.detector.restore(
@@ -179,7 +180,8 @@ import Testing
     @Test func `is forgotten after the retention time, downtime included`() throws {
         let before = Watch.trusting("a")
         let persisted = try #require(
-            before.detector.persistedNodes(from: 0, limit: 10, at: Instant(nanoseconds: before.lastArrival)).page.first)
+            before.detector.inspector.persistedNodes(from: 0, limit: 10, at: Instant(nanoseconds: before.lastArrival))
+                .page.first)
         var (watch, events) = (Watch(retention: .hours(24)), [Event]())
         watch.detector.restore(
             persisted.identity, key: persisted.key, bytes: persisted.bytes, verdicts: [.suspected], incarnation: 1,
@@ -205,7 +207,8 @@ import Testing
     @Test func `has the policies of the new run`() throws {
         let before = Watch.trusting("a", levels: [.suspect(.phi(3))])
         let persisted = try #require(
-            before.detector.persistedNodes(from: 0, limit: 10, at: Instant(nanoseconds: before.lastArrival)).page.first)
+            before.detector.inspector.persistedNodes(from: 0, limit: 10, at: Instant(nanoseconds: before.lastArrival))
+                .page.first)
         var (watch, events) = (Watch(levels: [.suspect(.phi(9))]), [Event]())
         watch.detector.restore(
             persisted.identity, key: persisted.key, bytes: persisted.bytes, verdicts: [.trusted], incarnation: 1,
@@ -218,7 +221,7 @@ import Testing
     @Test func `uses what it learned at a new level too`() throws {
         let before = Watch.trusting("a", levels: [.suspect(.phi(3))])
         let persisted = try #require(
-            before.detector.persistedNode(of: .named("a"), at: Instant(nanoseconds: before.lastArrival)))
+            before.detector.inspector.persistedNode(of: .named("a"), at: Instant(nanoseconds: before.lastArrival)))
         let levels = [.suspect(.phi(3)), try Level(name: "evict", policy: .phi(9))]
         var (watch, events) = (Watch(levels: levels), [Event]())
         let wasRead = watch.detector.restore(
@@ -236,7 +239,8 @@ import Testing
         _ verdicts: [Verdict?], last: Verdict? = nil, incarnation: UInt32 = 1
     ) throws -> (watch: Watch, emitted: [Emitted], evidence: Evidence?) {
         let persisted = try #require(
-            Watch.trusting("a").detector.persistedNode(of: .named("a"), at: Instant(nanoseconds: .seconds(10))))
+            Watch.trusting("a").detector.inspector.persistedNode(
+                of: .named("a"), at: Instant(nanoseconds: .seconds(10))))
         var (watch, events) = (Watch(levels: .three), [Event]())
         watch.detector.restore(
             persisted.identity, key: persisted.key, bytes: incarnation == 0 ? nil : persisted.bytes, verdicts: verdicts,

@@ -97,7 +97,7 @@ private struct ReleasedDetector: ModelVisitor {
     func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
         func entry(_ name: String) throws -> [UInt8] { try #require(released["\(spec): \(name)"]) }
         let version = String(decoding: try entry("version"), as: UTF8.self)
-        #expect(Detector<Model>.layout(of: version) == layout, "\(spec)")
+        #expect(Model.layout(of: version) == layout, "\(spec)")
 
         var checkpoint = BinaryReader(try entry("checkpoint"))
         let whole = try Detector<Model>(model: parameters, from: &checkpoint)
@@ -146,7 +146,7 @@ private struct ReleasedDetector: ModelVisitor {
             writer.write(detector.nodes[slot].announcedInterval)
             writer.write(detector.nodes.coldStates[slot].life)
             detector.nodes.models[slot].write(to: &writer)
-            for level in 0..<detector.levelCount { writer.write(detector.nodes[slot, level]) }
+            for level in 0..<detector.levels.count { writer.write(detector.nodes[slot, level]) }
         }
     }
 }

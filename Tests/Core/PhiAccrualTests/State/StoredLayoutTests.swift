@@ -11,6 +11,22 @@ import Testing
         return writer.bytes
     }
 
+    private var eventfulSilence: Silence {
+        func instant(_ time: Int64) -> Instant { Instant(nanoseconds: time) }
+        var silence = Silence(
+            allowanceStart: .nanoseconds(1), pausedAt: .nanoseconds(2),
+            grace: .init(start: .nanoseconds(3), length: .nanoseconds(4)), heldUntil: .nanoseconds(5),
+            heldSilence: HeldSilence(began: instant(6), reason: .group, held: 7, silentSince: instant(8)),
+            restart: .init(
+                lastHeard: instant(9), countsFrom: instant(10), heartbeatDue: instant(11), missedEarlier: 12),
+            changedAt: instant(13), retainedSince: instant(14), wasRenewed: true)
+        silence[1] = .init(grantedTime: .nanoseconds(15), notBefore: .nanoseconds(16), expiredAt: instant(17))
+        silence.peers.wait = .nanoseconds(18) ..< .nanoseconds(19)
+        let key = NodeKey(rawValue: 20)
+        silence.peers.add(PeerAnswer(peer: key, node: key, incarnation: 0, sequence: 0, silence: 21), isLater: true)
+        return silence
+    }
+
     @Test func `of every part of a node's state are pinned`() throws {
         var golden = GoldenBytes("node.txt")
         var node = WatchedNode(key: NodeKey(rawValue: 0x0102_0304_0506_0708))
@@ -32,14 +48,13 @@ import Testing
         var cold = NodeColdState()
         golden.add("cold state, empty", bytes(cold))
         cold.identity = try NodeIdentity(group: "edge", name: "ü-1")
-        cold.others.contender = ContendingSender(
+        cold.senders.others.contender = ContendingSender(
             Heartbeat(key: NodeKey(rawValue: 1), incarnation: 0x7172_7374, sequence: 0x8182_8384))
-        cold.others.observeAccepted()
-        _ = cold.others.observeDiscarded(.staleIncarnation, isCopy: false)
+        cold.senders.others.observeAccepted()
+        _ = cold.senders.others.observeDiscarded(.staleIncarnation, isCopy: false)
         cold.restoreLife(0x77, restarts: 0x88)
-        cold.heldSilence = HeldSilence(
-            began: Instant(nanoseconds: 0x99), reason: .group, held: 0xAA, silentSince: Instant(nanoseconds: 0xBB))
-        (cold.discarded, cold.silentSince, cold.disconnectedAt) = (9, 0x11, 0x22)
+        cold.senders.discarded = 9
+        cold.disconnectedAt = 0x22
         cold.emitted = [.unnamed, .duplicateNode, .paused]
         cold.pause = Pause(until: Instant(nanoseconds: 0x33), reason: "new disk")
         let rule = RecoveryRule(minConsecutive: 2, flaps: 3, within: 5, quietPeriod: 7)
@@ -47,15 +62,17 @@ import Testing
         recovery.suspected(at: 0x44, under: rule)
         recovery.suspected(at: 0x55, under: rule)
         _ = recovery.heard(at: 0x66, inTime: true, under: rule)
-        cold.recoveries = [Recovery(), recovery]
+        cold.suspicions.recoveries = [Recovery(), recovery]
         cold.announcesInterval = true
         golden.add("cold state, every field", bytes(cold))
         var delayed = DelayedHeartbeats(after: 0x11, sent: 0x22, timeout: 0x33)
         _ = delayed.isOld(sent: 0x44, arrivedAt: 0x99, isCatchingUp: false)
-        cold.delayed = delayed
-        cold.hasKnownCause = true
-        cold.spared.missedEarlier = 0x55
+        cold.suspicions.delayed = delayed
+        cold.suspicions.hasKnownCause = true
         golden.add("cold state after an outage", bytes(cold))
+        cold.suspicions.causes = [.connectionClosed, nil]
+        golden.add("cold state with causes", bytes(cold))
+        golden.add("clock, every field", bytes(StoredClock(origin: 0x11, armedAt: .never, silence: eventfulSilence)))
         golden.add("exceptional silence", bytes(ExceptionalSilence(length: 3e10, buckets: [40, 120, 200])))
         var job = Job(at: 0x100)
         var details = PingDetails()
@@ -167,7 +184,7 @@ import Testing
         var reader = BinaryReader(old.bytes)
         reader.layout = StateLayout.codesByPosition
         let read: NodeColdState = try reader.state()
-        #expect(reader.isAtEnd && read.discarded == 4)
+        #expect(reader.isAtEnd && read.senders.discarded == 4)
         #expect(read.emitted == [.budgetInfeasible, .resumed])
     }
 }
@@ -203,12 +220,12 @@ private struct GoldenLife: ModelVisitor {
         detector.apply(
             .pause(.named("b"), until: instant(.hours(2)), reason: "disk", at: instant(.seconds(5))), into: &events)
         detector.apply(.forgetting(.named("gone"), at: instant(.seconds(5))), into: &events)
-        let node = try #require(detector.persistedNode(of: .named("a"), at: instant(.seconds(5))))
+        let node = try #require(detector.inspector.persistedNode(of: .named("a"), at: instant(.seconds(5))))
         var (groups, checkpoint) = (BinaryWriter(), BinaryWriter())
         for group in detector.persistedGroups { groups.write(bytes: group.bytes) }
         detector.write(to: &checkpoint)
         return Stored(
-            version: Detector<Model>.persistedVersion, node: node.bytes, groups: groups.bytes,
+            version: Model.persistedVersion, node: node.bytes, groups: groups.bytes,
             checkpoint: checkpoint.bytes)
     }
 }

@@ -113,7 +113,7 @@ final class ClusteredDetector {
         switch request {
         case .watch(let shards):
             self.shards = shards
-            for (key, _) in run.detector.identities where !shards.contains(key.firstByte) {
+            for (key, _) in run.detector.inspector.identities where !shards.contains(key.firstByte) {
                 run.apply(.forgetting(key, at: now))
             }
         case .expect(let node, let time): run.apply(.expectation(node, NodeKey(of: node), until: now + time, at: now))

@@ -41,12 +41,13 @@ final class DetectorRun {
     /// - Parameter isLearned: False if it is killed before it has stored what it learned.
     func state(isLearned: Bool, at now: Instant) -> State {
         State(
-            nodes: isLearned ? detector.persistedNodes(from: 0, limit: .max, at: now).page : [], verdicts: published,
+            nodes: isLearned ? detector.inspector.persistedNodes(from: 0, limit: .max, at: now).page : [],
+            verdicts: published,
             pauses: pauses(at: now), labels: labels)
     }
 
     func pauses(at now: Instant) -> [NodeIdentity: Pause] {
-        let paused = detector.identities.compactMap { key, node in
+        let paused = detector.inspector.identities.compactMap { key, node in
             detector.status(of: key, at: now)?.pause.map { (node, $0) }
         }
         return Dictionary(uniqueKeysWithValues: paused)

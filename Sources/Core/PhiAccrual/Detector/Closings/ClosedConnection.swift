@@ -1,7 +1,7 @@
 /// A connection that closed, with what its shell knows about it.
 ///
 /// The kernel closes the connections of a killed process within a millisecond. A proxy that restarts, or a router that
-/// forgets its connections, closes those of living nodes. `Detector` decides which of them it was.
+/// forgets its connections, closes those of living nodes. `ClosingEvidence` decides which of them it was.
 package struct ClosedConnection: Hashable, Sendable {
     /// The nodes that were heard last through this connection.
     package var nodes: [NodeKey]

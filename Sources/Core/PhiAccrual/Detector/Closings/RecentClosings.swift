@@ -1,8 +1,6 @@
 import BinaryCoding
 
 /// The connections that closed lately, and how soon the nodes of each group came back after a closing.
-///
-/// The deadlines that follow from closings are in `DeadlineSchedule`.
 struct RecentClosings: Sendable {
     private struct ClosedPeer {
         var peer: UInt64

@@ -49,7 +49,7 @@ package struct NodeCensus: Sendable {
     }
 }
 
-extension Detector {
+extension Inspector {
     // About a tenth of a millisecond each.
     private static var countedPerStep: Int { 500 }
     private static var describedPerStep: Int { 50 }
@@ -74,8 +74,8 @@ extension Detector {
     }
 
     private func begin(_ census: inout NodeCensus) {
-        census.wanted = nodeCount <= census.maxNodes ? census.maxNodes : min(census.maxNodes, NodeCensus.worstCount)
-        let levels = Array(repeating: NodeCensus.Totals(), count: levelCount)
+        census.wanted = nodes.count <= census.maxNodes ? census.maxNodes : min(census.maxNodes, NodeCensus.worstCount)
+        let levels = Array(repeating: NodeCensus.Totals(), count: nodes.levelCount)
         census.groups = [NodeCensus.Group(name: NodeCensus.otherGroups, levels: levels)]
         for (number, name) in nodes.groups.names.enumerated() {
             let isOther = number == 0 || number > census.maxGroups || name == NodeCensus.otherGroups
@@ -89,7 +89,7 @@ extension Detector {
     @inline(__always) private func count(_ slot: Int, in census: inout NodeCensus, at now: Instant) {
         let node = nodes[slot]
         let group = Int(node.group) < census.indices.count ? census.indices[Int(node.group)] : 0
-        for level in 0..<levelCount {
+        for level in 0..<nodes.levelCount {
             let state = state(slot, level, at: now)
             census.groups[group].levels[level][state] += 1
             if node.hasInfeasibleBudget(atLevel: level) { census.groups[group].levels[level].infeasible += 1 }
@@ -109,15 +109,10 @@ extension Detector {
             isHeld: heldSince(slot, level: level, at: now) != nil)
     }
 
-    @inline(__always) func provisionalBudget(_ slot: Int, _ level: Int) -> ProvisionalBudget? {
-        if nodes[slot].isJob, decisivePolicy(slot, level).origin.source == .job { return nil }
-        return nodes.models[slot].provisionalBudget(of: threshold(slot, level), in: nodes[slot, level])
-    }
-
     /// Per second; 0 without a budget.
     /// - Parameter provisional: Nil for the stated budget.
     @inline(__always) func allowedMistakes(_ slot: Int, _ level: Int, under provisional: ProvisionalBudget?) -> Double {
-        guard case .mistakes(let budget) = plans.effectivePolicies[Int(nodes[slot].plan)][level].policy.rule,
+        guard case .mistakes(let budget) = nodes.effectivePolicy(slot, level).policy.rule,
             let interval = nodes.models[slot].expectedGap, interval > 0
         else { return 0 }
         return (provisional?.mistakesPerHeartbeat ?? budget.rate.perHeartbeat(interval: Double(interval))) * 1e9
@@ -126,9 +121,9 @@ extension Detector {
 
     /// Per second. A price has no budget, but a grown node should make no more mistakes than a young one may.
     @inline(__always) private func tolerableMistakes(_ slot: Int, _ level: Int) -> Double {
-        guard case .price(_, let initially?) = plans.effectivePolicies[Int(nodes[slot].plan)][level].policy.rule,
+        guard case .price(_, let initially?) = nodes.effectivePolicy(slot, level).policy.rule,
             let interval = nodes.models[slot].expectedGap, interval > 0
-        else { return allowedMistakes(slot, level, under: provisionalBudget(slot, level)) }
+        else { return allowedMistakes(slot, level, under: nodes.provisionalBudget(slot, level)) }
         return initially.perHeartbeat(interval: Double(interval)) * 1e9 / Double(interval)
     }
 

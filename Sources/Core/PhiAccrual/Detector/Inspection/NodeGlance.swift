@@ -39,7 +39,7 @@ package struct NodeGlance: Sendable {
     }
 }
 
-extension Detector {
+extension Inspector {
     /// The named nodes in at most `limit` slots from `cursor` on, and the next cursor; nil after the last slot.
     @specialized(where Model == AdaptiveModel)
     @specialized(where Model == NormalModel)
@@ -51,14 +51,15 @@ extension Detector {
             guard let identity = nodes.coldStates[slot].identity else { continue }
             let node = nodes[slot]
             let isWatched = node.state.isWatched
-            let level = (0..<levelCount).first { node.state.isSuspected(atLevel: $0) } ?? 0
+            let level = (0..<nodes.levelCount).first { node.state.isSuspected(atLevel: $0) } ?? 0
             page.append(
                 NodeGlance(
                     slot: slot, key: NodeKey(rawValue: node.key), identity: identity,
                     state: state(slot, level, at: now),
                     silence: node.state.phase == .new
-                        ? nil : max(0, now.nanoseconds.subtractingSaturated(lastHeard(slot))),
-                    timeout: isWatched ? timeout(slot, 0) : nil, expected: nodes.models[slot].expectedGap,
+                        ? nil
+                        : max(0, now.nanoseconds.subtractingSaturated(clocks.lastHeard(slot, in: nodes).nanoseconds)),
+                    timeout: isWatched ? nodes.timeout(slot, 0) : nil, expected: nodes.models[slot].expectedGap,
                     missing: isWatched ? missing(slot, at: now) : 0,
                     loss: min(1, Double(node.missing) / (Double(node.sequence) + 1)), gaps: node.recentGaps,
                     budget: isWatched ? allowedMistakes(slot, 0, under: nil) : 0,

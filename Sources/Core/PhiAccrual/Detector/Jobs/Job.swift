@@ -176,6 +176,9 @@ package struct Job: Hashable, Sendable {
         hasFailed = true
     }
 
+    /// A goodbye ends the suspicion that a failed run has caused.
+    mutating func leave() { hasFailed = false }
+
     /// - Parameter isDisturbed: Whether the job is paused, or had said goodbye. The run then says nothing about its habits.
     mutating func succeed(_ details: PingDetails, at now: Int64, isDisturbed: Bool) -> JobFinding? {
         let duration = endOpenRun(at: now)

@@ -66,27 +66,24 @@ struct Displacement: Sendable {
     }
 }
 
-extension Detector {
-    /// Forgets a node, so that a new one gets its place. Nodes that are trusted, expected, paused, or held keep theirs.
-    mutating func displaceNode(at now: Instant, into events: inout [Event]) {
-        // Swapped out, since the search looks at the rest of the detector. Nothing is copied.
-        var search = Displacement()
-        swap(&search, &displacement)
-        defer { swap(&search, &displacement) }
-        while let candidate = search.next(
-            at: now.nanoseconds, slots: nodes.slots.count,
-            candidate: { displacementCandidate($0, at: now.nanoseconds) })
-        {
-            // It may have been heard since.
-            guard displacementCandidate(Int(candidate.slot), at: now.nanoseconds) == candidate else { continue }
-            forget(Int(candidate.slot), at: now, ownLate: 0, cause: .displaced, into: &events)
-            return
+extension Displacement {
+    /// The node that gives its place to a new one; nil if none may now. Nodes that are trusted, expected, paused, or held keep theirs.
+    mutating func nextSlot<Model>(in nodes: NodeTable<Model>, clocks: SilenceClocks, at now: Instant) -> Int? {
+        func candidate(_ slot: Int) -> Candidate? {
+            guard let found = Self.candidate(slot, in: nodes, at: now.nanoseconds) else { return nil }
+            return clocks[slot].heldUntil == nil ? found : nil
         }
+        while let found = next(at: now.nanoseconds, slots: nodes.slots.count, candidate: candidate) {
+            // It may have been heard since.
+            if candidate(Int(found.slot)) == found { return Int(found.slot) }
+        }
+        return nil
     }
 
-    private func displacementCandidate(_ slot: Int, at now: Int64) -> Displacement.Candidate? {
-        guard slot < nodes.slots.count, nodes.isInUse(slot),
-            nodes[slot].flags.isDisjoint(with: [.kept, .paused, .held])
+    @inline(__always) private static func candidate<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Int64)
+        -> Candidate?
+    {
+        guard slot < nodes.slots.count, nodes.isInUse(slot), nodes[slot].flags.isDisjoint(with: [.kept, .paused])
         else { return nil }
         let node = nodes[slot]
         let rank: Displacement.Rank
@@ -94,10 +91,12 @@ extension Detector {
         case .new: return nil
         case .left: rank = node.state.isSuspectedAnywhere ? .suspected : .left
         case .learning, .trusted:
-            guard now.subtractingSaturated(node.lastArrival) >= shortestAbsence(slot) else { return nil }
+            guard
+                now.subtractingSaturated(node.lastArrival) >= shortestAbsence(interval: nodes.models[slot].expectedGap)
+            else { return nil }
             if node.state.phase == .learning {
                 rank = .hardlyHeard
-            } else if node.state.isSuspected(atLevel: levelCount - 1) {
+            } else if node.state.isSuspected(atLevel: nodes.levelCount - 1) {
                 rank = .suspected
             } else {
                 return nil
@@ -107,8 +106,8 @@ extension Detector {
     }
 
     /// How long a silent node keeps its place at least, in nanoseconds.
-    private func shortestAbsence(_ slot: Int) -> Int64 {
-        max(60_000_000_000, Int64(saturating: 10 * Double(nodes.models[slot].expectedGap ?? 0)))
+    private static func shortestAbsence(interval: Int64?) -> Int64 {
+        max(60_000_000_000, Int64(saturating: 10 * Double(interval ?? 0)))
     }
 }
 

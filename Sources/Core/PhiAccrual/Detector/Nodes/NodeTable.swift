@@ -6,6 +6,9 @@ import BinaryCoding
 /// A slot is an index into dense arrays: a record that every heartbeat reads and writes, a model, state that is rarely
 /// needed, and state per level. `Detector` changes them in place. Only this table adds and frees slots.
 struct NodeTable<Model: ArrivalModel>: Sendable {
+    let levelCount: Int
+    /// The highest life of a node that was forgotten. New nodes begin above it, so that the life of a name never decreases.
+    private(set) var highestFormerLife: UInt32 = 0
     private let capacity: Int
     private var keys: KeyTable
     private var vacant: [Int] = []  // the next one to use is last
@@ -17,19 +20,19 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     private(set) var groups: GroupTable<Model.GroupState>
     // Last, because its size depends on the model: code that is not specialised finds what comes before without looking up
     // the layout at each call.
-    private let parameters: Model.Parameters
+    var settings: NodeSettings<Model>
 
     /// - Parameter groups: Nil before any node of any group was heard.
-    init(
-        levels: Int, capacity: Int, seed: UInt64, parameters: Model.Parameters,
-        groups: GroupTable<Model.GroupState>? = nil
-    ) {
-        self.capacity = capacity
-        self.parameters = parameters
-        keys = KeyTable(seed: seed)
-        levelStates = LevelTable(levels: levels)
-        self.groups = groups ?? GroupTable(fresh: Model.makeGroupState(parameters))
+    init(_ configuration: DetectorConfiguration<Model>, groups: GroupTable<Model.GroupState>? = nil) {
+        levelCount = configuration.policies.levels.count
+        capacity = configuration.capacity
+        keys = KeyTable(seed: configuration.seed)
+        levelStates = LevelTable(levels: levelCount)
+        self.groups = groups ?? GroupTable(fresh: Model.makeGroupState(configuration.model))
+        settings = NodeSettings(configuration, groups: self.groups.names)
     }
+
+    private var parameters: Model.Parameters { settings.configuration.model }
 
     // A function that does not change the table is inlined, or the table would be copied for the call.
 
@@ -60,13 +63,15 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
 
     // MARK: Slots
 
-    /// Gives a new node the slot that was freed last, or a new slot if none is free. It is in group 0, and its levels are
-    /// in the initial state of the plan.
+    /// Gives a new node the slot that was freed last, or a new slot if none is free. It is in group 0, and has the
+    /// policies of all nodes.
     ///
     /// - Precondition: The key is unknown.
     /// - Returns: Nil if the table is full.
-    mutating func add(_ key: NodeKey, plan: UInt32, under thresholds: LevelTable<Model.Threshold>) -> Int? {
+    mutating func add(_ key: NodeKey) -> Int? {
         guard !isFull else { return nil }
+        let plan = settings.retainPlan(for: nil)
+        let thresholds = settings.thresholds
         let slot: Int
         var record = WatchedNode(key: key)
         record.plan = plan
@@ -88,6 +93,8 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
 
     /// Forgets the node. A later node gets its slot.
     mutating func free(_ slot: Int) {
+        noteFormerLife(coldStates[slot].life)
+        settings.releasePlan(records[slot].plan)
         keys.remove(records[slot].key)
         groups.leave(slot, records[slot].group)
         records[slot] = Self.noNode
@@ -96,6 +103,11 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         vacant.append(slot)
         while end > 0, !isInUse(end - 1) { end -= 1 }
     }
+
+    mutating func noteFormerLife(_ life: UInt32) { highestFormerLife = max(highestFormerLife, life) }
+
+    /// Begins the first life of a node, above those of all forgotten nodes.
+    mutating func beginLife(_ slot: Int) { coldStates[slot].beginLife(above: highestFormerLife) }
 
     /// Number of slots from which on memory is given back: less than this is worth no copy.
     static var minReleased: Int { 16_384 }
@@ -132,12 +144,34 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
 
     /// Makes room for a group with this name, as `GroupTable` says.
     mutating func reassignGroupNumber(to name: String, isInUse: (UInt16) -> Bool) -> UInt16? {
-        groups.reassignNumber(to: name, isInUse: isInUse)
+        let number = groups.reassignNumber(to: name, isInUse: isInUse)
+        if number != nil { replace(settings.rules) }
+        return number
     }
+
+    private mutating func number(ofGroupNamed name: String) -> UInt16 {
+        let count = groups.names.count
+        let number = groups.number(named: name)
+        if groups.names.count > count { replace(settings.rules) }
+        return number
+    }
+
+    mutating func replace(_ rules: RuleTable) { settings.replace(rules, groups: groups.names) }
+
+    /// Number of the slots of a group, or of all slots, with those that are free.
+    @inline(__always) func slotCount(in scope: ActiveHolds.Scope) -> Int {
+        guard let scope else { return slots.count }
+        return groups.memberCount(of: scope)
+    }
+    @inline(__always) func slot(_ index: Int, in scope: ActiveHolds.Scope) -> Int {
+        guard let scope else { return index }
+        return groups.member(index, of: scope)
+    }
+    func name(of scope: ActiveHolds.Scope) -> String? { scope.map { groups.names[Int($0)] } }
 
     /// Moves a node to the group with this name, or to group 0 if there are too many groups.
     mutating func move(_ slot: Int, toGroupNamed name: String) {
-        let number = groups.number(named: name)
+        let number = number(ofGroupNamed: name)
         groups.leave(slot, records[slot].group)
         groups.join(slot, number)
         records[slot].group = number
@@ -146,7 +180,7 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     /// - Parameter name: Empty for group 0.
     /// - Returns: The group's number.
     mutating func restore(_ state: Model.GroupState, ofGroupNamed name: String) -> UInt16 {
-        let number = name.isEmpty ? 0 : groups.number(named: name)
+        let number = name.isEmpty ? 0 : number(ofGroupNamed: name)
         groups.restore(state, of: number)
         return number
     }
@@ -155,12 +189,28 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
         groups.noteArrival(in: group, at: now)
     }
 
+    /// The node's newest heartbeat is this one, and the conditions of its last silence end.
+    @inline(__always) mutating func record(_ heartbeat: Heartbeat, _ slot: Int, at now: Instant) {
+        records[slot].record(heartbeat, at: now)
+        records[slot].flags.subtract([.exempt, .coalesced, .closed])
+        if records[slot].confirmations >= WatchedNode.establishedHeartbeats {
+            noteArrival(in: records[slot].group, at: now.nanoseconds)
+        }
+        if heartbeat.isLeaving { leave(slot) } else { records[slot].confirm() }
+    }
+
+    mutating func leave(_ slot: Int) {
+        self[verdictsOf: slot].leave()
+        if records[slot].isJob { coldStates[slot].job?.leave() }
+    }
+
     // MARK: Learning
 
     /// The node's model and its group learn a gap.
     /// - Parameter expected: The model's expected gap.
     @inline(__always) mutating func observe(_ arrival: Arrival, _ slot: Int, expected: Int64?) {
         let group = records[slot].group
+        records[slot].recentGaps.append(arrival.gap, expected: expected)
         if let expected {
             let (due, overflow) = expected.multipliedReportingOverflow(by: arrival.step)
             groups.noteLateness(overflow ? 0 : arrival.gap.subtractingSaturated(due), in: group)
@@ -173,33 +223,33 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     }
 
     /// Updates the state of all levels of a node.
-    /// - Parameters:
-    ///   - thresholds: Of all plans. Not changed: `inout` saves a copy.
-    ///   - arrival: What was observed; nil after `begin`, and when a policy was changed.
+    /// - Parameter arrival: What was observed; nil after `begin`, and when a policy was changed.
     @inline(__always) mutating func updateLevels(
-        _ slot: Int, under thresholds: inout LevelTable<Model.Threshold>, after arrival: Arrival?,
-        timestampUncertainty: Int64, hasBacklog: Bool
+        _ slot: Int, after arrival: Arrival?, timestampUncertainty: Int64, hasBacklog: Bool
     ) {
         let node = records[slot]
         Self.update(
-            &models[slot], &levelStates, slot, under: &thresholds, Int(node.plan), after: arrival,
+            &models[slot], &levelStates, slot, under: &settings.thresholds, Int(node.plan), after: arrival,
             timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog, in: &groups[node.group])
     }
 
     /// The same for a node that must not assume the interval of its group.
-    mutating func updateLevelsAlone(_ slot: Int, under thresholds: inout LevelTable<Model.Threshold>) {
+    mutating func updateLevelsAlone(_ slot: Int) {
         var group = Model.makeGroupState(parameters)
         Self.update(
-            &models[slot], &levelStates, slot, under: &thresholds, Int(records[slot].plan), after: nil,
+            &models[slot], &levelStates, slot, under: &settings.thresholds, Int(records[slot].plan), after: nil,
             timestampUncertainty: 0, hasBacklog: false, in: &group)
     }
 
     /// The node learns anew.
-    mutating func forgetModel(_ slot: Int, under thresholds: LevelTable<Model.Threshold>) {
-        let plan = Int(records[slot].plan)
+    mutating func forgetModel(_ slot: Int) {
         models[slot] = Model(parameters)
-        levelStates.setRow(slot) { Model.levelState(of: thresholds[plan, $0]) }
+        for level in 0..<levelCount { resetLevel(slot, level) }
         (records[slot].announcedInterval, records[slot].recentGaps) = (.zero, RecentGaps())
+    }
+
+    mutating func resetLevel(_ slot: Int, _ level: Int) {
+        levelStates[slot, level] = Model.levelState(of: threshold(slot, level))
     }
 
     /// Static, so that the spans do not block changes of other parts of the table.
@@ -242,13 +292,16 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     mutating func restore(
         _ record: WatchedNode, _ model: Model, _ coldState: NodeColdState, _ levels: [Model.LevelState]
     ) {
+        var record = record
+        record.plan = settings.retainPlan(for: coldState.identity)
         keys.insert(record.key, slot: slots.count)
         append(record, model, coldState) { levels[$0] }
         end = slots.count
     }
 
     /// Adds the next slot of a checkpoint, which is free.
-    mutating func restoreVacantSlot(under thresholds: LevelTable<Model.Threshold>) {
+    mutating func restoreVacantSlot() {
+        let thresholds = settings.thresholds
         append(Self.noNode, Model(parameters), NodeColdState()) { Model.levelState(of: thresholds[0, $0]) }
     }
 

@@ -37,13 +37,13 @@ struct WatchedNode: Sendable {
         static var exempt: Flags { Flags(rawValue: 4) }
         /// The node is expected: retention does not apply, and it must return after a goodbye.
         static var kept: Flags { Flags(rawValue: 8) }
-        /// Its present silence was held, and is not held again.
+        /// Only earlier layouts have it, in place of `Silence.wasHeld`.
         static var wasHeld: Flags { Flags(rawValue: 16) }
         /// Other heartbeats were coalesced with its newest one, and its schedule starts there.
         static var coalesced: Flags { Flags(rawValue: 32) }
-        /// Its connection closed since its newest heartbeat. `DeadlineSchedule` has a grace if that is evidence.
+        /// Its connection closed since its newest heartbeat. Its `Silence` has a grace if that is evidence.
         static var closed: Flags { Flags(rawValue: 64) }
-        /// Its deadline passed during a mass silence: an active hold postpones its suspicion.
+        /// Only earlier layouts have it, in place of `Silence.heldUntil`.
         static var held: Flags { Flags(rawValue: 128) }
         static var all: Flags { [.contended, .paused, .exempt, .kept, .wasHeld, .coalesced, .closed, .held] }
     }
@@ -58,6 +58,25 @@ struct WatchedNode: Sendable {
     init(key: NodeKey) { self.key = key.rawValue }
 
     var newest: AcceptedNumber { AcceptedNumber(incarnation: incarnation, sequence: sequence, sent: lastSent) }
+
+    @inline(__always) var arrivedAt: Instant { Instant(nanoseconds: lastArrival) }
+    @inline(__always) var isPaused: Bool { flags.contains(.paused) }
+    /// Whether it streams heartbeats, and is neither suspected nor paused.
+    @inline(__always) var isPlain: Bool { state.isWatched && !state.isSuspectedAnywhere && !isJob && !isPaused }
+
+    /// The node's newest heartbeat is this one.
+    @inline(__always) mutating func record(_ heartbeat: Heartbeat, at now: Instant) {
+        lastArrival = now.nanoseconds
+        lastSent = heartbeat.sent
+        incarnation = heartbeat.incarnation
+        sequence = heartbeat.sequence
+    }
+
+    /// Counts a sign of life towards trust in a new node.
+    @inline(__always) mutating func confirm() {
+        if confirmations < Self.establishedHeartbeats { confirmations += 1 }
+        state.phase = confirmations < Self.requiredConfirmations ? .learning : .trusted
+    }
 
     /// Nanoseconds since its last arrival; 0 at an earlier instant.
     @inline(__always) func silence(at now: Int64) -> Int64 { max(0, now.subtractingSaturated(lastArrival)) }
@@ -78,6 +97,41 @@ struct WatchedNode: Sendable {
         if ahead == 0 { return state.phase == .left && !heartbeat.isLeaving ? .fresh : .duplicate }
         if ahead < 0 { return .outOfOrder }
         return ahead > Self.plausibleJump(expectedInterval: expectedInterval) ? .implausibleJump : .fresh
+    }
+
+    /// Whether a fresh heartbeat comes from the program that sent the newest one.
+    @inline(__always) func hasSameSender(as heartbeat: Heartbeat) -> Bool {
+        state.isWatched && !isJob && !heartbeat.isPing && heartbeat.incarnation == incarnation
+    }
+
+    /// Whether an accepted heartbeat begins another life of the node.
+    func isRestarted(by heartbeat: Heartbeat) -> Bool {
+        guard state.phase != .new else { return false }
+        return heartbeat.incarnation != incarnation || sequence.distance(toNewer: heartbeat.sequence) < 0
+    }
+
+    /// A ping has no number of its own, so it gets the node's next one.
+    func numbered(_ ping: Heartbeat) -> Heartbeat {
+        var ping = ping
+        ping.incarnation = incarnation
+        ping.sequence = sequence &+ 1
+        ping.sent = nil
+        return ping
+    }
+
+    /// The next heartbeat of a node that is no job.
+    func heartbeat(inPlaceOf ping: Heartbeat) -> Heartbeat {
+        var heartbeat = numbered(ping)
+        heartbeat.isPing = false
+        heartbeat.announcedInterval = Int64(saturating: Double(announcedInterval.value))
+        return heartbeat
+    }
+
+    /// Whether a report of a failure counts, although its number does not follow the newest one. A prober may have been away for
+    /// days, and its clock or period may have changed. After a goodbye no silence would show that.
+    func accepts(_ report: Heartbeat, despite order: HeartbeatOutcome) -> Bool {
+        let followsGoodbye = state.phase == .left && (order == .implausibleJump || isProbed(by: report))
+        return followsGoodbye || isRenumbered(by: report)
     }
 
     /// Whether both this node's messages and a further one are from a prober. It has no incarnation, and numbers by the clock.
@@ -123,48 +177,6 @@ struct WatchedNode: Sendable {
     static func plausibleJump(expectedInterval: Int64) -> Int64 {
         let day: Int64 = 86_400_000_000_000
         return max(1000, expectedInterval > 0 ? day / expectedInterval : 0)
-    }
-}
-
-/// Verdicts on a node at all levels.
-struct NodeState: Hashable, Sendable {
-    /// The node's phase of life, regardless of suspicion at any level.
-    enum Phase: UInt8, Sendable {
-        // Stored.
-        case new = 0
-        case learning = 1
-        case trusted = 2
-        case left = 3
-    }
-    var phase = Phase.new
-    private var suspectedLevels: UInt8 = 0  // a bit per level
-
-    func isSuspected(atLevel level: Int) -> Bool { suspectedLevels & (1 << UInt8(level)) != 0 }
-    mutating func suspect(atLevel level: Int) { suspectedLevels |= 1 << UInt8(level) }
-    mutating func clearSuspicion(atLevel level: Int) { suspectedLevels &= ~(1 << UInt8(level)) }
-    var isSuspectedAnywhere: Bool { suspectedLevels != 0 }
-    mutating func leave() { (phase, suspectedLevels) = (.left, 0) }
-
-    /// Whether silence alone can have led here from an earlier state.
-    func continues(_ earlier: NodeState) -> Bool {
-        phase == earlier.phase && earlier.suspectedLevels & ~suspectedLevels == 0
-    }
-
-    /// Heard, and has not left: its silence is evidence.
-    var isWatched: Bool { phase == .learning || phase == .trusted }
-    /// Trusted at every level: only a goodbye or a silence changes the verdict.
-    var isTrusted: Bool { phase == .trusted && suspectedLevels == 0 }
-    /// Whether a confirmed contending sender may take over.
-    var mayBeTakenOver: Bool { suspectedLevels != 0 || phase == .left }
-
-    func verdict(atLevel level: Int) -> Verdict {
-        if isSuspected(atLevel: level) { return .suspected }
-        switch phase {
-        case .new: return .new
-        case .learning: return .learning
-        case .trusted: return .trusted
-        case .left: return .left
-        }
     }
 }
 

@@ -257,7 +257,8 @@ import Testing
         var nodes = ConnectedNodes(1)
         nodes.close("0", at: nodes.now)
         let persisted = try #require(
-            nodes.watch.detector.persistedNode(of: .named("0"), at: Instant(nanoseconds: nodes.watch.lastArrival)))
+            nodes.watch.detector.inspector.persistedNode(
+                of: .named("0"), at: Instant(nanoseconds: nodes.watch.lastArrival)))
         var (later, events) = (ConnectedNodes([]), [Event]())
         let now = Instant(nanoseconds: later.now)
         later.watch.detector.restore(

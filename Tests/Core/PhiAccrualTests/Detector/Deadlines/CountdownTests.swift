@@ -34,7 +34,7 @@ extension Watch {
         let (before, now) = (detector, Instant(nanoseconds: stop + downtime))
         detector = Detector(before.configuration)
         var events: [Event] = []
-        for node in before.persistedNodes(from: 0, limit: .max, at: Instant(nanoseconds: stop)).page {
+        for node in before.inspector.persistedNodes(from: 0, limit: .max, at: Instant(nanoseconds: stop)).page {
             let verdicts = before.status(of: node.key, at: now)?.levels.map { $0.verdict == .new ? nil : $0.verdict }
             detector.restore(
                 node.identity, key: node.key, bytes: node.bytes, verdicts: verdicts ?? [], incarnation: 1,

@@ -36,8 +36,9 @@ import Testing
         #expect(watch.receive("a", 100, at: back).isEmpty)
         #expect(resume(&watch, at: back + 5) == [.notice(.resumed, at: back + 5)])
         #expect(watch.status("a")?.samples == samples)
-        #expect(watch.deadline("a") == back + timeout)
-        #expect(watch.advance(to: back + timeout) == [.change("a", .trusted, .suspected, at: back + timeout)])
+        let due = back + 5 + timeout
+        #expect(watch.deadline("a") == due)
+        #expect(watch.advance(to: due) == [.change("a", .trusted, .suspected, at: due)])
         #expect(resume(&watch, at: end).isEmpty)
     }
     @Test func `that was suspected before is trusted again when it is heard`() {

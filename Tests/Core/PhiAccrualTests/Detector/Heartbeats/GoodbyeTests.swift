@@ -145,7 +145,7 @@ import Testing
         let status = try #require(watch.status("b", at: .hours(2)))
         #expect(status.samples == 0 && status.lost == 0 && status.expected == nil && status.discarded == 0)
         #expect(watch.deadline("b") == nil)
-        #expect(watch.detector.statuses(from: 0, limit: 10, at: Instant(nanoseconds: 0)).page.count == 1)
+        #expect(watch.detector.inspector.statuses(from: 0, limit: 10, at: Instant(nanoseconds: 0)).page.count == 1)
 
         watch.announce("a", at: .hours(2))
         #expect(watch.receive("a", 0, at: .hours(2)) == [.change("a", .new, .learning, at: .hours(2))])
@@ -169,7 +169,7 @@ import Testing
             #expect(watch.advance(to: start + .seconds(30)).count == 2)
         }
         #expect(watch.detector.nodeCount == 0)
-        #expect(watch.detector.statuses(from: 0, limit: 10, at: Instant(nanoseconds: 0)).page.isEmpty)
+        #expect(watch.detector.inspector.statuses(from: 0, limit: 10, at: Instant(nanoseconds: 0)).page.isEmpty)
     }
 }
 

@@ -50,7 +50,7 @@ import Testing
         var before = Watch.trusting("a", every: .seconds(1))
         let learned = try #require(
             // Restarts after this are not in it.
-            before.detector.persistedNode(of: .named("a"), at: Instant(nanoseconds: before.lastArrival)))
+            before.detector.inspector.persistedNode(of: .named("a"), at: Instant(nanoseconds: before.lastArrival)))
         before.receive("a", 500, incarnation: 9, at: .seconds(101))
         var after = Watch()
         var events: [Event] = []

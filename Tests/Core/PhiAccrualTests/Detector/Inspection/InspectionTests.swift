@@ -7,7 +7,7 @@ import Testing
         var pages: [[NodeStatus]] = []
         var cursor: Int? = 0
         while let from = cursor, pages.count < 10_000 {
-            let (page, next) = watch.detector.statuses(from: from, limit: limit, at: Instant(nanoseconds: 0))
+            let (page, next) = watch.detector.inspector.statuses(from: from, limit: limit, at: Instant(nanoseconds: 0))
             pages.append(page)
             cursor = next
         }
@@ -29,7 +29,7 @@ import Testing
         var (met, cursor): ([String], Int?) = ([], 0)
         var now: Int64 = 0
         while let from = cursor {
-            let (page, next) = watch.detector.statuses(from: from, limit: 9, at: Instant(nanoseconds: now))
+            let (page, next) = watch.detector.inspector.statuses(from: from, limit: 9, at: Instant(nanoseconds: now))
             met += page.compactMap(\.identity?.name)
             cursor = next
             now += .seconds(6)
@@ -50,11 +50,12 @@ import Testing
         #expect(pages(watch, of: 10).joined().map(\.identity?.name) == ["a"])
     }
     @Test func `of a detector without nodes are empty`() {
-        let (page, next) = Watch().detector.statuses(from: 0, limit: 10, at: Instant(nanoseconds: 0))
+        let (page, next) = Watch().detector.inspector.statuses(from: 0, limit: 10, at: Instant(nanoseconds: 0))
         #expect(page.isEmpty && next == nil)
     }
     @Test(arguments: [-1, .min, 1, 100, .max]) func `accept any cursor`(cursor: Int) {
-        let (page, next) = Watch.trusting("a").detector.statuses(from: cursor, limit: 10, at: Instant(nanoseconds: 0))
+        let (page, next) = Watch.trusting("a").detector.inspector.statuses(
+            from: cursor, limit: 10, at: Instant(nanoseconds: 0))
         #expect(page.count == (cursor <= 0 ? 1 : 0))
         #expect(next == nil)
     }
@@ -123,7 +124,7 @@ import Testing
     private func firstDeadline(_ watch: Watch) -> Int64? {
         var first: Int64?
         func note(_ deadline: Int64) { first = min(first ?? deadline, deadline) }
-        for status in watch.detector.statuses(from: 0, limit: .max, at: Instant(nanoseconds: 0)).page {
+        for status in watch.detector.inspector.statuses(from: 0, limit: .max, at: Instant(nanoseconds: 0)).page {
             for level in status.levels where level.verdict != .suspected {
                 if let deadline = level.deadline { note(deadline.nanoseconds) }
             }

@@ -51,7 +51,7 @@ struct `A census of nodes` {
                 Heartbeat(key: .named(name), sequence: 0, announcedInterval: .seconds(2)), at: start, into: &events)
         }
         var census = NodeCensus(maxGroups: 1, maxNodes: 1)
-        _ = detector.proceed(with: &census, at: start)
+        _ = detector.inspector.proceed(with: &census, at: start)
         let budgets = census.groups[0].levels.map(\.budget)
         #expect(abs(budgets[0] * 2000 - 2) < 0.05 && abs(budgets[1] * 86_400 - 2) < 0.05)
     }

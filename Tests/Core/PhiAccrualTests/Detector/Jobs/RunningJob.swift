@@ -76,12 +76,13 @@ struct RunningJob {
         advance(to: stop)
         let (before, now) = (detector, Self.instant(start))
         detector = Detector(before.configuration)
-        guard let node = before.persistedNode(of: Self.key, at: Self.instant(stop)) else { return }
+        guard let node = before.inspector.persistedNode(of: Self.key, at: Self.instant(stop)) else { return }
         detector.restore(
             identity, key: Self.key, bytes: node.bytes,
             verdicts: keepsEvents ? before.status(of: Self.key, at: now)?.levels.map(\.verdict) ?? [] : [],
             incarnation: 0, persistedArrival: node.lastArrival,
-            isExpected: before.glances(from: 0, limit: 1, at: now).page[0].isExpected, soonest: now + .seconds(5),
+            isExpected: before.inspector.glances(from: 0, limit: 1, at: now).page[0].isExpected,
+            soonest: now + .seconds(5),
             latest: now + .seconds(60),
             at: now,
             into: &events)

@@ -49,7 +49,7 @@ import Testing
         var watch = watch { $0.onClose = .intervals(2) }
         let now = Instant(nanoseconds: watch.lastArrival)
         for name in ["a", "b"] { watch.detector.close(ClosedConnection(nodes: [.named(name)]), at: now) }
-        #expect(watch.detector.schedule.orderedGraces.count == 1)
+        #expect((0...1).count { watch.detector.clocks[$0].grace != nil } == 1)
     }
 
     @Test func `give the interval of nodes that announce none`() {

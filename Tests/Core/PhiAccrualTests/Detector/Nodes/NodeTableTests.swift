@@ -7,33 +7,28 @@ import Testing
 @Suite struct `A table of nodes` {
     private typealias Table = NodeTable<FixedModel>
 
-    /// The thresholds of one plan with two levels.
-    private static let thresholds: LevelTable<Void> = {
-        var thresholds = LevelTable<Void>(levels: 2)
-        thresholds.appendRow { _ in }
-        return thresholds
-    }()
     private static func table(capacity: Int = 1000, groups: GroupTable<NoGroupState>? = nil) -> Table {
-        Table(levels: 2, capacity: capacity, seed: 1, parameters: FixedModel.Parameters(), groups: groups)
+        Table(
+            .init(levels: Array([Level].three.prefix(2)), model: .init(), capacity: capacity, seed: 1), groups: groups)
     }
     private static func key(_ number: Int) -> NodeKey { NodeKey(rawValue: UInt64(number)) }
     /// Adds a node to a table that is not full, and returns its slot.
     private static func add(_ number: Int, to table: inout Table) throws -> Int {
-        let slot = table.add(key(number), plan: 0, under: thresholds)
+        let slot = table.add(key(number))
         return try #require(slot)
     }
 
     @Test func `gives a slot to another node only after it was freed, the last one first`() {
         var table = Self.table()
         for number in 0..<4 {
-            let slot = table.add(Self.key(number), plan: 0, under: Self.thresholds)
+            let slot = table.add(Self.key(number))
             #expect(slot == number)
         }
         table.free(1)
         table.free(3)
         #expect(table.count == 2 && table.slots == 0..<4)
         #expect(table.slots.filter { table.isInUse($0) } == [0, 2])
-        let slots = (4..<7).map { table.add(Self.key($0), plan: 0, under: Self.thresholds) }
+        let slots = (4..<7).map { table.add(Self.key($0)) }
         #expect(slots == [3, 1, 4])
         #expect([0, 5, 2, 4, 6].map { table.slot(of: Self.key($0)) } == [0, 1, 2, 3, 4])
         #expect(table.slot(of: Self.key(1)) == nil && table.slot(of: Self.key(3)) == nil)
@@ -44,37 +39,37 @@ import Testing
         let slot = try Self.add(7, to: &table)
         table.move(slot, toGroupNamed: "lab")
         table[slot].incarnation = 5
-        table.coldStates[slot].discarded = 5
+        table.coldStates[slot].senders.discarded = 5
         table.models[slot].begin(announcedInterval: 1000)
         table.free(slot)
-        let next = table.add(Self.key(8), plan: 0, under: Self.thresholds)
+        let next = table.add(Self.key(8))
         #expect(next == slot)
         #expect(table[slot].key == 8 && table[slot].group == 0 && table[slot].incarnation == 0)
-        #expect(table.coldStates[slot].discarded == 0 && table.models[slot].expectedGap == nil)
+        #expect(table.coldStates[slot].senders.discarded == 0 && table.models[slot].expectedGap == nil)
     }
 
     @Test func `removes free slots once most of them lie behind all nodes`() {
         let count = Table.minReleased
         var table = Self.table(capacity: count)
-        for number in 0..<count { _ = table.add(Self.key(number), plan: 0, under: Self.thresholds) }
+        for number in 0..<count { _ = table.add(Self.key(number)) }
         for slot in (0..<count).reversed() where slot != 7 && slot != count / 4 { table.free(slot) }
         #expect(!table.hasExcess)
         table.free(count / 4)
         #expect(table.hasExcess && table.slots.count == count)
         table.releaseExcess()
         #expect(!table.hasExcess && table.slots == 0..<8 && table.slot(of: Self.key(7)) == 7)
-        let slots = (0..<9).map { table.add(Self.key(100 + $0), plan: 0, under: Self.thresholds) }
+        let slots = (0..<9).map { table.add(Self.key(100 + $0)) }
         #expect(Set(slots) == Set([0, 1, 2, 3, 4, 5, 6, 8, 9]) && table.slots == 0..<10)
         #expect((0..<9).map { table.slot(of: Self.key(100 + $0)) } == slots)
     }
 
     @Test func `refuses a node beyond its capacity, until another is freed`() {
         var table = Self.table(capacity: 2)
-        let slots = (0..<3).map { table.add(Self.key($0), plan: 0, under: Self.thresholds) }
+        let slots = (0..<3).map { table.add(Self.key($0)) }
         #expect(slots == [0, 1, nil])
         #expect(table.count == 2 && table.slots.count == 2 && table.slot(of: Self.key(2)) == nil)
         table.free(0)
-        let slot = table.add(Self.key(2), plan: 0, under: Self.thresholds)
+        let slot = table.add(Self.key(2))
         #expect(slot == 0 && table.slot(of: Self.key(2)) == 0)
     }
 
@@ -102,7 +97,7 @@ import Testing
             let key = Self.key(Int.random(in: 0..<30, using: &random))
             switch (nodes[key], Int.random(in: 0..<3, using: &random)) {
             case (nil, _):
-                let slot = table.add(key, plan: 0, under: Self.thresholds)
+                let slot = table.add(key)
                 guard nodes.count < 20 else {
                     #expect(slot == nil)
                     continue
@@ -155,7 +150,7 @@ import Testing
         let stored = try stored()
         var table = table(groups: try stored.groups.withoutMembers())
         for slot in 0..<3 { table.restore(stored[slot], stored.models[slot], NodeColdState(), [.init(), .init()]) }
-        table.restoreVacantSlot(under: thresholds)
+        table.restoreVacantSlot()
         var writer = BinaryWriter()
         for slots in order {
             writer.write(UInt32(slots.count))
@@ -175,7 +170,7 @@ import Testing
         #expect(writer.bytes == slots.flatMap { [$0, 0, 0, 0] })
         table.free(2)
         #expect(table.groups.members(of: 1) == [1, 0])
-        let next = (5..<8).map { table.add(Self.key($0), plan: 0, under: Self.thresholds) }
+        let next = (5..<8).map { table.add(Self.key($0)) }
         #expect(next == [2, 3, 4])
     }
 
@@ -216,7 +211,9 @@ extension GroupTable {
     /// A detector of one node that is heard each second, and of many that are heard once.
     private func watch(retention: Int64? = nil) -> Watch {
         var watch = Watch(retention: retention, hold: HoldRule())
-        watch.detector.configuration.rules.all.onClose = .intervals(1)
+        var rules = watch.detector.configuration.rules
+        rules.all.onClose = .intervals(1)
+        watch.detector.apply(rules, at: .earliest)
         watch.trust("a", every: .seconds(1))
         for number in 0..<Self.count { watch.receive("\(number)", 0, announcing: .seconds(1), at: .seconds(99)) }
         return watch

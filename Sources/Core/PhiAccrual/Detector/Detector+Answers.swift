@@ -1,0 +1,56 @@
+// The most frequent questions. `Inspector` answers all others.
+
+extension Detector {
+    package var inspector: Inspector<Model> { Inspector(clocks: clocks, holds: holds.holds, nodes: nodes) }
+    package var configuration: Configuration { nodes.settings.configuration }
+    package var levels: [Level] { nodes.settings.plans.policies.levels }
+    /// The policies in force.
+    package var policies: PolicyTable { nodes.settings.plans.policies }
+    /// Whether some nodes still have the policies of before a gradual change.
+    package var isChangingPolicies: Bool { policyChange.isUnfinished }
+    package var nodeCount: Int { nodes.count }
+    package var timestampUncertainty: Int64 {
+        get { learner.timestampUncertainty }
+        set { learner.timestampUncertainty = newValue }
+    }
+    package var hasBacklog: Bool {
+        get { learner.hasBacklog }
+        set { learner.hasBacklog = newValue }
+    }
+
+    /// Groups whose suspicions are held at present; nil stands for all nodes.
+    package var heldGroups: [String?] { holds.isEmpty ? [] : holds.publishedScopes.map(nodes.name) }
+
+    package func knows(_ key: NodeKey) -> Bool { nodes.slot(of: key) != nil }
+    package func hasName(_ key: NodeKey) -> Bool { identity(of: key) != nil }
+    package func identity(of key: NodeKey) -> NodeIdentity? {
+        nodes.slot(of: key).flatMap { nodes.coldStates[$0].identity }
+    }
+    /// Whether the node is known, and trusted at every level.
+    package func trusts(_ key: NodeKey) -> Bool { nodes.slot(of: key).map { nodes[$0].state.isTrusted } ?? false }
+    package func pause(of key: NodeKey) -> Pause? { nodes.slot(of: key).flatMap { nodes.coldStates[$0].pause } }
+    package func status(of key: NodeKey, at now: Instant) -> NodeStatus? { inspector.status(of: key, at: now) }
+
+    /// φ of the node's silence at `now`; nil if the node is unknown, was never heard, or left, and if φ is unknown.
+    @specialized(where Model == AdaptiveModel)
+    @specialized(where Model == NormalModel)
+    package func phi(of key: NodeKey, at now: Instant) -> Double? {
+        guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched else { return nil }
+        return nodes.models[slot].phi(after: nodes[slot].silence(at: now.nanoseconds))
+    }
+
+    /// When a level suspects the node if no heartbeat arrives; nil if the node or the deadline is unknown.
+    @specialized(where Model == AdaptiveModel)
+    @specialized(where Model == NormalModel)
+    package func deadline(of key: NodeKey, level: Int = 0) -> Instant? {
+        guard let slot = nodes.slot(of: key) else { return nil }
+        return clocks.shownDeadline(slot, level, in: nodes)
+    }
+
+    /// Whether the node's present silence has another cause than the node, such as a downtime of the detector.
+    package func isSilenceExempt(of key: NodeKey, at now: Instant) -> Bool {
+        guard let slot = nodes.slot(of: key) else { return false }
+        let silence = nodes[slot].silence(at: now.nanoseconds)
+        return learner.isExempt(slot, in: nodes, silence: silence) || holds.covers(nodes[slot])
+    }
+}

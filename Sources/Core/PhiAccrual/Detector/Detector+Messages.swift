@@ -1,0 +1,170 @@
+// What nodes send: heartbeats, goodbyes, pings, and reports of failures.
+
+extension Detector {
+    /// Does what `apply` would do, if the heartbeat changes only the model and the clock. Otherwise it does nothing and returns false.
+    /// - Parameter slot: Where the heartbeat's node was found. Another node may have taken the slot since.
+    @inline(__always) mutating func acceptRoutine(
+        _ heartbeat: Heartbeat, _ slot: Int?, at now: Instant, into events: inout [Event]
+    ) -> Bool {
+        guard let slot, holds.isEmpty, nodes[slot].isContinued(by: heartbeat), now > nodes[slot].arrivedAt else {
+            return false
+        }
+        learner.learnRoutine(heartbeat, slot, in: &nodes, at: now)
+        nodes[slot].record(heartbeat, at: now)
+        nodes.noteArrival(in: nodes[slot].group, at: now.nanoseconds)
+        clocks.heard(slot, in: nodes, at: now)
+        budgets.update(slot, in: &nodes, at: now, into: &events)
+        return true
+    }
+
+    mutating func apply(_ heartbeat: Heartbeat, at now: Instant, into events: inout [Event]) -> HeartbeatOutcome {
+        defer { if heartbeat.isPing { nextPing = nil } }
+        if heartbeat.isLeaving, nodes.slot(of: heartbeat.key) == nil { return .unknownGoodbye }
+        guard let slot = findOrAdd(heartbeat.key, at: now, into: &events) else { return .tooManyNodes }
+        if heartbeat.isPing { return applyPing(heartbeat, slot, at: now, into: &events) }
+        let order = nodes.order(of: heartbeat, slot)
+        if heartbeat.report == .failed {
+            guard order == .fresh || nodes[slot].accepts(heartbeat, despite: order) else { return order }
+            applyFailure(slot, at: now, into: &events)
+            return .failureReport
+        }
+        guard order == .fresh else { return arbitrate(heartbeat, order, slot, at: now, into: &events) }
+        if nodes[slot].flags.contains(.contended) { nodes.coldStates[slot].senders.others.observeAccepted() }
+        guard hasBacklog, nodes[slot].coalesce(heartbeat, at: now.nanoseconds) else {
+            return accept(heartbeat, slot, at: now, into: &events)
+        }
+        // The first of the coalesced heartbeats may have been late, and the newest may not.
+        if nodes[slot].flags.insert(.coalesced).inserted {
+            learner.restartSchedule(slot, announcing: heartbeat.announcedInterval, in: &nodes)
+            clocks.heard(slot, in: nodes, at: now)
+        }
+        return .coalesced
+    }
+
+    /// Applies a heartbeat that does not continue those of the accepted sender.
+    @inline(never) private mutating func arbitrate(
+        _ heartbeat: Heartbeat, _ order: HeartbeatOutcome, _ slot: Int, at now: Instant, into events: inout [Event]
+    ) -> HeartbeatOutcome {
+        switch nodes.arbitrate(heartbeat, order, slot, at: now, into: &events) {
+        case .repetition where closings.acceptRepetition(slot, in: &nodes):
+            clocks.closingExplained(slot, in: nodes, at: now)
+        case .repetition, .discard: break
+        case .wait(let interval): clocks.contended(slot, interval: interval, in: nodes, at: now)
+        case .takeOver: return accept(heartbeat, slot, at: now, isTakeover: true, into: &events)
+        }
+        return order
+    }
+
+    private mutating func accept(
+        _ heartbeat: Heartbeat, _ slot: Int, at now: Instant, isTakeover: Bool = false, into events: inout [Event]
+    ) -> HeartbeatOutcome {
+        let node = nodes[slot]
+        let isSameSender = !isTakeover && node.hasSameSender(as: heartbeat)
+        // At most one. In an array, because an optional value of this size would be copied for each heartbeat.
+        var comebacks: [Comeback] = []
+        if !node.state.isTrusted || heartbeat.isLeaving {
+            comebacks = [Comeback(heartbeat, slot, isSameSender: isSameSender, in: &nodes, clocks: clocks, at: now)]
+        }
+        if node.isPaused {
+            nodes.noteAbsence(before: heartbeat, slot, clocks: clocks, disturbedUntil: learner.disturbedUntil, at: now)
+        }
+        if node.state.phase == .new { nodes.beginLife(slot) }
+        if isSameSender {
+            learner.learn(heartbeat, slot, isHeld: holds.covers(node), in: &nodes, clocks: clocks, at: now)
+        } else if !heartbeat.isPing {
+            beginSender(heartbeat, slot, at: now, into: &events)
+        } else if !heartbeat.isLeaving {
+            let details = details(of: heartbeat)
+            events += jobs.succeed(slot, details, isHeld: holds.covers(node), in: &nodes, clocks: clocks, at: now)
+        }
+        if isSameSender || heartbeat.isPing { budgets.update(slot, in: &nodes, at: now, into: &events) }
+        if nodes[slot].flags.contains(.closed) {
+            closings.noteReturn(slot, in: nodes, disturbedUntil: learner.disturbedUntil, at: now)
+        }
+        if !holds.isEmpty { holds.noteArrival(at: now) }
+        nodes.record(heartbeat, slot, at: now)
+        for comeback in comebacks { comeback.complete(in: &nodes, clocks: clocks, into: &events) }
+        clocks.heard(slot, in: nodes, at: now)
+        if node.isPaused, nodes.countPausedHeartbeat(slot) { resume(heartbeat.key, at: now, into: &events) }
+        return .fresh
+    }
+
+    /// The first heartbeat of a node, after its goodbye or its restart, or of a former job.
+    @inline(never) private mutating func beginSender(
+        _ heartbeat: Heartbeat, _ slot: Int, at now: Instant, into events: inout [Event]
+    ) {
+        let node = nodes[slot]
+        if node.isJob { jobs.remove(slot, in: &nodes) }
+        if node.isRestarted(by: heartbeat) {
+            if let disproof = holds.disproof(byRestartOf: slot, in: fleet, at: now) {
+                nodes.coldStates[slot].disprovedHold = disproof
+            }
+            let wasAway =
+                node.state.isWatched && node.silence(at: now.nanoseconds) > nodes.models[slot].expectedGap ?? .max
+            if wasAway, !isSilenceExempt(of: heartbeat.key, at: now) {
+                nodes[verdictsOf: slot].noteShortAbsence(at: now)
+            }
+            nodes.coldStates[slot].restart()
+            events += nodes.restartNotice(heartbeat, slot, clocks: clocks, at: now)
+        }
+        learner.begin(heartbeat, slot, in: &nodes)
+        nodes.replaceSender(slot)
+    }
+
+    /// The first level suspects the node at once, and all levels do if it was never heard or has left.
+    ///
+    /// The report is evidence of its own and no arrival: the deadlines of the other levels stay, and nothing is learned from it. Holds
+    /// do not delay the suspicion, since they explain silence. A report of a paused node changes no verdict.
+    @inline(never) private mutating func applyFailure(_ slot: Int, at now: Instant, into events: inout [Event]) {
+        let node = nodes[slot]
+        guard !node.isPaused else { return nodes.coldStates[slot].wasAwayInPause = true }
+        // A node that was not expected is missed from now on, and its retention begins now.
+        let wasAwaited = node.flags.contains(.kept) || node.state.isSuspectedAnywhere && nodes.followsJob(slot)
+        let isUnknown = node.state.phase == .new && !wasAwaited
+        if isUnknown { nodes[slot].lastArrival = now.nanoseconds }
+        let change = VerdictChange(of: slot, in: nodes, clocks: clocks, at: now)
+        for level in 0..<(node.state.isWatched ? 1 : nodes.levelCount) where !node.state.isSuspected(atLevel: level) {
+            nodes.suspect(slot, level, because: .failureReported, at: now, into: &events)
+        }
+        nodes[verdictsOf: slot].noteKnownCause()
+        if isUnknown || nodes[slot].state != node.state { clocks.failureReported(slot, in: nodes, at: now) }
+        change.emit(in: &nodes, clocks: clocks, into: &events)
+    }
+
+    private func details(of ping: Heartbeat) -> PingDetails {
+        var details = PingDetails()
+        if let nextPing, nextPing.key == ping.key { details = nextPing.details }
+        if ping.announcedInterval > 0 { details.terms.every = ping.announcedInterval }
+        return details
+    }
+
+    @inline(never) private mutating func applyPing(
+        _ ping: Heartbeat, _ slot: Int, at now: Instant, into events: inout [Event]
+    ) -> HeartbeatOutcome {
+        let node = nodes[slot]
+        if ping.report == .failed {
+            jobs.fail(slot, details(of: ping), in: &nodes, at: now)
+            clocks.jobChanged(slot, in: nodes, at: now)
+            applyFailure(slot, at: now, into: &events)
+            return .failureReport
+        }
+        guard ping.report == .alive, jobs.staysNode(slot, despite: details(of: ping).terms, in: nodes) else {
+            return accept(node.numbered(ping), slot, at: now, into: &events)
+        }
+        // The ping counts as one sign of life. It takes no number from the node's sender, and neither gap beside it is learned.
+        nodes[slot].flags.insert(.exempt)
+        let outcome = accept(node.heartbeat(inPlaceOf: ping), slot, at: now, into: &events)
+        nodes[slot].flags.insert(.exempt)
+        nodes[slot].sequence = node.sequence
+        return outcome
+    }
+
+    /// Begins a run. It is ignored for a node that sends numbered heartbeats.
+    mutating func applyStart(_ details: PingDetails, of key: NodeKey, at now: Instant, into events: inout [Event]) {
+        guard let slot = nodes.slot(of: key), nodes[slot].isJob || !nodes[slot].state.isWatched else { return }
+        let before = nodes[slot].state
+        jobs.start(slot, details, in: &nodes, at: now)
+        clocks.jobChanged(slot, in: nodes, at: now)
+        emitChanges(slot, since: before, at: now, into: &events)
+    }
+}

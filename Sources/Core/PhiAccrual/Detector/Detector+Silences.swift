@@ -1,0 +1,79 @@
+// What happens while a node is silent: deadlines, holds, closed connections, and pauses.
+
+extension Detector {
+    /// Handles the instant at which the state of a silent node changes.
+    @inline(never) mutating func handleDeadline(
+        _ due: Instant, _ slot: Int, ownLate: Duration, into events: inout [Event]
+    ) {
+        if nodes[slot].isPaused, resume(NodeKey(rawValue: nodes[slot].key), at: due, into: &events) { return }
+        if due >= clocks.endOfRetention(slot, in: nodes, at: due) {
+            return forget(slot, at: due, ownLate: ownLate, cause: .retention, into: &events)
+        }
+        if nodes.rules(slot).hold != nil || !holds.isEmpty,
+            let end = holds.delay(of: slot, in: fleet, at: due, into: &events)
+        {
+            clocks.held(slot, until: end, in: nodes, at: due)
+        }
+        let before = nodes[slot].state
+        while let (level, cause) = clocks.expire(slot, in: nodes, at: due) {
+            nodes.suspect(slot, level, because: cause, at: due, into: &events)
+        }
+        emitChanges(slot, since: before, at: due, ownLate: ownLate, into: &events)
+    }
+
+    mutating func emitChanges(
+        _ slot: Int, since before: NodeState, at now: Instant, ownLate: Duration = .zero, into events: inout [Event]
+    ) {
+        guard nodes[slot].state != before else { return }
+        var change = VerdictChange(of: slot, in: nodes, clocks: clocks, at: now)
+        change.before = before
+        change.evidence.ownLate = ownLate.nanoseconds
+        change.emit(in: &nodes, clocks: clocks, into: &events)
+    }
+
+    @inline(never) mutating func checkNextHold(into events: inout [Event]) {
+        let now = holds.nextCheck
+        let outcome = holds.checkNext(in: fleet, into: &events)
+        if let period = outcome.disturbance { learner.noteDisturbance(from: period.start, to: period.end) }
+        for release in outcome.releases {
+            if release.reason != .undecided { nodes[release.slot].flags.insert(.exempt) }
+            clocks.released(release, in: nodes, at: now)
+        }
+    }
+
+    /// Excludes a period in which the caller received nothing because it was stopped or starved. What was pending will have been
+    /// received by `end`.
+    package mutating func ignoreSilence(from start: Instant, to end: Instant) {
+        learner.noteDisturbance(from: start, to: end)
+        holds.lengthen(by: end - start)
+        clocks.ignore(from: start, to: end)
+    }
+
+    package mutating func close(_ connection: ClosedConnection, at now: Instant) {
+        let disturbedUntil = learner.disturbedUntil
+        let decision = closings.judge(connection, in: &nodes, clocks: clocks, disturbedUntil: disturbedUntil, at: now)
+        for slot in decision.explained { clocks.closingExplained(slot, in: nodes, at: now) }
+        if let grace = decision.grace { clocks.closed(grace.slot, grace: grace.length, in: nodes, at: now) }
+    }
+
+    /// Pauses a node, or changes its pause. Returns false if the node is unknown.
+    @discardableResult
+    package mutating func pause(_ key: NodeKey, _ pause: Pause, at now: Instant, into events: inout [Event]) -> Bool {
+        guard let slot = nodes.slot(of: key) else { return false }
+        let wasPaused = nodes[slot].isPaused
+        nodes.beginPause(pause, slot, at: now)
+        clocks.paused(slot, wasPaused: wasPaused, in: nodes, at: now)
+        events.append(nodes.notice(.paused, nodes.coldStates[slot].pause, slot, at: now))
+        return true
+    }
+
+    /// Ends a node's pause. Returns false if the node is unknown or not paused.
+    @discardableResult
+    package mutating func resume(_ key: NodeKey, at now: Instant, into events: inout [Event]) -> Bool {
+        guard let slot = nodes.slot(of: key), let pause = nodes.endPause(slot) else { return false }
+        jobs.endPause(pause, slot, in: &nodes, at: now)
+        clocks.resumed(slot, in: nodes, at: now)
+        events.append(nodes.notice(.resumed, pause, slot, lastHeard: clocks.lastHeard(slot, in: nodes), at: now))
+        return true
+    }
+}

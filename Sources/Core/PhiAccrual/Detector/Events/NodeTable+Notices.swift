@@ -1,0 +1,45 @@
+// Notices about one node.
+
+extension NodeTable {
+    func notice(_ code: Notice.Code, _ slot: Int, at now: Instant) -> Notice {
+        Notice(
+            code: code, key: NodeKey(rawValue: self[slot].key), node: coldStates[slot].identity,
+            incarnation: self[slot].incarnation, at: now)
+    }
+
+    /// Emits a notice, unless the node has an open notice with the same code.
+    mutating func emitOnce(
+        _ code: Notice.Code, _ slot: Int, sharedName: SharedName? = nil, at now: Instant, into events: inout [Event]
+    ) {
+        guard coldStates[slot].emitted.insert(code).inserted else { return }
+        var notice = notice(code, slot, at: now)
+        notice.sharedName = sharedName
+        events.append(.notice(notice))
+    }
+
+    /// - Parameter lastHeard: Nil at the beginning of the pause.
+    func notice(_ code: Notice.Code, _ pause: Pause?, _ slot: Int, lastHeard: Instant? = nil, at now: Instant) -> Event
+    {
+        var notice = notice(code, slot, at: now)
+        notice.pause = pause
+        if let lastHeard, self[slot].state.phase != .new { notice.silence = max(0, (now - lastHeard).nanoseconds) }
+        return .notice(notice)
+    }
+
+    /// - Precondition: The node's new life has begun, and its first heartbeat is not recorded yet.
+    func restartNotice(_ heartbeat: Heartbeat, _ slot: Int, clocks: SilenceClocks, at now: Instant) -> [Event] {
+        guard coldStates[slot].identity != nil else { return [] }
+        let lastHeard = clocks.lastHeard(slot, in: self)
+        var notice = notice(.restarted, slot, at: now)
+        notice.incarnation = heartbeat.incarnation
+        notice.restart = Notice.Restart(
+            oldIncarnation: self[slot].incarnation, silence: max(0, (now - lastHeard).nanoseconds),
+            life: coldStates[slot].life, count: coldStates[slot].restarts)
+        let wasHeld = clocks[slot].heldUntil != nil || clocks[slot].wasHeld
+        let silence = self[slot].silence(at: now.nanoseconds)
+        if wasHeld, !self[slot].state.isSuspected(atLevel: 0), let timeout = timeout(slot, 0), silence > timeout {
+            notice.restart?.held = silence.subtractingSaturated(timeout)
+        }
+        return [.notice(notice)]
+    }
+}

@@ -1,0 +1,73 @@
+/// The verdicts on a node before a step, with the evidence at that instant. After the step, it reports what has changed.
+///
+/// The evidence is taken first, because a heartbeat ends the silence and changes the model.
+struct VerdictChange {
+    let slot: Int
+    var now: Instant
+    var before: NodeState
+    var evidence: Evidence
+
+    @inline(never) init<Model>(of slot: Int, in nodes: NodeTable<Model>, clocks: SilenceClocks, at now: Instant) {
+        let node = nodes[slot]
+        self.slot = slot
+        self.now = now
+        before = node.state
+        let lastHeard = clocks.lastHeard(slot, in: nodes)
+        evidence = Evidence(
+            phi: nodes.models[slot].phi(after: node.silence(at: now.nanoseconds)),
+            silence: max(0, (now - lastHeard).nanoseconds), expected: nodes.models[slot].expectedGap, missing: 0,
+            ownLate: 0, samples: 0, disconnected: nodes.disconnectedAt(slot).map { max(0, (now - $0).nanoseconds) },
+            discarded: nodes.coldStates[slot].senders.others.discarded)
+        guard node.isJob, let job = nodes.coldStates[slot].job else { return }
+        let time = nodes.wallTime(of: now)
+        evidence.job = JobEvidence(
+            running: job.openRun.map { max(0, time.subtractingSaturated($0.firstStart)) },
+            hasMissedRun: job.hasMissedRun(at: time), hasGrace: job.terms.grace != nil, hasSucceeded: job.hasSucceeded)
+        guard nodes.hasRuleOfJob(slot, 0) else { return }
+        let lastRun = node.state.phase == .new ? node.arrivedAt : lastHeard
+        evidence.phi = nil
+        evidence.expected = job.due.map { max(0, (nodes.instant(ofWallTime: $0) - lastRun).nanoseconds) }
+    }
+
+    /// Emits a transition for each level whose verdict has changed.
+    /// - Parameter verdict: The new verdict of all levels; nil for those in the node's record.
+    @inline(never) func emit<Model>(
+        to verdict: Verdict? = nil, in nodes: inout NodeTable<Model>, clocks: SilenceClocks, into events: inout [Event]
+    ) {
+        for level in 0..<nodes.levelCount {
+            let after = verdict ?? nodes[slot].state.verdict(atLevel: level)
+            emit(level, from: before.verdict(atLevel: level), to: after, in: &nodes, clocks: clocks, into: &events)
+        }
+    }
+
+    func emit<Model>(
+        _ level: Int, from: Verdict, to: Verdict, in nodes: inout NodeTable<Model>, clocks: SilenceClocks,
+        into events: inout [Event]
+    ) {
+        guard from != to, to != .new else { return }
+        guard let identity = nodes.coldStates[slot].identity else {
+            return nodes.emitOnce(.unnamed, slot, at: now, into: &events)
+        }
+        let node = nodes[slot]
+        var evidence = evidence
+        evidence.missing = node.missing
+        evidence.senderLate = node.senderLate
+        evidence.samples = nodes.models[slot].samples
+        evidence.timeout = nodes.timeout(slot, level)
+        evidence.thresholdPhi = nodes.thresholdPhi(slot, level)
+        evidence.timeoutBasis = nodes.models[slot].timeoutBasis(in: nodes[slot, level])
+        evidence.provisionalBudget = nodes.provisionalBudget(slot, level)
+        if to == .suspected {
+            let silence = clocks[slot]
+            evidence.cause = evidence.cause ?? nodes.coldStates[slot].suspicions.cause(atLevel: level) ?? .timeout
+            if silence.heldSilence?.delays(level: level) == true { evidence.hold = silence.heldSilence }
+            evidence.peers = silence.peers.evidence(
+                timeout: nodes.timeout(slot, 0), required: nodes.rules(slot).confirmations)
+        }
+        let transition = Transition(
+            node: identity, incarnation: node.incarnation, life: nodes.coldStates[slot].life, level: level,
+            effectivePolicy: nodes.decisivePolicy(slot, level), from: from, to: to, at: now, evidence: evidence,
+            isJob: node.isJob)
+        events.append(.transition(transition))
+    }
+}

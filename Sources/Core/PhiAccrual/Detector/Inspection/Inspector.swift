@@ -1,0 +1,179 @@
+/// Answers questions about the nodes of a detector, and changes nothing.
+///
+/// It shares the detector's tables. Do not keep it while the detector changes, or the tables are copied.
+package struct Inspector<Model: ArrivalModel> {
+    let clocks: SilenceClocks
+    let holds: ActiveHolds
+    let nodes: NodeTable<Model>
+
+    /// Nil if the node is unknown.
+    @specialized(where Model == AdaptiveModel)
+    @specialized(where Model == NormalModel)
+    package func status(of key: NodeKey, at now: Instant) -> NodeStatus? {
+        nodes.slot(of: key).map { status(ofSlot: $0, at: now) }
+    }
+
+    /// The timeouts at a level of the nodes in at most `limit` slots from `cursor` on, each with the origin of the node's policy, and the
+    /// next cursor; nil after the last slot.
+    @specialized(where Model == AdaptiveModel)
+    @specialized(where Model == NormalModel)
+    package func timeouts(
+        atLevel level: Int, from cursor: Int, limit: Int
+    ) -> (page: [(origin: Origin, timeout: NodeTimeout)], next: Int?) {
+        let (slots, next) = nodes.page(from: cursor, limit: limit)
+        let page = slots.map { slot in
+            let timeout = nodes.timeout(slot, level)
+            return (
+                nodes.decisivePolicy(slot, level).origin,
+                NodeTimeout(
+                    timeout: timeout, interval: nodes.models[slot].expectedGap,
+                    basis: nodes.models[slot].timeoutBasis(in: nodes[slot, level]),
+                    isThatOfLevelBefore: level > 0 && timeout != nil && timeout == nodes.timeout(slot, level - 1),
+                    isProvisional: nodes.provisionalBudget(slot, level) != nil)
+            )
+        }
+        return (page, next)
+    }
+
+    /// Why the timeout of the node's first level is well above its minimum; nil if it is not. It may take a few milliseconds.
+    package func longTimeout(of key: NodeKey) -> LongTimeout? {
+        guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched, !nodes[slot].isJob else { return nil }
+        let thresholds = (0..<nodes.levelCount).map { nodes.threshold(slot, $0) }
+        let levelStates = (0..<nodes.levelCount).map { nodes[slot, $0] }
+        return nodes.models[slot].longTimeout(thresholds.span, levelStates, in: nodes.groups[nodes[slot].group])
+    }
+
+    /// The changes of pace, the phases, and the recurring stalls that were learned of the node.
+    package func lessons(of key: NodeKey) -> [Lesson] {
+        guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched, !nodes[slot].isJob,
+            let timeout = nodes.timeout(slot, 0)
+        else { return [] }
+        return nodes.models[slot].lessons(underTimeout: timeout)
+    }
+
+    /// The node's present threshold at a level: the φ that a silence reaches when the timeout expires. Nil without a timeout or
+    /// without φ, and for a job that follows its own rule.
+    package func thresholdPhi(of key: NodeKey, level: Int) -> Double? {
+        guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched else { return nil }
+        return nodes.thresholdPhi(slot, level)
+    }
+
+    /// Whether any node is in the group with this name.
+    package func hasNodes(inGroup name: String) -> Bool {
+        nodes.groups.numbersInUse.contains { number in
+            nodes.groups.names[Int(number)].utf8.elementsEqual(name.utf8) && nodes.groups.memberCount(of: number) > 0
+        }
+    }
+
+    /// The nodes whose name was announced.
+    package var identities: [(key: NodeKey, identity: NodeIdentity)] { identities(from: 0, limit: .max).page }
+
+    /// The named nodes in at most `limit` slots from `cursor` on, and the next cursor; nil after the last slot.
+    package func identities(
+        from cursor: Int, limit: Int
+    ) -> (page: [(key: NodeKey, identity: NodeIdentity)], next: Int?) {
+        let (slots, next) = nodes.page(from: cursor, limit: limit)
+        let page = slots.compactMap { slot in
+            nodes.coldStates[slot].identity.map { (NodeKey(rawValue: nodes[slot].key), $0) }
+        }
+        return (page, next)
+    }
+
+    /// Status of at most `limit` nodes in slots from `cursor` on, and the next cursor; nil after the last slot. A node
+    /// that is present throughout appears exactly once.
+    @specialized(where Model == AdaptiveModel)
+    @specialized(where Model == NormalModel)
+    package func statuses(from cursor: Int, limit: Int, at now: Instant) -> (page: [NodeStatus], next: Int?) {
+        var page: [NodeStatus] = []
+        var slot = max(0, cursor)
+        while slot < nodes.slots.count, page.count < limit {
+            if nodes.isInUse(slot) { page.append(status(ofSlot: slot, at: now)) }
+            slot += 1
+        }
+        return (page, slot < nodes.slots.count ? slot : nil)
+    }
+
+    /// Nil if the node is unknown, or no job.
+    package func job(of key: NodeKey, at now: Instant) -> JobStatus? {
+        nodes.slot(of: key).flatMap { jobStatus($0, at: now) }
+    }
+
+    private func jobStatus(_ slot: Int, at now: Instant) -> JobStatus? {
+        guard nodes[slot].isJob else { return nil }
+        return nodes.coldStates[slot].job.map { JobStatus($0, at: nodes.wallTime(of: now)) }
+    }
+
+    private func status(ofSlot slot: Int, at now: Instant) -> NodeStatus {
+        let (node, model) = (nodes[slot], nodes.models[slot])
+        let isHeard = node.state.phase != .new
+        let isWatched = node.state.isWatched
+        let job = jobStatus(slot, at: now)
+        let hasPhi = isWatched && !nodes.hasRuleOfJob(slot, 0)
+        return NodeStatus(
+            key: NodeKey(rawValue: node.key), identity: nodes.coldStates[slot].identity, incarnation: node.incarnation,
+            life: nodes.coldStates[slot].life, restarts: nodes.coldStates[slot].restarts,
+            sequence: isHeard ? node.sequence : nil,
+            lastArrival: isHeard ? clocks.lastHeard(slot, in: nodes) : nil,
+            isSilenceMinimum: isHeard && clocks[slot].restart?.lastHeard == node.arrivedAt,
+            phi: hasPhi ? model.phi(after: node.silence(at: now.nanoseconds)) : nil, expected: model.expectedGap,
+            missing: isWatched ? missing(slot, at: now) : 0, lost: node.missing,
+            discarded: nodes.coldStates[slot].senders.discarded,
+            discardedSinceArrival: nodes.coldStates[slot].senders.others.discarded, samples: model.samples,
+            pause: nodes.coldStates[slot].pause,
+            disconnectedAt: nodes.disconnectedAt(slot), heldSince: heldSince(slot),
+            levels: (0..<nodes.levelCount).map { status(ofSlot: slot, level: $0, at: now) }, job: job)
+    }
+
+    private func status(ofSlot slot: Int, level: Int, at now: Instant) -> NodeStatus.AtLevel {
+        let (node, pause) = (nodes[slot], nodes.coldStates[slot].pause)
+        let (verdict, isWatched) = (node.state.verdict(atLevel: level), node.state.isWatched)
+        let timeout = isWatched ? nodes.timeout(slot, level) : nil
+        let heldSince = heldSince(slot, level: level, at: now)
+        let state = NodeStatus.State(verdict, isPaused: pause != nil, isHeld: heldSince != nil)
+        return NodeStatus.AtLevel(
+            state: state, since: state == .paused ? pause?.began : state == .held ? heldSince : nil, verdict: verdict,
+            effectivePolicy: nodes.decisivePolicy(slot, level),
+            deadline: node.state.phase == .new && !nodes.followsJob(slot)
+                ? nil : clocks.shownDeadline(slot, level, in: nodes),
+            timeout: timeout,
+            provisionalBudget: isWatched ? nodes.provisionalBudget(slot, level) : nil)
+    }
+
+    /// A hold covers the first level as soon as the node is overdue, and the others from their own timeouts on.
+    @inline(__always) func heldSince(_ slot: Int, level: Int, at now: Instant) -> Instant? {
+        guard !holds.isEmpty, let began = heldSince(slot) else { return nil }
+        let overdue = Instant(nanoseconds: nodes[slot].lastArrival.addingSaturated(nodes.timeout(slot, level) ?? 0))
+        return level == 0 || overdue <= now ? max(began, overdue) : nil
+    }
+
+    /// When the hold that covers the node began; nil without one.
+    private func heldSince(_ slot: Int) -> Instant? {
+        guard clocks[slot].heldUntil != nil else { return nil }
+        return holds.publishedSince(for: nodes[slot]).map(Instant.init(nanoseconds:))
+    }
+
+    func missing(_ slot: Int, at now: Instant) -> Int64 {
+        // A job that is within its margin misses nothing, however long it rests.
+        if nodes[slot].isJob, !nodes[slot].state.isSuspectedAnywhere { return 0 }
+        guard let interval = nodes.models[slot].expectedGap, interval > 0 else { return 0 }
+        let restart = nodes[slot].flags.contains(.exempt) ? clocks[slot].restart : nil
+        let start = max(nodes[slot].lastArrival, restart?.countsFrom.nanoseconds ?? .min)
+        let silence = now.nanoseconds.subtractingSaturated(start).subtractingSaturated(
+            clocks.ignored.time(since: start))
+        let inThisRun = max(1, max(0, silence).addingSaturated(interval / 2) / interval) - 1
+        return inThisRun.addingSaturated(restart?.missedEarlier ?? 0)
+    }
+}
+
+extension SilenceClocks {
+    /// The deadline that users and replays see. It is inlined, because a replay asks twice for each heartbeat.
+    @inline(__always) func shownDeadline<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>) -> Instant? {
+        if level == 0, let expiry = plainExpiry(slot, in: nodes, at: .never) { return expiry }
+        // What a node without a known interval is given is no estimate.
+        if nodes[slot].state.isWatched, !nodes[slot].flags.contains(.exempt), nodes.timeout(slot, level) == nil {
+            return nil
+        }
+        let expiry = deadline(slot, level, in: nodes)?.expiry
+        return expiry == .never ? nil : expiry
+    }
+}

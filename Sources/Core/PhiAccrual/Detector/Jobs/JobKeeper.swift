@@ -1,0 +1,134 @@
+/// Passes pings, settings, pauses, and downtimes on to the jobs of nodes, and keeps the model of each node in step with its job.
+///
+/// `Job` decides what they mean. Each change may move the job's deadline, so tell `SilenceClocks` afterwards.
+struct JobKeeper {
+    let learner: Learner
+
+    /// Whether a node that sends numbered heartbeats keeps its timeouts. As a job it could have none for a month, so one ping by
+    /// mistake must not make it one. It becomes a job after a goodbye, or if all levels suspect it and the ping says when runs are due.
+    func staysNode<Model>(_ slot: Int, despite terms: JobTerms, in nodes: NodeTable<Model>) -> Bool {
+        let node = nodes[slot]
+        guard !node.isJob, node.state.isWatched, nodes.models[slot].expectedGap != nil else { return false }
+        return !terms.hasTiming || !node.state.isSuspected(atLevel: nodes.levelCount - 1)
+    }
+
+    // MARK: Runs
+
+    /// A start is no success, so it ends no suspicion.
+    func start<Model>(_ slot: Int, _ details: PingDetails, in nodes: inout NodeTable<Model>, at now: Instant) {
+        change(slot, in: &nodes, at: now) { job, time in job.start(details, at: time) }
+        guard !nodes[slot].state.isWatched, !nodes[slot].state.isSuspectedAnywhere else { return }
+        nodes.beginLife(slot)
+        nodes[slot].lastArrival = now.nanoseconds
+        nodes[slot].confirmations = max(1, nodes[slot].confirmations)
+        let isConfirmed = nodes[slot].confirmations >= WatchedNode.requiredConfirmations
+        nodes[slot].state.phase = isConfirmed ? .trusted : .learning
+        learner.updateLevels(slot, in: &nodes, after: nil)
+    }
+
+    /// A new node becomes a job, because a job that fails from its first run on must be kept until its next one.
+    func fail<Model>(_ slot: Int, _ details: PingDetails, in nodes: inout NodeTable<Model>, at now: Instant) {
+        guard nodes[slot].isJob || nodes[slot].state.phase == .new else { return }
+        change(slot, in: &nodes, at: now) { job, time in job.fail(details, at: time) }
+    }
+
+    /// The model learns only usual gaps, for policies of the job's group or name.
+    /// - Precondition: The ping is not recorded yet.
+    /// - Returns: A notice if the run has shown something about the job's schedule.
+    func succeed<Model>(
+        _ slot: Int, _ details: PingDetails, isHeld: Bool, in nodes: inout NodeTable<Model>, clocks: SilenceClocks,
+        at now: Instant
+    ) -> [Event] {
+        let node = nodes[slot]
+        let gap = max(0, (now - clocks.lastHeard(slot, in: nodes)).nanoseconds)
+        let hadFailed = nodes.hasFailedJob(slot)
+        var finding: JobFinding?
+        let keepsModel = change(slot, in: &nodes, at: now) { job, time in
+            finding = job.succeed(details, at: time, isDisturbed: node.isPaused || node.state.phase == .left)
+        }
+        let period = nodes.coldStates[slot].job?.period
+        let isUsual = period.map { Rhythm.usualGaps.contains(Double(gap) / Double($0)) } ?? false
+        let isExempt = isHeld || learner.isExempt(slot, in: nodes, silence: gap)
+        if keepsModel, isUsual, node.state.isWatched, !hadFailed, !isExempt {
+            let arrival = Arrival(gap: gap, step: 1)
+            nodes.observe(arrival, slot, expected: nodes.models[slot].expectedGap)
+            learner.updateLevels(slot, in: &nodes, after: arrival)
+        } else {
+            learner.restartSchedule(slot, announcing: 0, in: &nodes)
+        }
+        // Three runs can take months, and would confirm nothing.
+        if period != nil {
+            nodes[slot].confirmations = max(node.confirmations, WatchedNode.requiredConfirmations - 1)
+        }
+        guard let finding else { return [] }
+        let code: Notice.Code = if case .intervalChanged = finding { .intervalChanged } else { .scheduleAdvised }
+        var notice = nodes.notice(code, slot, at: now)
+        notice.finding = finding
+        return [.notice(notice)]
+    }
+
+    // MARK: Times in which no run counts
+
+    func endPause<Model>(_ pause: Pause, _ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant) {
+        guard nodes.followsJob(slot) else { return }
+        let start = pause.began.map(nodes.wallTime) ?? .min
+        let timeout = JobTimeout(slot, 0, in: nodes)?.time ?? Allowance.withoutInterval(atLevel: 0, isJob: true)
+        change(slot, in: &nodes, at: now) { job, time in job.endPause(from: start, to: time, timeout: timeout) }
+    }
+
+    /// - Parameters:
+    ///   - stopped: From when on no detector listened, in Unix nanoseconds.
+    ///   - soonest: The instant from which pings can arrive again.
+    func endDowntime<Model>(_ slot: Int, from stopped: Int64, to soonest: Instant, in nodes: inout NodeTable<Model>) {
+        change(slot, in: &nodes, at: soonest) { job, time in
+            job.followClockSetBack(to: time)
+            if stopped < time { job.endDowntime(from: stopped, to: time) }
+        }
+    }
+
+    // MARK: The job of a node
+
+    /// Applies the configuration to a job, or to an expected node that it makes one: a job that never ran is missed too.
+    /// - Returns: Whether the job has changed.
+    func configure<Model>(_ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant) -> Bool {
+        let isAwaited = nodes[slot].state == NodeState() && nodes[slot].flags.contains(.kept)
+        guard nodes[slot].isJob || isAwaited && configuredTerms(slot, in: nodes).hasTiming else { return false }
+        let before = nodes.coldStates[slot].job
+        change(slot, in: &nodes, at: now) { _, _ in }
+        return nodes.coldStates[slot].job != before
+    }
+
+    /// The node sends numbered heartbeats from now on.
+    func remove<Model>(_ slot: Int, in nodes: inout NodeTable<Model>) {
+        nodes[slot].isJob = false
+        nodes.coldStates[slot].job = nil
+        nodes.forgetModel(slot)
+    }
+
+    private func configuredTerms<Model>(_ slot: Int, in nodes: NodeTable<Model>) -> JobTerms {
+        nodes.coldStates[slot].identity.map { nodes.settings.rules.jobs[$0] } ?? JobTerms()
+    }
+
+    /// Changes the node's job, and makes the node one if it is none. With another period, its model begins anew.
+    /// - Parameter change: Gets the present time in Unix nanoseconds.
+    /// - Returns: Whether the model has stayed.
+    @discardableResult
+    private func change<Model>(
+        _ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant, _ change: (inout Job, Int64) -> Void
+    ) -> Bool {
+        let time = nodes.wallTime(of: now)
+        let former = nodes.coldStates[slot].job
+        var job = former ?? Job(at: time)
+        var terms = configuredTerms(slot, in: nodes)
+        terms.every = terms.every ?? nodes.rules(slot).interval
+        job.configure(terms, at: time)
+        change(&job, time)
+        nodes.coldStates[slot].job = job
+        nodes[slot].isJob = true
+        if let former, former.period == job.period { return true }
+        nodes.forgetModel(slot)
+        nodes.models[slot].begin(announcedInterval: job.period ?? 0)
+        if nodes[slot].state.phase != .new { learner.updateLevels(slot, in: &nodes, after: nil) }
+        return false
+    }
+}

@@ -1,0 +1,87 @@
+/// The timeout of a job at one level. A job has its own deadline by the wall clock, and this type derives each level's from it.
+///
+/// A level's policy for the job's group or name applies to it. Policies for all nodes are made for lossy links and short intervals:
+/// they may only lengthen the job's own timeout, and at the first level only by a plain timeout.
+struct JobTimeout {
+    private enum Rule {
+        case ofPolicy
+        case unknown
+        /// In nanoseconds since `Job.since`.
+        case own(Int64)
+    }
+
+    /// In nanoseconds since `Job.since`; nil while the job has none.
+    private(set) var time: Int64?
+    /// The timeout as events state it; nil if a policy decides.
+    private var bound: TimeoutBound?
+
+    /// Nil if the node is no job.
+    @inline(never) init?<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>) {
+        guard nodes[slot].isJob, let job = nodes.coldStates[slot].job else { return nil }
+        func timeoutOfPolicy(_ level: Int) -> Int64? {
+            nodes.timeoutOfPolicy(slot, level)?.addingSaturated(job.postponement)
+        }
+        let policies = nodes.settings.plans.effectivePolicies[Int(nodes[slot].plan)]
+        switch Self.rule(of: job, level, under: policies, timeoutOfPolicy) {
+        case .ofPolicy: time = timeoutOfPolicy(level)
+        case .unknown: bound = .time(Allowance.withoutInterval(atLevel: level, isJob: true))
+        case .own(let own):
+            time = own
+            bound = .time(max(1, own))
+            if job.terms.schedule == nil, let period = job.period, own > period {
+                bound = .intervals((100 * Double(own) / Double(period)).rounded(.up) / 100)
+            }
+        }
+    }
+
+    /// The job's own rule in the form of a policy; nil if a configured policy decides.
+    var ownPolicy: PolicyTable.EffectivePolicy? {
+        bound.map { PolicyTable.EffectivePolicy(policy: Policy(.timeout($0)), origin: Origin(.job)) }
+    }
+
+    private static func rule(
+        of job: Job, _ level: Int, under policies: [PolicyTable.EffectivePolicy], _ timeoutOfPolicy: (Int) -> Int64?
+    ) -> Rule {
+        guard policies[level].origin.scope == .everyone else { return .ofPolicy }
+        let isPlain = if case .timeout = policies[0].policy.rule { true } else { false }
+        var own = isPlain ? Rule.ofPolicy : .unknown
+        var limit = Allowance.withoutInterval(atLevel: level, isJob: true)
+        if let deadline = job.deadline, level == 0 || job.period != nil {
+            let escalation = Int64(saturating: Double(level) * Double(job.period ?? 0))
+            limit = deadline.subtractingSaturated(job.since).addingSaturated(escalation)
+            if level > 0 || isPlain, timeoutOfPolicy(level) ?? 0 >= limit { return .ofPolicy }
+            own = .own(limit)
+        }
+        // No level follows a later one.
+        for later in level + 1..<policies.count where policies[later].origin.scope != .everyone {
+            guard let time = timeoutOfPolicy(later), time < limit else { continue }
+            if timeoutOfPolicy(level) ?? .max <= time, isPlain { return .ofPolicy }
+            own = .own(time)
+            limit = time
+        }
+        return own
+    }
+}
+
+extension NodeTable {
+    /// Whether the node's allowance is that of its job. After a goodbye, it has that of any node.
+    func followsJob(_ slot: Int) -> Bool {
+        guard self[slot].isJob else { return false }
+        return self[slot].state.isWatched || self[slot].state.phase == .new && coldStates[slot].job?.due != nil
+    }
+
+    /// A job reports a failure only once, so that stands until its next successful run or its goodbye.
+    func hasFailedJob(_ slot: Int) -> Bool { self[slot].isJob && coldStates[slot].job?.hasFailed == true }
+
+    /// When the job's last successful run ended, or else when it became known; nil if the node is no job.
+    func lastRun(_ slot: Int) -> Instant? {
+        guard self[slot].isJob else { return nil }
+        return coldStates[slot].job.map { instant(ofWallTime: $0.since) }
+    }
+
+    /// In Unix nanoseconds.
+    func wallTime(of instant: Instant) -> Int64 { instant.nanoseconds.addingSaturated(settings.wallOffset) }
+    func instant(ofWallTime time: Int64) -> Instant {
+        Instant(nanoseconds: time.subtractingSaturated(settings.wallOffset))
+    }
+}

@@ -1,0 +1,177 @@
+/// Decides which gaps between heartbeats the models learn, and keeps their timeouts up to date.
+///
+/// A silence with a known cause teaches nothing, because it is an outage and no lateness. The known causes are a restart or a goodbye of
+/// the node, a reported failure, a failed domain or parent, a pause, a hold, and a pause or downtime of the detector. All other gaps go
+/// to the model, which keeps a single long one apart as an `ExceptionalSilence`. A group that slows down as a whole looks like a failed
+/// network at each step, so the model also hears of the silences that nodes have shared.
+struct Learner: Sendable {
+    /// Upper bound on how late the timestamps of arrivals are at present, in nanoseconds; 0 if unknown. `AdaptiveModel`
+    /// sets no deadline closer than this to the expected arrival, unless a policy's `within` requires it.
+    var timestampUncertainty: Int64 = 0
+    /// Whether more heartbeats are pending than one turn drains. While this is true, several heartbeats of a trusted
+    /// node that are received at one instant are learned as one, so that a sender with an excessive rate costs the
+    /// other nodes little. Choices of timeouts are left for later.
+    var hasBacklog = false
+    // The latest period in which the detector did not receive normally.
+    private(set) var disturbedSince = Instant.earliest
+    private(set) var disturbedUntil = Instant.earliest
+
+    /// Timestamp uncertainty from which on the detector is overloaded. It is reported up to one second.
+    private static var overload: Int64 { 900_000_000 }  // ns
+
+    /// Gaps that overlap this period are not learned, unless they are at least ten times as long.
+    mutating func noteDisturbance(from start: Instant, to end: Instant) {
+        // A period that begins before the last one has ended extends it.
+        if start > disturbedUntil { disturbedSince = start }
+        disturbedUntil = max(disturbedUntil, end)
+    }
+
+    // MARK: Heartbeats, before they are recorded
+
+    /// Does what `learn` would do, for the next heartbeat of a node without any rare condition.
+    @inline(__always) func learnRoutine<Model>(
+        _ heartbeat: Heartbeat, _ slot: Int, in nodes: inout NodeTable<Model>, at now: Instant
+    ) {
+        let expected = nodes.models[slot].expectedGap
+        let silence = nodes[slot].silence(at: now.nanoseconds)
+        let arrival = nodes[slot].arrival(of: heartbeat, silence: silence, step: 1)
+        nodes[slot].senderLate = Self.senderLateness(heartbeat, after: nodes[slot], step: 1, expected: expected)
+        // In an overload, this is true of all heartbeats. They take a tenth longer on the long way.
+        if isDetectorAtFault(for: silence, since: nodes[slot].arrivedAt, expected: expected) {
+            nodes.models[slot].skip(arrival)
+            updateLevels(slot, in: &nodes, after: nil)
+        } else {
+            nodes.observe(arrival, slot, expected: expected)
+            updateLevels(slot, in: &nodes, after: arrival)
+        }
+    }
+
+    /// The model learns the gap that this heartbeat ends, unless the silence had a known cause.
+    /// - Parameter isHeld: Whether a hold covers the node.
+    @inline(__always) func learn<Model>(
+        _ heartbeat: Heartbeat, _ slot: Int, isHeld: Bool, in nodes: inout NodeTable<Model>, clocks: SilenceClocks,
+        at now: Instant
+    ) {
+        let node = nodes[slot]
+        let silence = node.silence(at: now.nanoseconds)
+        let step = node.sequence.distance(toNewer: heartbeat.sequence)
+        let expected = nodes.models[slot].expectedGap
+        var lost = step - 1
+        if lost > 0, node.flags.contains(.exempt), let restart = clocks[slot].restart, let expected {
+            // Heartbeats that were due while no detector ran were not lost.
+            let listened = max(0, (now - restart.countsFrom).nanoseconds)
+            lost = min(lost, restart.missedEarlier.addingSaturated(listened / max(1, expected)))
+        }
+        nodes[slot].missing += lost
+        nodes[slot].senderLate = Self.senderLateness(heartbeat, after: node, step: step, expected: expected)
+        var arrival = node.arrival(of: heartbeat, silence: silence, step: step)
+        // A new interval says nothing about the gap before it.
+        if ShortFloat(arrival.announcedInterval) != node.announcedInterval { arrival.announcedInterval = 0 }
+
+        var isShared = isHeld
+        if node.state.isSuspectedAnywhere, nodes.coldStates[slot].suspicions.hasKnownCause { isShared = true }
+        var learned: Arrival?
+        if node.mayFollowRepetition(heartbeat, silence: silence) {
+            nodes.models[slot].begin(announcedInterval: heartbeat.announcedInterval)
+        } else if isExempt(slot, in: nodes, silence: silence) || isShared {
+            // A reported failure has a sequence number of its own.
+            if step == 1, !node.isPaused, clocks[slot].wasHeld || isShared { nodes.noteSharedSilence(arrival, slot) }
+            nodes.models[slot].skip(arrival)
+        } else {
+            nodes.observe(arrival, slot, expected: expected)
+            learned = arrival
+        }
+        noteAnnouncement(heartbeat.announcedInterval, slot, in: &nodes)
+        updateLevels(slot, in: &nodes, after: learned)
+    }
+
+    /// A sender's first heartbeat. The time between a goodbye, or another sender, and this one is no gap.
+    func begin<Model>(_ heartbeat: Heartbeat, _ slot: Int, in nodes: inout NodeTable<Model>) {
+        let interval = heartbeat.announcedInterval > 0 ? heartbeat.announcedInterval : nodes.rules(slot).interval ?? 0
+        nodes.coldStates[slot].announcesInterval = interval > 0
+        nodes.models[slot].begin(announcedInterval: interval)
+        noteAnnouncement(heartbeat.announcedInterval, slot, in: &nodes)
+        updateLevels(slot, in: &nodes, after: nil)
+        nodes[slot].missing = 0
+        nodes[slot].senderLate = nil
+        let required = WatchedNode.requiredConfirmations
+        nodes[slot].confirmations = min(nodes[slot].confirmations, required)
+        // A start is no progress: a node that dies before its second heartbeat, again and again, must not become trusted.
+        if interval == 0, nodes.models[slot].samples == 0, nodes[slot].confirmations < required {
+            nodes[slot].confirmations = 0
+        }
+    }
+
+    /// The node's next heartbeat is due one interval after its newest one, however late that was.
+    func restartSchedule<Model>(_ slot: Int, announcing interval: Int64, in nodes: inout NodeTable<Model>) {
+        nodes.models[slot].begin(announcedInterval: interval)
+        updateLevels(slot, in: &nodes, after: nil)
+    }
+
+    /// A new announced interval counts from the heartbeat that carries it.
+    @inline(__always) private func noteAnnouncement<Model>(
+        _ interval: Int64, _ slot: Int, in nodes: inout NodeTable<Model>
+    ) {
+        let announced = ShortFloat(Float(interval))
+        let former = exchange(&nodes[slot].announcedInterval, with: announced)
+        guard announced != former, announced != .zero, former != .zero else { return }
+        nodes.models[slot].scaleInterval(by: announced.value / former.value)
+    }
+
+    /// How much longer than expected the sender took for `step` heartbeats, by its own clock.
+    @inline(__always) private static func senderLateness(
+        _ heartbeat: Heartbeat, after node: WatchedNode, step: Int64, expected: Int64?
+    ) -> Int64? {
+        guard let sent = heartbeat.sent, let lastSent = node.lastSent, let expected else { return nil }
+        let (due, overflow) = expected.multipliedReportingOverflow(by: step)
+        return overflow ? nil : sent.subtractingSaturated(lastSent).subtractingSaturated(due)
+    }
+
+    // MARK: Timeouts
+
+    /// - Parameter arrival: What the model has observed; nil after any other change.
+    func updateLevels<Model>(_ slot: Int, in nodes: inout NodeTable<Model>, after arrival: Arrival?) {
+        if arrival == nil, nodes[slot].isJob, nodes.coldStates[slot].job?.period == nil {
+            return nodes.updateLevelsAlone(slot)
+        }
+        nodes.updateLevels(slot, after: arrival, timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog)
+    }
+
+    /// Gives a node the present policies of its name.
+    /// - Returns: Whether its timeouts may have changed.
+    @discardableResult
+    func adoptPolicies<Model>(
+        _ slot: Int, in nodes: inout NodeTable<Model>, budgets: inout InfeasibleBudgets, at now: Instant,
+        into events: inout [Event]
+    ) -> Bool {
+        let former = nodes[slot].plan
+        let plan = nodes.settings.retainPlan(for: nodes.coldStates[slot].identity)
+        defer { nodes.settings.releasePlan(former) }
+        guard plan != former else { return false }
+        let policies = nodes.settings.plans.effectivePolicies[Int(plan)]
+        let changed = policies.indices.filter { policies[$0].policy != nodes.effectivePolicy(slot, $0).policy }
+        events += budgets.remove(slot, atLevels: changed, in: &nodes, at: now)
+        nodes[slot].plan = plan
+        for level in changed { nodes.resetLevel(slot, level) }
+        // A node that was not heard yet has no timeout, even if its group has a usual interval.
+        if !changed.isEmpty, nodes[slot].state.phase != .new { updateLevels(slot, in: &nodes, after: nil) }
+        return true
+    }
+
+    // MARK: Known causes
+
+    /// Whether a pause, a hold that has ended, or the detector itself explains a part of the node's silence.
+    @inline(__always) func isExempt<Model>(_ slot: Int, in nodes: NodeTable<Model>, silence: Int64) -> Bool {
+        if !nodes[slot].flags.isDisjoint(with: [.exempt, .paused]) { return true }
+        return isDetectorAtFault(for: silence, since: nodes[slot].arrivedAt, expected: nodes.models[slot].expectedGap)
+    }
+
+    /// Whether the detector is so slow that timestamps say little about a gap, or received nothing for a tenth of it.
+    @inline(__always) private func isDetectorAtFault(for silence: Int64, since lastArrival: Instant, expected: Int64?)
+        -> Bool
+    {
+        if timestampUncertainty > min((expected ?? .max) / 2, Self.overload) { return true }
+        guard lastArrival < disturbedUntil else { return false }
+        return disturbedUntil.nanoseconds.subtractingSaturated(disturbedSince.nanoseconds) > silence / 10
+    }
+}

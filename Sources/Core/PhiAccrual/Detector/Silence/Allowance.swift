@@ -1,0 +1,52 @@
+/// How long one level lets a node be silent, and what it then says is the cause.
+///
+/// Streaming nodes, jobs, and nodes that are only expected differ in this and in little else. So the difference is made here, once,
+/// and `SilenceClocks` treats all nodes alike. The manual has the same table, under "The allowance".
+struct Allowance {
+    let time: Duration
+    let cause: Evidence.Cause
+
+    /// Nil if the node may stay away for ever.
+    ///
+    /// - Parameter granted: The time that was stated for a node without a timeout.
+    static func of<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>, granted: Duration?) -> Allowance? {
+        let node = nodes[slot]
+        // A job reports a failure only once. If it was paused then, the failure takes effect when the pause ends.
+        if level == 0, !node.state.isSuspected(atLevel: 0), nodes.hasFailedJob(slot) {
+            return Allowance(time: .zero, cause: .failureReported)
+        }
+        if nodes.followsJob(slot), let job = nodes.coldStates[slot].job {
+            let timeout = nodes.timeout(slot, level) ?? withoutInterval(atLevel: level, isJob: true)
+            return of(job, timeout: timeout, hasRun: node.state.phase != .new)
+        }
+        let isExpected = node.flags.contains(.kept)
+        switch node.state.phase {
+        case .learning, .trusted:
+            if let timeout = nodes.timeout(slot, level) {
+                return Allowance(time: .nanoseconds(timeout), cause: .timeout)
+            }
+            if let granted { return Allowance(time: granted, cause: .joinTimeout) }
+            return Allowance(time: .nanoseconds(withoutInterval(atLevel: level)), cause: .timeout)
+        case .new:
+            guard isExpected || granted != nil, let time = granted ?? nodes.joinWithin(slot) else { return nil }
+            return Allowance(time: time, cause: .joinTimeout)
+        case .left:
+            guard isExpected, let time = granted ?? nodes.joinWithin(slot) else { return nil }
+            return Allowance(time: time, cause: .notBack)
+        }
+    }
+
+    /// Before a job's first run, no policy has a timeout for it, so all levels follow the job's own deadline.
+    private static func of(_ job: Job, timeout: Int64, hasRun: Bool) -> Allowance {
+        let own = hasRun ? nil : job.deadline?.subtractingSaturated(job.since)
+        let time = Duration.nanoseconds(own ?? timeout)
+        if job.openRun != nil { return Allowance(time: time, cause: .runTimeout) }
+        return Allowance(time: time, cause: hasRun ? .timeout : .joinTimeout)
+    }
+
+    /// The timeout of a node whose interval is unknown, in nanoseconds. Without one, its death would never be found. Each later
+    /// level waits twice as long as the one before.
+    @inline(__always) static func withoutInterval(atLevel level: Int, isJob: Bool = false) -> Int64 {
+        (isJob ? Job.longestInterval : 300_000_000_000) << Int64(level)
+    }
+}

@@ -1,0 +1,96 @@
+/// What has happened in one silence of one node. `SilenceClocks` writes these facts, and derives the deadlines from them.
+///
+/// Each `Duration` here is a reading of the node's clock, unless its comment says otherwise. So no fact has to change when that
+/// clock stands still. The next heartbeat discards all of them, which is why each delay applies only once in a silence.
+struct Silence: Hashable, Sendable {
+    /// The facts that differ between the levels.
+    struct Level: Hashable, Sendable {
+        /// The length of the allowance of a node that has no timeout, as an expectation or a restart has stated it.
+        var grantedTime: Duration?
+        /// The level waits at least until then, because the node may be on its way back.
+        var notBefore: Duration?
+        /// The deadline at which the level has suspected the node. It is history, so nothing moves it.
+        var expiredAt: Instant?
+    }
+
+    /// The time in which a node may connect again after its connection has closed.
+    struct Grace: Hashable, Sendable {
+        var start: Duration
+        var length: Duration
+
+        var end: Duration { start + length }
+    }
+
+    /// What is known of a silence that began before a restart of the detector.
+    struct Restart: Hashable, Sendable {
+        /// When an earlier run last heard the node. If that is unknown, it is the instant of the restart.
+        var lastHeard: Instant
+        /// The instant by which the node can have reconnected. Its clock reads zero until then.
+        var countsFrom: Instant
+        /// When the first heartbeat of the silence was due. It is `Instant.earliest` once a downtime has excused that heartbeat.
+        var heartbeatDue: Instant?
+        /// How many heartbeats of this silence the earlier runs have missed.
+        var missedEarlier: Int64 = 0
+    }
+
+    /// The allowance counts from here. It is negative if an earlier run has seen a part of the silence.
+    var allowanceStart = Duration.zero
+    /// Where the clock stands while the node is paused.
+    var pausedAt = Duration.zero
+    var grace: Grace?
+    /// Until when an active hold delays the suspicion.
+    var heldUntil: Duration?
+    /// How a hold that has ended delayed the suspicion.
+    var heldSilence: HeldSilence?
+    var peers = PeerInquiry()
+    var restart: Restart?
+    /// When a new setting last put a deadline into the past. Such a deadline takes effect at this instant.
+    var changedAt = Instant.earliest
+    /// Retention begins no sooner than this, which is the end of a pause or the report of a failure.
+    var retainedSince = Instant.earliest
+    /// Whether the end of a pause has renewed the allowance.
+    var wasRenewed = false
+    /// Whether a hold of this silence has ended.
+    var wasHeld = false
+    /// It ends at the last level that has any fact.
+    var levels: [Level] = []
+
+    subscript(level: Int) -> Level {
+        get { level < levels.count ? levels[level] : Level() }
+        set {
+            while levels.count <= level { levels.append(Level()) }
+            levels[level] = newValue
+        }
+    }
+
+    struct StoredDeadline {
+        var level: Int
+        var reading: Duration
+        /// The length of the level's allowance.
+        var allowance: Duration
+    }
+
+    /// Finds facts that give each level the deadline that it had before a restart.
+    mutating func adopt(_ deadlines: [StoredDeadline]) {
+        allowanceStart = deadlines.lazy.map { $0.reading - $0.allowance }.min() ?? .zero
+        for deadline in deadlines where deadline.reading > allowanceStart + deadline.allowance {
+            self[deadline.level].notBefore = deadline.reading
+        }
+    }
+}
+
+/// When and why one level suspects a node that stays silent.
+struct Deadline {
+    /// The reading of the node's clock at which its time is up, if its connection stays open.
+    var limit: Duration
+    /// When its time is up. Users see this instant.
+    var expiry: Instant
+    /// When the level suspects the node. It is later than `expiry` while a pause, a hold, or other observers delay that.
+    var suspicion: Instant
+    var cause: Evidence.Cause
+}
+
+extension Instant {
+    static var earliest: Instant { Instant(nanoseconds: .min) }
+    static var never: Instant { Instant(nanoseconds: .max) }
+}

@@ -1,0 +1,153 @@
+/// The verdicts of all levels on one node, each with its reason.
+///
+/// If a suspicion were only a bit, whoever changed a deadline would have to guess whether the suspicion still held. Here a suspicion
+/// begins with a stated cause, and only a message of the node can turn it into trust. A new policy or a pause cannot.
+///
+/// `NodeTable` keeps the bits in the record that each heartbeat reads, and the rest apart. This type joins them for a change.
+struct Verdicts {
+    private(set) var state: NodeState
+    private(set) var suspicions: Suspicions
+    let rule: RecoveryRule
+    let levelCount: Int
+
+    /// - Returns: Whether the level has suspected the node so often that it is damped.
+    mutating func suspect(atLevel level: Int, because cause: Evidence.Cause, at now: Instant) -> Bool {
+        assert(level == state.firstUnsuspectedLevel, "levels suspect a node in order")
+        state.suspect(atLevel: level)
+        if suspicions.causes.isEmpty { suspicions.causes = Array(repeating: nil, count: levelCount) }
+        suspicions.causes[level] = cause
+        guard !rule.isImmediate else { return false }
+        countFlap(atLevel: level, at: now)
+        return suspicions.recoveries[level].isDamped(at: now.nanoseconds, under: rule)
+    }
+
+    /// The node has restarted, and was back before some levels suspected it. That counts towards their damping.
+    mutating func noteShortAbsence(at now: Instant) {
+        guard !rule.isImmediate else { return }
+        for level in 0..<levelCount where !state.isSuspected(atLevel: level) { countFlap(atLevel: level, at: now) }
+    }
+
+    private mutating func countFlap(atLevel level: Int, at now: Instant) {
+        if suspicions.recoveries.isEmpty { suspicions.recoveries = Array(repeating: Recovery(), count: levelCount) }
+        suspicions.recoveries[level].suspected(at: now.nanoseconds, under: rule)
+    }
+
+    /// The silence of the suspected node is known to be an outage, so it must not be learned.
+    mutating func noteKnownCause() {
+        if state.isSuspectedAnywhere { suspicions.hasKnownCause = true }
+    }
+
+    /// A heartbeat has arrived that is too old to be a sign of life.
+    mutating func heardOld(_ delayed: DelayedHeartbeats) {
+        suspicions.delayed = delayed
+        suspicions.hasKnownCause = false
+    }
+
+    /// The node was heard. Each level trusts it again if the rule of recovery allows that.
+    ///
+    /// - Parameters:
+    ///   - wasLate: Whether the heartbeat missed a level's deadline.
+    ///   - isStillOverdue: Whether the level's next deadline has passed already, as it can with a baseline detector.
+    /// - Returns: The number of heartbeats in a row after which a level trusts the node; nil if none were counted.
+    mutating func heard(at now: Instant, wasLate: (Int) -> Bool, isStillOverdue: (Int) -> Bool) -> Int? {
+        suspicions.delayed = nil
+        suspicions.hasKnownCause = false
+        var inRow: Int?
+        for level in 0..<levelCount where state.isSuspected(atLevel: level) && !isStillOverdue(level) {
+            if !rule.isImmediate, !suspicions.recoveries.isEmpty {
+                guard suspicions.recoveries[level].heard(at: now.nanoseconds, inTime: !wasLate(level), under: rule)
+                else { continue }
+                inRow = Int(suspicions.recoveries[level].heard)
+            }
+            state.clearSuspicion(atLevel: level)
+        }
+        if !state.isSuspectedAnywhere { suspicions.causes = [] }
+        return inRow
+    }
+
+    /// The node has said goodbye, which ends all suspicions.
+    mutating func leave() {
+        state.leave()
+        suspicions = Suspicions(recoveries: suspicions.recoveries)
+    }
+}
+
+/// Why levels suspect a node, and how far it has come towards trust. Only `Verdicts` changes it.
+struct Suspicions: Sendable {
+    /// For each level, the cause of its last suspicion; nil if that is unknown. It is empty while no level suspects the node.
+    var causes: [Evidence.Cause?] = []
+    /// One for each level. It is empty until the node is first suspected under a rule that needs more than one heartbeat.
+    var recoveries: [Recovery] = []
+    /// Whether the silence is known to be an outage, because of a report or of a failed domain.
+    var hasKnownCause = false
+    /// Nil unless the newest heartbeat was too old to end the suspicion.
+    var delayed: DelayedHeartbeats?
+
+    var isEmpty: Bool { causes.isEmpty && recoveries.isEmpty && !hasKnownCause && delayed == nil }
+
+    func cause(atLevel level: Int) -> Evidence.Cause? { level < causes.count ? causes[level] : nil }
+}
+
+extension NodeTable {
+    mutating func suspect(
+        _ slot: Int, _ level: Int, because cause: Evidence.Cause, at now: Instant, into events: inout [Event]
+    ) {
+        let isDamped = self[verdictsOf: slot].suspect(atLevel: level, because: cause, at: now)
+        if isDamped { emitOnce(.flapping, slot, at: now, into: &events) }
+    }
+
+    subscript(verdictsOf slot: Int) -> Verdicts {
+        get {
+            Verdicts(
+                state: self[slot].state, suspicions: coldStates[slot].suspicions, rule: rules(slot).recovery,
+                levelCount: levelCount)
+        }
+        set {
+            self[slot].state = newValue.state
+            coldStates[slot].suspicions = newValue.suspicions
+        }
+    }
+}
+
+/// The part of the verdicts that each heartbeat reads.
+struct NodeState: Hashable, Sendable {
+    /// The node's phase of life, regardless of suspicion at any level.
+    enum Phase: UInt8, Sendable {
+        // Stored.
+        case new = 0
+        case learning = 1
+        case trusted = 2
+        case left = 3
+    }
+    var phase = Phase.new
+    private var suspectedLevels: UInt8 = 0  // a bit per level
+
+    func isSuspected(atLevel level: Int) -> Bool { suspectedLevels & (1 << UInt8(level)) != 0 }
+    mutating func suspect(atLevel level: Int) { suspectedLevels |= 1 << UInt8(level) }
+    fileprivate mutating func clearSuspicion(atLevel level: Int) { suspectedLevels &= ~(1 << UInt8(level)) }
+    var isSuspectedAnywhere: Bool { suspectedLevels != 0 }
+    var firstUnsuspectedLevel: Int { (~suspectedLevels).trailingZeroBitCount }
+    mutating func leave() { (phase, suspectedLevels) = (.left, 0) }
+
+    /// Whether silence alone can have led here from an earlier state.
+    func continues(_ earlier: NodeState) -> Bool {
+        phase == earlier.phase && earlier.suspectedLevels & ~suspectedLevels == 0
+    }
+
+    /// Heard, and has not left: its silence is evidence.
+    var isWatched: Bool { phase == .learning || phase == .trusted }
+    /// Trusted at every level: only a goodbye or a silence changes the verdict.
+    var isTrusted: Bool { phase == .trusted && suspectedLevels == 0 }
+    /// Whether a confirmed contending sender may take over.
+    var mayBeTakenOver: Bool { suspectedLevels != 0 || phase == .left }
+
+    func verdict(atLevel level: Int) -> Verdict {
+        if isSuspected(atLevel: level) { return .suspected }
+        switch phase {
+        case .new: return .new
+        case .learning: return .learning
+        case .trusted: return .trusted
+        case .left: return .left
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import BinaryCoding
+
+/// How far the silence of a node had come when the node was persisted. It has lengths of time, since the next run has another clock.
+struct Countdown: Hashable, Sendable {
+    /// Per level, the used part of the allowance, in nanoseconds; negative if a hold added to it. Empty for a node that is not awaited.
+    var used: [Int64] = []
+    /// Time since the node was last heard, in nanoseconds.
+    var silence: Int64 = 0
+    /// Time until the first heartbeat of the silence was due, in nanoseconds; negative: since then. Nil if none is expected.
+    var untilDue: Int64?
+    /// Number of heartbeats that were missing in the silence.
+    var missing: Int64 = 0
+    var wasHeld = false
+    var wasAwayInPause = false
+    /// Its `until` counts from the instant at which the node was persisted.
+    var disprovedHold: DisprovedHold?
+    /// When the node was persisted, in Unix nanoseconds. Only a job has it, whose times are those of the wall clock.
+    var wallTime: Int64?
+    /// When the node was persisted, on the clock of the run that did it. It relates the other instants of that run to the next one.
+    var persistedAt: Instant?
+
+    /// The allowance that `used` refers to. It leaves out a granted time, which the next run does not know.
+    static func allowance<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>) -> Duration? {
+        Allowance.of(slot, level, in: nodes, granted: nodes[slot].state.isWatched ? nil : nodes.joinWithin(slot))?.time
+    }
+}
+
+extension Inspector {
+    func countdown(_ slot: Int, at now: Instant) -> Countdown {
+        let node = nodes[slot]
+        let silence = clocks[slot]
+        var countdown = Countdown(
+            silence: max(0, (now - clocks.lastHeard(slot, in: nodes)).nanoseconds), persistedAt: now)
+        let present = max(.zero, clocks.reading(slot, node, at: now))
+        let isHeld = silence.heldUntil != nil && holds.publishedSince(for: node) != nil
+        for level in 0..<nodes.levelCount {
+            guard let allowance = Countdown.allowance(slot, level, in: nodes),
+                let deadline = clocks.deadline(slot, level, in: nodes)
+            else { break }
+            var left = deadline.limit - present
+            if isHeld { left = max(left, Instant(nanoseconds: holds.heldUntil(node)) - now) }
+            countdown.used.append((allowance - left).nanoseconds)
+        }
+        if node.state.isWatched, nodes.models[slot].expectedGap != nil {
+            let due = silence.restart?.heartbeatDue ?? node.arrivedAt + nodes.interval(slot)
+            countdown.untilDue = (due - now).nanoseconds
+        }
+        if node.state.isWatched { countdown.missing = missing(slot, at: now) }
+        countdown.wasHeld = isHeld || silence.wasHeld
+        countdown.wasAwayInPause =
+            node.isPaused && (nodes.coldStates[slot].wasAwayInPause || nodes.isAway(slot, clocks: clocks, at: now))
+        countdown.disprovedHold = nodes.coldStates[slot].disprovedHold?.shifted(
+            by: Int64(0).subtractingSaturated(now.nanoseconds))
+        if node.isJob { countdown.wallTime = nodes.wallTime(of: now) }
+        return countdown
+    }
+}
+
+extension Countdown: BinaryCodable {
+    func write(to writer: inout BinaryWriter) {
+        writer.write(UInt8(used.count))
+        for time in used { writer.write(time) }
+        writer.write(silence)
+        writer.write(untilDue)
+        writer.write(wasHeld)
+        writer.write(wasAwayInPause)
+        writer.write(disprovedHold) { $0.write($1) }
+        writer.write(missing)
+        writer.write(wallTime)
+        writer.write(persistedAt?.nanoseconds)
+    }
+    init(from reader: inout BinaryReader) throws(CorruptData) {
+        for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) { used.append(try reader.integer()) }
+        silence = try reader.integer(in: 0...(.max))
+        untilDue = try reader.optional { reader throws(CorruptData) in try reader.integer() }
+        (wasHeld, wasAwayInPause) = (try reader.bool(), try reader.bool())
+        disprovedHold = try reader.optional { reader throws(CorruptData) in try reader.state() }
+        guard reader.layout >= StateLayout.outages else { return }
+        missing = try reader.integer(in: 0...(.max))
+        wallTime = try reader.optional { reader throws(CorruptData) in try reader.integer() }
+        if reader.layout >= StateLayout.silences { persistedAt = try reader.optionalInstant() }
+    }
+}
