@@ -117,6 +117,7 @@ extension Detector {
     /// do not delay the suspicion, since they explain silence. A report of a paused node changes no verdict.
     @inline(never) private mutating func applyFailure(_ slot: Int, at now: Instant, into events: inout [Event]) {
         let node = nodes[slot]
+        nodes[verdictsOf: slot].noteFailure(at: now)
         guard !node.isPaused else { return nodes.coldStates[slot].wasAwayInPause = true }
         // A node that was not expected is missed from now on, and its retention begins now.
         let wasAwaited = node.flags.contains(.kept) || node.state.isSuspectedAnywhere && nodes.followsJob(slot)

@@ -52,6 +52,7 @@ struct Restoration<Model: ArrivalModel> {
             nodes.coldStates[slot].disprovedHold = countdown.disprovedHold?.shifted(by: now.nanoseconds)
             nodes.coldStates[slot].wasAwayInPause = countdown.wasAwayInPause
             let stopped = min(now, (persistedArrival ?? .never) + .nanoseconds(countdown.silence))
+            restoreSuspicions(of: saved, countdown, stopped: stopped, in: &nodes)
             if nodes[slot].isJob { resumeJob(countdown, of: saved.record, stopped: stopped, &silence, in: &nodes) }
             // After a kill, the events may show that the persisted silence has ended.
             if !nodes.followsJob(slot), isSameLife, nodes[slot].state.continues(saved.record.state) {
@@ -121,6 +122,17 @@ struct Restoration<Model: ArrivalModel> {
         if node.state.phase != .new, nodes.coldStates[slot].life == 0 { nodes.beginLife(slot) }
         // The stored job may still have a failure that its goodbye has ended.
         if node.state.verdict(atLevel: 0) == .left, stored?.isPaused == false { nodes.leave(slot) }
+    }
+
+    private func restoreSuspicions(
+        of saved: SavedNode<Model>, _ countdown: Countdown, stopped: Instant, in nodes: inout NodeTable<Model>
+    ) {
+        var suspicions = saved.coldState.suspicions
+        let persistedAt = countdown.persistedAt ?? saved.record.arrivedAt + .nanoseconds(countdown.silence)
+        for level in suspicions.recoveries.indices {
+            suspicions.recoveries[level].shift(by: stopped - persistedAt, downtime: now - stopped)
+        }
+        nodes[verdictsOf: slot].restore(suspicions, of: saved.record.state, at: now)
     }
 
     /// Published verdicts override learned state, which may be older.

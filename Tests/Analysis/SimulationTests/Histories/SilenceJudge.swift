@@ -147,7 +147,7 @@ struct SilenceJudge {
             silence = Silence(start: now)
         case .failed:
             appear(at: now)
-            if !isPaused(at: now) { life.heartbeatsInRow = [] }
+            life.heartbeatsInRow = []
         }
     }
 

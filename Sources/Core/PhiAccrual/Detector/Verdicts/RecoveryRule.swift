@@ -57,6 +57,12 @@ struct Recovery: Sendable {
             && (!isDamped(at: now, under: rule) || now.subtractingSaturated(began) >= rule.quietPeriod)
     }
 
+    /// Moves its instants to the clock of the next run. The downtime ages the suspicions, but is no part of a quiet period.
+    mutating func shift(by offset: Duration, downtime: Duration) {
+        suspicions = suspicions.map { $0.addingSaturated(offset.nanoseconds) }
+        began = began.addingSaturated((offset + downtime).nanoseconds)
+    }
+
     /// Whether the level suspected the node too often recently. The start of the present run of heartbeats counts:
     /// otherwise a node would only have to wait until the oldest suspicion is old enough.
     func isDamped(at now: Int64, under rule: RecoveryRule) -> Bool {

@@ -16,7 +16,7 @@ struct Verdicts {
         state.suspect(atLevel: level)
         if suspicions.causes.isEmpty { suspicions.causes = Array(repeating: nil, count: levelCount) }
         suspicions.causes[level] = cause
-        guard !rule.isImmediate else { return false }
+        guard !rule.isImmediate || !suspicions.recoveries.isEmpty else { return false }
         countFlap(atLevel: level, at: now)
         return suspicions.recoveries[level].isDamped(at: now.nanoseconds, under: rule)
     }
@@ -28,8 +28,36 @@ struct Verdicts {
     }
 
     private mutating func countFlap(atLevel level: Int, at now: Instant) {
-        if suspicions.recoveries.isEmpty { suspicions.recoveries = Array(repeating: Recovery(), count: levelCount) }
-        suspicions.recoveries[level].suspected(at: now.nanoseconds, under: rule)
+        let rule = rule
+        self[recoveryOf: level].suspected(at: now.nanoseconds, under: rule)
+    }
+
+    private subscript(recoveryOf level: Int) -> Recovery {
+        get { level < suspicions.recoveries.count ? suspicions.recoveries[level] : Recovery() }
+        set {
+            while suspicions.recoveries.count < levelCount { suspicions.recoveries.append(Recovery()) }
+            suspicions.recoveries[level] = newValue
+        }
+    }
+
+    /// A reported failure breaks the row of heartbeats with which a suspected node earns trust.
+    mutating func noteFailure(at now: Instant) {
+        for level in 0..<levelCount where state.isSuspected(atLevel: level) && self[recoveryOf: level].heard > 0 {
+            countFlap(atLevel: level, at: now)
+        }
+    }
+
+    /// Takes over the reasons and the progress of an earlier run.
+    /// - Parameter earlier: The state that was persisted with them. After a kill, it may be older than the present one.
+    mutating func restore(_ stored: Suspicions, of earlier: NodeState, at now: Instant) {
+        for (level, recovery) in stored.recoveries.prefix(levelCount).enumerated() {
+            self[recoveryOf: level] = recovery
+        }
+        guard state.isSuspectedAnywhere else { return }
+        suspicions.causes = (0..<levelCount).map(stored.cause)
+        for level in 0..<levelCount where state.isSuspected(atLevel: level) && !earlier.isSuspected(atLevel: level) {
+            if !rule.isImmediate { countFlap(atLevel: level, at: now) }
+        }
     }
 
     /// The silence of the suspected node is known to be an outage, so it must not be learned.
@@ -53,16 +81,24 @@ struct Verdicts {
         suspicions.delayed = nil
         suspicions.hasKnownCause = false
         var inRow: Int?
-        for level in 0..<levelCount where state.isSuspected(atLevel: level) && !isStillOverdue(level) {
-            if !rule.isImmediate, !suspicions.recoveries.isEmpty {
-                guard suspicions.recoveries[level].heard(at: now.nanoseconds, inTime: !wasLate(level), under: rule)
-                else { continue }
-                inRow = Int(suspicions.recoveries[level].heard)
+        var isLaterSuspecting = false
+        for level in (0..<levelCount).reversed() where state.isSuspected(atLevel: level) {
+            let mayTrust = !isStillOverdue(level) && countHeartbeat(atLevel: level, inTime: !wasLate(level), at: now)
+            // A later level never suspects alone.
+            guard mayTrust, !isLaterSuspecting else {
+                isLaterSuspecting = true
+                continue
             }
             state.clearSuspicion(atLevel: level)
+            if !rule.isImmediate, inRow == nil { inRow = Int(self[recoveryOf: level].heard) }
         }
         if !state.isSuspectedAnywhere { suspicions.causes = [] }
         return inRow
+    }
+
+    private mutating func countHeartbeat(atLevel level: Int, inTime: Bool, at now: Instant) -> Bool {
+        let rule = rule
+        return rule.isImmediate || self[recoveryOf: level].heard(at: now.nanoseconds, inTime: inTime, under: rule)
     }
 
     /// The node has said goodbye, which ends all suspicions.
