@@ -28,6 +28,7 @@ struct HistoryGenerator {
 
     private(set) var senders: [Sender] = []
     private(set) var steps: [Step] = []
+    private var lastPaused: NodeKey?
     private var random: SplitMix64
     private var now = Instant(nanoseconds: 0)
 
@@ -101,7 +102,11 @@ struct HistoryGenerator {
         case .policies: append(.policies(try policies(), isGradual: chance(0.5), at: now))
         case .rules: append(.rules(RuleTable(rules(), groups: ["db": rules()]), at: now))
         case .formerRules: append(.formerRules(rules().recovery, rules().hold))
-        case .pause: append(.pause(key, until: now + time(1...25), reason: "", endsWhenHeard: chance(0.2), at: now))
+        case .pause:
+            // Maintenance often overruns.
+            let paused = pick([key, lastPaused ?? key])
+            lastPaused = paused
+            append(.pause(paused, until: now + time(1...25), reason: "", endsWhenHeard: chance(0.2), at: now))
         case .resumption: append(.resumption(key, at: now))
         case .advance: append(.advance(to: now))
         case .ignoredSilence:

@@ -19,10 +19,13 @@ package struct Pause: Hashable, Sendable {
 extension NodeTable {
     /// Pauses the node, or changes the pause that it has.
     mutating func beginPause(_ pause: Pause, _ slot: Int, at now: Instant) {
+        let present = coldStates[slot].pause
         var pause = pause
-        pause.began = pause.began ?? now
-        coldStates[slot].wasAwayInPause = false
+        pause.began = present?.began ?? pause.began ?? now
         restorePause(pause, slot)
+        // An absence counts only if the pause was waiting for it.
+        guard let present, present.endsWhenHeard else { return coldStates[slot].wasAwayInPause = false }
+        coldStates[slot].pause?.life = present.life
     }
 
     mutating func restorePause(_ pause: Pause, _ slot: Int) {
