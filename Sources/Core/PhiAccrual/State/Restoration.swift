@@ -55,9 +55,11 @@ struct Restoration<Model: ArrivalModel> {
             restoreSuspicions(of: saved, countdown, stopped: stopped, in: &nodes)
             if nodes[slot].isJob { resumeJob(countdown, of: saved.record, stopped: stopped, &silence, in: &nodes) }
             // After a kill, the events may show that the persisted silence has ended.
-            if !nodes.followsJob(slot), isSameLife, nodes[slot].state.continues(saved.record.state) {
+            if isSameLife, nodes[slot].state.continues(saved.record.state) {
                 silence.wasRenewed = saved.silence.wasRenewed
-                resume(countdown, stopped: stopped, &silence, in: nodes)
+                silence.wasHeld = countdown.wasHeld
+                if saved.silence.peers.wait != nil { silence.peers.noteEarlierWait() }
+                if !nodes.followsJob(slot) { resume(countdown, stopped: stopped, &silence, in: nodes) }
             }
         }
         _ = JobKeeper(learner: learner).configure(slot, in: &nodes, at: soonest)
@@ -214,7 +216,6 @@ struct Restoration<Model: ArrivalModel> {
         }
         silence.restart?.heartbeatDue = due
         silence.restart?.missedEarlier = countdown.missing
-        silence.wasHeld = countdown.wasHeld
         var deadlines: [Silence.StoredDeadline] = []
         for level in 0..<nodes.levelCount {
             // A level that the earlier run did not have follows the last one.

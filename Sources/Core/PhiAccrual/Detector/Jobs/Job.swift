@@ -176,8 +176,11 @@ package struct Job: Hashable, Sendable {
         hasFailed = true
     }
 
-    /// A goodbye ends the suspicion that a failed run has caused.
-    mutating func leave() { hasFailed = false }
+    /// A goodbye ends an open run, and the suspicion that a failed run has caused.
+    mutating func leave() {
+        if let run = openRun.take() { log.append(JobRun(time: run.lastStart, status: .unfinished)) }
+        hasFailed = false
+    }
 
     /// - Parameter isDisturbed: Whether the job is paused, or had said goodbye. The run then says nothing about its habits.
     mutating func succeed(_ details: PingDetails, at now: Int64, isDisturbed: Bool) -> JobFinding? {

@@ -56,6 +56,12 @@ struct PeerInquiry: Hashable, Sendable {
         self.wait = wait.lowerBound..<max(wait.lowerBound, reading)
     }
 
+    /// The suspicion has waited in an earlier run of the detector, and must not wait again.
+    mutating func noteEarlierWait() {
+        let longAgo = Duration.nanoseconds(Int64.min)
+        wait = longAgo..<longAgo
+    }
+
     func agreed(to timeout: Int64?) -> Int { answers.count { $0.silence >= timeout ?? .max } }
 
     /// Nil if no peer answered, and none had to.
