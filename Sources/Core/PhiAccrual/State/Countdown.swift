@@ -37,9 +37,12 @@ extension Inspector {
             guard let allowance = Countdown.allowance(slot, level, in: nodes),
                 let deadline = clocks.deadline(slot, level, in: nodes)
             else { break }
-            var left = deadline.limit - present
-            if isHeld { left = max(left, Instant(nanoseconds: holds.heldUntil(node)) - now) }
-            countdown.used.append((allowance - left).nanoseconds)
+            var limit = deadline.limit
+            if isHeld {
+                let holdEnd = present + (Instant(nanoseconds: holds.heldUntil(node)) - now)
+                limit = max(limit, silence.limitingHold(until: holdEnd))
+            }
+            countdown.used.append((allowance - (limit - present)).nanoseconds)
         }
         if node.state.isWatched, nodes.models[slot].expectedGap != nil {
             let due = silence.restart?.heartbeatDue ?? node.arrivedAt + nodes.interval(slot)

@@ -30,6 +30,7 @@ extension Silence: BinaryCodable {
             writer.write(grace.length.nanoseconds)
         }
         writer.write(heldUntil?.nanoseconds)
+        writer.write(holdLimit?.nanoseconds)
         writer.write(heldSilence) { $0.write($1) }
         writer.write(peers)
         writer.write(restart) { writer, restart in
@@ -55,6 +56,7 @@ extension Silence: BinaryCodable {
         pausedAt = try reader.duration()
         if try reader.bool() { grace = Grace(start: try reader.duration(), length: try reader.duration()) }
         heldUntil = try reader.optionalDuration()
+        holdLimit = try reader.optionalDuration()
         if try reader.bool() { heldSilence = try HeldSilence(from: &reader) }
         peers = try reader.state()
         if try reader.bool() {

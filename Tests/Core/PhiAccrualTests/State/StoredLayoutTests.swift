@@ -16,6 +16,7 @@ import Testing
         var silence = Silence(
             allowanceStart: .nanoseconds(1), pausedAt: .nanoseconds(2),
             grace: .init(start: .nanoseconds(3), length: .nanoseconds(4)), heldUntil: .nanoseconds(5),
+            holdLimit: .nanoseconds(22),
             heldSilence: HeldSilence(began: instant(6), reason: .group, held: 7, silentSince: instant(8)),
             restart: .init(
                 lastHeard: instant(9), countsFrom: instant(10), heartbeatDue: instant(11), missedEarlier: 12),

@@ -54,7 +54,7 @@ struct HoldCoordinator: Sendable {
         _ slot: Int, in fleet: SilentFleet<Model>, at due: Int64, into events: inout [Event]
     ) -> Bool {
         let node = fleet.nodes[slot]
-        guard let rule = fleet.nodes.rules(slot).hold, node.state.isWatched, !fleet.clocks[slot].wasHeld,
+        guard let rule = fleet.nodes.rules(slot).hold, node.state.isWatched, fleet.hasHoldTimeLeft(slot, at: due),
             !fleet.isClosingDecisive(slot), fleet.isComparable(slot, under: rule)
         else { return false }
         let mayBeHeld = !fleet.isUnheld(slot, at: due)
@@ -63,7 +63,8 @@ struct HoldCoordinator: Sendable {
             return mayBeHeld && holds.isSilent(node, sinceTheBeginningOfOneWithin: fleet.nodes.timeout(slot, 0) ?? 0)
         }
         if mayBeHeld, isCovered(slot, in: fleet, at: due) { return true }
-        switch fleet.classify(slot, at: due, mayWait: mayBeHeld, under: rule, using: &random) {
+        let mayWait = mayBeHeld && !fleet.clocks[slot].wasHeld
+        switch fleet.classify(slot, at: due, mayWait: mayWait, under: rule, using: &random) {
         case .young(let scope, let found):
             if holds.mayReportOmission(in: scope, at: due, under: rule) {
                 events.append(.hold(fleet.omission(in: scope, found, slot, at: due)))
@@ -72,7 +73,7 @@ struct HoldCoordinator: Sendable {
         case .massSilence(let scope, let found) where mayBeHeld:
             begin(scope, found, slot, in: fleet, at: due, heldSince: due, under: rule, into: &events)
             return true
-        case .undecided(let scope) where mayBeHeld:
+        case .undecided(let scope) where mayWait:
             let until = due.addingSaturated(fleet.undecidedTime(slot, under: rule))
             guard until > due, !holds.isActive(scope) else { return false }
             holds.begin(
@@ -239,6 +240,8 @@ struct HoldRelease {
     let slot: Int
     let began: Instant
     let reconnectsBy: Instant
+    /// When the hold has expired, or would have.
+    let limit: Instant
     let reason: HeldSilence.Reason
     /// Whether the node's silence has now had its hold.
     let countsAsHeld: Bool
@@ -247,6 +250,7 @@ struct HoldRelease {
         self.slot = slot
         began = Instant(nanoseconds: hold.began)
         self.reconnectsBy = Instant(nanoseconds: reconnectsBy)
+        limit = Instant(nanoseconds: hold.until)
         reason = hold.reason
         self.countsAsHeld = countsAsHeld
     }

@@ -11,6 +11,8 @@ struct SilenceSampler {
     var now: Int64
     /// Of the candidate.
     var group: UInt16 = 0
+    /// Whether the candidate was held before. Others that have not returned from a hold then show no new failure of the network.
+    var wasHeld = false
 
     /// Samples established nodes of a scope in random order, until enough of them are overdue or heard.
     func sample<Model>(_ scope: ActiveHolds.Scope, of fleet: SilentFleet<Model>, using random: inout SplitMix64)
@@ -46,6 +48,7 @@ struct SilenceSampler {
         _ slot: Int, of fleet: SilentFleet<Model>, into found: inout SilenceSample
     ) {
         let node = fleet.nodes[slot]
+        if wasHeld, node.flags.contains(.exempt), fleet.clocks[slot].wasHeld { return }
         guard fleet.isEstablished(slot) else {
             guard found.youngOverdue + found.youngHeard < HoldRule.sampleSize, node.state.isWatched,
                 !node.state.isSuspectedAnywhere, !node.flags.contains(.paused),

@@ -55,12 +55,18 @@ struct SilentFleet<Model: ArrivalModel> {
         return (present - grace.start).nanoseconds >= ClosingWindow.length
     }
 
-    /// Whether the node fell silent before a hold, which would have covered it at its deadline. A silence that an earlier hold
-    /// covered gets no further time.
+    /// The network may fail again before a released node has reconnected. That silence is held again, but only for as long as its
+    /// first hold could have lasted. Otherwise a flapping network would hide a dead node for ever.
+    func hasHoldTimeLeft(_ slot: Int, at now: Int64) -> Bool {
+        guard let limit = clocks[slot].holdLimit else { return !clocks[slot].wasHeld }
+        return clocks.reading(slot, nodes[slot], at: Instant(nanoseconds: now)) < limit
+    }
+
+    /// Whether the node fell silent before a hold, which would have covered it at its deadline.
     func wouldBeHeld(_ slot: Int, by hold: ActiveHolds.Hold, at now: Int64) -> Bool {
         let node = nodes[slot]
         guard node.lastArrival < hold.began, node.state.isTrusted, nodes.rules(slot).hold != nil else { return false }
-        return !clocks[slot].wasHeld && isOverdue(slot, at: now) && !isUnheld(slot, at: now)
+        return hasHoldTimeLeft(slot, at: now) && isOverdue(slot, at: now) && !isUnheld(slot, at: now)
     }
 
     /// When the candidate's next heartbeat would arrive, every node with the same interval is either overdue or heard.
@@ -82,7 +88,7 @@ struct SilentFleet<Model: ArrivalModel> {
         return SilenceSampler(
             lastHeard: node.arrivedAt < disturbedUntil ? .min : node.lastArrival,
             expectedAt: node.lastArrival.addingSaturated(nodes.models[slot].expectedGap ?? 0),
-            lateness: nodes.models[slot].latenessOfLast, now: due, group: node.group)
+            lateness: nodes.models[slot].latenessOfLast, now: due, group: node.group, wasHeld: clocks[slot].wasHeld)
     }
 
     /// Samples other nodes to classify the silence of one node.

@@ -40,6 +40,8 @@ struct Silence: Hashable, Sendable {
     var grace: Grace?
     /// Until when an active hold delays the suspicion.
     var heldUntil: Duration?
+    /// When the first hold would have expired, if it ended before that. Further holds delay the suspicion only until then.
+    var holdLimit: Duration?
     /// How a hold that has ended delayed the suspicion.
     var heldSilence: HeldSilence?
     var peers = PeerInquiry()
@@ -62,6 +64,9 @@ struct Silence: Hashable, Sendable {
             levels[level] = newValue
         }
     }
+
+    /// The reading until which a hold with this end may delay the suspicion.
+    func limitingHold(until end: Duration) -> Duration { min(end, holdLimit ?? end) }
 
     struct StoredDeadline {
         var level: Int

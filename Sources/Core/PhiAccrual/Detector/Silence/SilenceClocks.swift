@@ -60,7 +60,10 @@ struct SilenceClocks: Sendable {
         if silence.restart != nil { expiry = max(expiry, .zero) }
 
         // The suspicion waits for a hold, and for other observers. After those, each level follows the one before by an interval.
-        var suspicion = max(expiry, silence.heldUntil ?? .zero, .zero)
+        var suspicion = max(expiry, .zero)
+        if let end = silence.heldUntil {
+            suspicion = max(suspicion, min(end, silence.limitingHold(until: end) + nodes.interval(slot) * level))
+        }
         if let wait = silence.peers.wait { suspicion = max(suspicion, wait.upperBound + nodes.interval(slot) * level) }
 
         let zero = zero(slot, nodes[slot], at: now)
@@ -250,7 +253,7 @@ struct SilenceClocks: Sendable {
     mutating func released<Model>(_ release: HoldRelease, in nodes: NodeTable<Model>, at now: Instant) {
         let slot = release.slot
         let present = reading(slot, nodes[slot], at: now)
-        let reconnected = present + (release.reconnectsBy - now)
+        let reconnected = max(present, self[slot].limitingHold(until: present + (release.reconnectsBy - now)))
         var report = HeldSilence(
             began: release.began, reason: release.reason, held: 0, silentSince: nodes[slot].arrivedAt)
         var earliest = reconnected
@@ -264,6 +267,7 @@ struct SilenceClocks: Sendable {
             self[slot].grace?.start = present - grace.length
         }
         if report.held > 0 { self[slot].heldSilence = report }
+        if !self[slot].wasHeld, release.reason != .undecided { self[slot].holdLimit = present + (release.limit - now) }
         if release.countsAsHeld { self[slot].wasHeld = true }
         self[slot].heldUntil = nil
         arm(slot, in: nodes, at: now)
