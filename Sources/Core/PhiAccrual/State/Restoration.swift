@@ -47,7 +47,8 @@ struct Restoration<Model: ArrivalModel> {
         let isSameLife = stored != nil && life.number <= nodes.coldStates[slot].life
         restoreRecord(stored?.node.record, isSameLife: isSameLife, in: &nodes)
         var silence = Silence(restart: Silence.Restart(lastHeard: lastHeard ?? now, countsFrom: soonest))
-        grantTime(in: &silence, published: timeouts, nodes: nodes)
+        let isOnlyNamed = stored?.node.isOnlyNamed == true && nodes[slot].state == NodeState() && !isExpected
+        if !isOnlyNamed { grantTime(in: &silence, published: timeouts, nodes: nodes) }
         if let saved = stored?.node, let countdown = stored?.countdown {
             nodes.coldStates[slot].disprovedHold = countdown.disprovedHold?.shifted(by: now.nanoseconds)
             nodes.coldStates[slot].wasAwayInPause = countdown.wasAwayInPause

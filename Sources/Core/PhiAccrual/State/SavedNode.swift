@@ -13,6 +13,9 @@ struct SavedNode<Model: ArrivalModel> {
     /// The facts of its silence. Their instants are on the clock of the run that wrote them.
     var silence: Silence { clock?.silence ?? former.facts }
 
+    /// Whether the node had announced its name, and was neither heard nor awaited.
+    var isOnlyNamed: Bool { record.state == NodeState() && clock != nil && silence[0].grantedTime == nil }
+
     static func write(_ slot: Int, in nodes: NodeTable<Model>, clocks: SilenceClocks, to writer: inout BinaryWriter) {
         writer.write(nodes[slot])
         writer.write(nodes.coldStates[slot])

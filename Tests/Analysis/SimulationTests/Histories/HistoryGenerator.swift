@@ -142,6 +142,7 @@ struct HistoryGenerator {
         var details = PingDetails()
         details.terms.every = jobInterval.nanoseconds
         details.terms.grace = jobGrace.nanoseconds
+        details.terms.maxDuration = jobGrace.nanoseconds
         return details
     }
 

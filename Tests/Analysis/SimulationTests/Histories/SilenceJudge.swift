@@ -9,6 +9,7 @@ struct SilenceJudge {
         case notEarly = "no level suspects before its allowance has passed"
         case notLate = "each watched node is suspected within the bound"
         case inOrder = "a later level never suspects alone"
+        case timeOrder = "no transition is dated before the one that it follows"
         case evidence = "only the node itself ends a suspicion by trust"
         case consecutive = "trust needs consecutive heartbeats"
         case damping = "a flapping node needs a quiet period"
@@ -46,8 +47,6 @@ struct SilenceJudge {
         /// The suspicions of the first level, under the present rule of recovery.
         var suspicions: [Double] = []
         var pauses: [Range<Double>] = []
-        /// A job learns the time limit of its runs from those that have ended.
-        var longestRun = 0.0
     }
 
     private static let tolerance = 0.01
@@ -59,6 +58,9 @@ struct SilenceJudge {
     private var silence = Silence(start: 0)
     /// The times in which the detector could hear no node.
     private var outages: [Range<Double>] = []
+    /// An index into `outages`.
+    private var lastRestart: Int?
+    private var lastTransition = 0.0
     private var policies: [Policy] = []
     private var rules = NodeRules()
 
@@ -93,8 +95,13 @@ struct SilenceJudge {
         switch step {
         case .restart(let stop, let start):
             outages.append(stop.seconds..<start.seconds + Self.reconnectionTime)
-            if life.presence == .named, !life.isExpected, !life.isSuspected[0] { life = Life() }
-        case .input(.ignoredSilence(let start, let end)): outages.append(start.seconds..<end.seconds)
+            lastRestart = outages.count - 1
+        case .input(.ignoredSilence(let start, let end)):
+            outages.append(start.seconds..<end.seconds)
+            // Nodes cannot reconnect to a detector that is stopped.
+            guard let lastRestart, outages[lastRestart].contains(start.seconds) else { return }
+            let reconnected = outages[lastRestart].upperBound + end.seconds - start.seconds
+            outages[lastRestart] = outages[lastRestart].lowerBound..<reconnected
         case .input(.announcement(_, _, let now)): appear(at: now.seconds)
         case .input(.expectation(_, _, _, let now)):
             appear(at: now.seconds)
@@ -134,7 +141,6 @@ struct SilenceJudge {
     }
 
     private mutating func note(_ report: Heartbeat.Report, at now: Double) {
-        if silence.kinds.contains(.runStart) { life.longestRun = max(life.longestRun, now - silence.start) }
         switch report {
         case .alive:
             life.presence = .heard
@@ -220,6 +226,8 @@ struct SilenceJudge {
 
     private mutating func judge(_ change: Transition, after kind: Step.Kind) throws(Breach) {
         let now = change.at.seconds
+        guard now >= lastTransition else { throw Breach(promise: .timeOrder, details: "\(change.to) at \(now)") }
+        lastTransition = now
         life.isSuspected[change.level] = change.to == .suspected
         switch change.to {
         case .forgotten: life = Life()
@@ -262,7 +270,6 @@ struct SilenceJudge {
             if life.pauses.contains(where: { $0.upperBound > silence.start }) { bound += silence.longest[level] }
             for _ in 0..<min(3, silence.contenders) { bound += silence.longest[level] + interval }
             if silence.kinds.contains(.restart) { bound += 1.5 * interval }
-            if hasStartedRun { bound += 2 * life.longestRun }
             guard counted > bound + Self.tolerance else { continue }
             throw Breach(promise: .notLate, details: "level \(level) at \(now): \(counted) of \(bound)")
         }

@@ -48,7 +48,7 @@ struct Silence: Hashable, Sendable {
     var restart: Restart?
     /// When a new setting last put a deadline into the past. Such a deadline takes effect at this instant.
     var changedAt = Instant.earliest
-    /// Retention begins no sooner than this, which is the end of a pause or the report of a failure.
+    /// Retention begins no sooner than this, which is the last suspicion or the end of a pause.
     var retainedSince = Instant.earliest
     /// Whether the end of a pause has renewed the allowance.
     var wasRenewed = false

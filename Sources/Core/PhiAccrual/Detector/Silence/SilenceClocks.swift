@@ -221,7 +221,7 @@ struct SilenceClocks: Sendable {
     /// The node's connection has closed, and `ClosingEvidence` takes that as evidence. It never does for a paused node.
     mutating func closed<Model>(_ slot: Int, grace: Duration, in nodes: NodeTable<Model>, at now: Instant) {
         assert(!nodes[slot].isPaused && grace > .zero)
-        self[slot].grace = Silence.Grace(start: reading(slot, nodes[slot], at: now), length: grace)
+        self[slot].grace = Silence.Grace(start: max(.zero, reading(slot, nodes[slot], at: now)), length: grace)
         arm(slot, in: nodes, at: now)
     }
 
@@ -311,6 +311,7 @@ struct SilenceClocks: Sendable {
             return expire(slot, in: nodes, at: now)
         }
         self[slot][level].expiredAt = deadline.expiry
+        self[slot].retainedSince = now
         return (level, deadline.cause)
     }
 
