@@ -12,7 +12,7 @@ package struct PauseAnswer: Codable, Hashable, Sendable {
 package struct SelectionAnswer: Codable, Hashable, Sendable {
     /// Number of nodes that the request changed.
     package var nodes: Int
-    /// When their planned absence ends at the latest; nil for other requests.
+    /// When the first of their pauses ends; nil for other requests.
     package var until: Timestamp?
     /// For `forget`: how many of them the configuration expects; nil if none.
     package var expected: Int?

@@ -29,6 +29,7 @@ extension Detector {
     /// Whether the node is known, and trusted at every level.
     package func trusts(_ key: NodeKey) -> Bool { nodes.slot(of: key).map { nodes[$0].state.isTrusted } ?? false }
     package func pause(of key: NodeKey) -> Pause? { nodes.slot(of: key).flatMap { nodes.coldStates[$0].pause } }
+    @specialized(where Model == AdaptiveModel)
     package func status(of key: NodeKey, at now: Instant) -> NodeStatus? { inspector.status(of: key, at: now) }
 
     /// φ of the node's silence at `now`; nil if the node is unknown, was never heard, or left, and if φ is unknown.

@@ -20,7 +20,7 @@ package struct Detector<Model: ArrivalModel>: Sendable {
     /// What the next input, a ping, says beyond its heartbeat.
     var nextPing: (key: NodeKey, details: PingDetails)?
     var policyChange = PolicyChangeProgress()
-    var clocks = SilenceClocks()
+    var clocks: SilenceClocks
     var learner = Learner()
     var holds: HoldCoordinator
     var closings = ClosingEvidence()
@@ -30,6 +30,7 @@ package struct Detector<Model: ArrivalModel>: Sendable {
 
     package init(_ configuration: Configuration) {
         nodes = NodeTable(configuration)
+        clocks = SilenceClocks(levels: nodes.levelCount)
         holds = HoldCoordinator(random: SplitMix64(seed: configuration.seed))
     }
 

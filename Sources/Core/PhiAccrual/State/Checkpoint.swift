@@ -4,7 +4,7 @@ import BinaryCoding
 ///
 /// It has everything but the model's parameters. Nodes that a gradual change of policies had not reached get theirs when it is read.
 struct Checkpoint<Model: ArrivalModel> {
-    var clocks = SilenceClocks()
+    var clocks: SilenceClocks
     var learner = Learner()
     var holds: HoldCoordinator
     var closings = ClosingEvidence()
@@ -66,7 +66,8 @@ extension Checkpoint {
             displacement = try reader.state()
             if layout < StateLayout.silences { try former.readRetentionAndInquiries(from: &reader) }
         }
-        if layout >= StateLayout.silences { clocks = SilenceClocks(ignoring: try reader.state()) }
+        let ignored = try layout >= StateLayout.silences ? IgnoredPeriods(from: &reader) : IgnoredPeriods()
+        clocks = SilenceClocks(levels: nodes.levelCount, ignoring: ignored)
         // A vacant slot has one byte here and four in the list below; in memory it is as large as another.
         let count = try reader.count(ofBytes: 5)
         guard count <= configuration.capacity else {

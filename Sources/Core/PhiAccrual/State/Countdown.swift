@@ -11,6 +11,8 @@ struct Countdown: Hashable, Sendable {
     /// Number of heartbeats that were missing in the silence.
     var missing: Int64 = 0
     var wasHeld = false
+    /// For how much longer a further hold may delay the suspicion.
+    var holdTimeLeft: Duration?
     var wasAwayInPause = false
     /// Its `until` counts from the instant at which the node was persisted.
     var disprovedHold: DisprovedHold?
@@ -50,6 +52,7 @@ extension Inspector {
         }
         if node.state.isWatched { countdown.missing = missing(slot, at: now) }
         countdown.wasHeld = isHeld || silence.wasHeld
+        countdown.holdTimeLeft = silence.holdLimit.map { $0 - present }
         countdown.wasAwayInPause =
             node.isPaused && (nodes.coldStates[slot].wasAwayInPause || nodes.isAway(slot, clocks: clocks, at: now))
         countdown.disprovedHold = nodes.coldStates[slot].disprovedHold?.shifted(
@@ -71,6 +74,7 @@ extension Countdown: BinaryCodable {
         writer.write(missing)
         writer.write(wallTime)
         writer.write(persistedAt?.nanoseconds)
+        writer.write(holdTimeLeft?.nanoseconds)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) { used.append(try reader.integer()) }
@@ -81,6 +85,8 @@ extension Countdown: BinaryCodable {
         guard reader.layout >= StateLayout.outages else { return }
         missing = try reader.integer(in: 0...(.max))
         wallTime = try reader.optional { reader throws(CorruptData) in try reader.integer() }
-        if reader.layout >= StateLayout.silences { persistedAt = try reader.optionalInstant() }
+        guard reader.layout >= StateLayout.silences else { return }
+        persistedAt = try reader.optionalInstant()
+        holdTimeLeft = try reader.optionalDuration()
     }
 }

@@ -46,6 +46,7 @@ extension Detector {
     }
 
     /// Restores a node that was watched in an earlier run. `Restoration` describes the parameters and the result.
+    @specialized(where Model == AdaptiveModel)
     @discardableResult
     package mutating func restore(
         _ identity: NodeIdentity, key: NodeKey, bytes: [UInt8]?, version: String = Model.persistedVersion,

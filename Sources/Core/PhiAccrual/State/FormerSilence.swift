@@ -44,6 +44,7 @@ struct FormerSilence {
         if node.state.phase == .left, !node.state.isSuspectedAnywhere, !node.isPaused { nodes.leave(slot) }
         delays.add(to: &silence, of: node, slot, zero: zero)
 
+        var expiries = deadlines.map { _ in Instant.earliest }
         var stored: [Silence.StoredDeadline] = []
         for (level, deadline) in deadlines.enumerated() where deadline != .never {
             let isRestoredEmpty = silence.restart != nil && nodes.timeout(slot, level) == nil
@@ -54,12 +55,12 @@ struct FormerSilence {
             stored.append(Silence.StoredDeadline(level: level, reading: deadline - zero, allowance: allowance.time))
             // For retention, the silence before a restart counted too.
             if node.state.isSuspected(atLevel: level) {
-                silence[level].expiredAt = deadline - max(.zero, node.arrivedAt - since)
+                expiries[level] = deadline - max(.zero, node.arrivedAt - since)
             }
         }
         silence.adopt(stored)
         if delays.retentionChangedAt > zero { silence.changedAt = delays.retentionChangedAt }
-        clocks.restored(slot, silence, zero: zero, in: nodes)
+        clocks.restored(slot, silence, zero: zero, expiries: expiries, in: nodes)
     }
 }
 

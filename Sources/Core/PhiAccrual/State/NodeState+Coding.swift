@@ -91,7 +91,7 @@ extension NodeColdState: BinaryCodable {
         writer.write(suspicions.hasKnownCause)
         writer.write(suspicions.delayed) { $0.write($1) }
         writer.write(UInt8(suspicions.causes.count))
-        for cause in suspicions.causes { writer.write(cause?.rawValue ?? "") }
+        for cause in suspicions.causes { writer.write(cause.rawValue) }
     }
 
     init(from reader: inout BinaryReader) throws(CorruptData) {
@@ -132,7 +132,7 @@ extension NodeColdState: BinaryCodable {
         suspicions.delayed = try reader.optional { reader throws(CorruptData) in try reader.state() }
         guard !isFormer else { return }
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) {
-            suspicions.causes.append(Evidence.Cause(rawValue: try reader.text()))
+            suspicions.causes.append(Evidence.Cause(rawValue: try reader.text()) ?? .timeout)
         }
     }
 }

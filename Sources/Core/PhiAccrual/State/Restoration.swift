@@ -59,13 +59,14 @@ struct Restoration<Model: ArrivalModel> {
             if isSameLife, nodes[slot].state.continues(saved.record.state) {
                 silence.wasRenewed = saved.silence.wasRenewed
                 silence.wasHeld = countdown.wasHeld
+                silence.holdLimit = countdown.holdTimeLeft
                 if saved.silence.peers.wait != nil { silence.peers.noteEarlierWait() }
                 if !nodes.followsJob(slot) { resume(countdown, stopped: stopped, &silence, in: nodes) }
             }
         }
         _ = JobKeeper(learner: learner).configure(slot, in: &nodes, at: soonest)
-        dateSuspicions(in: &silence, nodes: nodes)
-        clocks.restored(slot, silence, zero: soonest, in: nodes)
+        let expiries = dateSuspicions(in: &silence, nodes: nodes)
+        clocks.restored(slot, silence, zero: soonest, expiries: expiries, in: nodes)
         if nodes[slot].isJob { clocks.jobChanged(slot, in: nodes, at: now) }
         emitMissingVerdicts(in: &nodes, clocks: clocks, into: &events)
         return bytes == nil || stored != nil
@@ -251,16 +252,18 @@ struct Restoration<Model: ArrivalModel> {
 
     /// Estimates when the earlier run suspected the node, so that its retention goes on. If that is over, the node is still kept
     /// until it could have been heard again.
-    private func dateSuspicions(in silence: inout Silence, nodes: NodeTable<Model>) {
+    private func dateSuspicions(in silence: inout Silence, nodes: NodeTable<Model>) -> [Instant] {
         let state = nodes[slot].state
-        guard state.phase != .left, let lastHeard = silence.restart?.lastHeard else { return }
+        var expiries = Array(repeating: Instant.earliest, count: nodes.levelCount)
+        guard state.phase != .left, let lastHeard = silence.restart?.lastHeard else { return expiries }
         for level in 0..<nodes.levelCount where state.isSuspected(atLevel: level) {
             guard let allowance = Allowance.of(slot, level, in: nodes, granted: silence[level].grantedTime) else {
                 continue
             }
-            silence[level].expiredAt = lastHeard + allowance.time
+            expiries[level] = lastHeard + allowance.time
             guard level == nodes.levelCount - 1, let retention = nodes.retention(slot) else { continue }
             silence.retainedSince = soonest + allowance.time - min(retention, now - lastHeard)
         }
+        return expiries
     }
 }

@@ -4,6 +4,8 @@ import BinaryCoding
 struct StoredClock {
     var origin: Int64 = 0  // ns
     var armedAt = Instant.never
+    /// One for each level.
+    var expiries: [Instant] = []
     var silence: Silence?
 }
 
@@ -11,12 +13,15 @@ extension StoredClock: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.write(origin)
         writer.write(armedAt.nanoseconds)
+        writer.write(UInt8(expiries.count))
+        for expiry in expiries { writer.write(expiry.nanoseconds) }
         writer.write(silence) { $0.write($1) }
     }
 
     init(from reader: inout BinaryReader) throws(CorruptData) {
         origin = try reader.integer()
         armedAt = try reader.instant()
+        for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) { expiries.append(try reader.instant()) }
         if try reader.bool() { silence = try Silence(from: &reader) }
     }
 }
@@ -47,7 +52,6 @@ extension Silence: BinaryCodable {
         for level in levels {
             writer.write(level.grantedTime?.nanoseconds)
             writer.write(level.notBefore?.nanoseconds)
-            writer.write(level.expiredAt?.nanoseconds)
         }
     }
 
@@ -70,8 +74,7 @@ extension Silence: BinaryCodable {
         wasHeld = try reader.bool()
         for _ in 0..<(try reader.integer(UInt8.self, in: 0...8)) {
             let level = Level(
-                grantedTime: try reader.optionalDuration(), notBefore: try reader.optionalDuration(),
-                expiredAt: try reader.optionalInstant())
+                grantedTime: try reader.optionalDuration(), notBefore: try reader.optionalDuration())
             levels.append(level)
         }
     }

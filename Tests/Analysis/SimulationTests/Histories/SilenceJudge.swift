@@ -168,7 +168,7 @@ struct SilenceJudge {
 
     private mutating func noteSettings() {
         if rules.hold != nil { silence.mayBeHeld = true }
-        if rules.confirmations > 0 { silence.mayNeedPeers = true }
+        if rules.confirmations > 0, !sender.isJob { silence.mayNeedPeers = true }
         for level in policies.indices {
             let allowance = allowance(atLevel: level)
             silence.shortest[level] = min(silence.shortest[level], allowance.lowerBound)

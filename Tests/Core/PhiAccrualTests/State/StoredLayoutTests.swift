@@ -21,7 +21,7 @@ import Testing
             restart: .init(
                 lastHeard: instant(9), countsFrom: instant(10), heartbeatDue: instant(11), missedEarlier: 12),
             changedAt: instant(13), retainedSince: instant(14), wasRenewed: true)
-        silence[1] = .init(grantedTime: .nanoseconds(15), notBefore: .nanoseconds(16), expiredAt: instant(17))
+        silence[1] = .init(grantedTime: .nanoseconds(15), notBefore: .nanoseconds(16))
         silence.peers.wait = .nanoseconds(18) ..< .nanoseconds(19)
         let key = NodeKey(rawValue: 20)
         silence.peers.add(PeerAnswer(peer: key, node: key, incarnation: 0, sequence: 0, silence: 21), isLater: true)
@@ -71,9 +71,11 @@ import Testing
         cold.suspicions.delayed = delayed
         cold.suspicions.hasKnownCause = true
         golden.add("cold state after an outage", bytes(cold))
-        cold.suspicions.causes = [.connectionClosed, nil]
+        cold.suspicions.causes = [.connectionClosed, .timeout]
         golden.add("cold state with causes", bytes(cold))
-        golden.add("clock, every field", bytes(StoredClock(origin: 0x11, armedAt: .never, silence: eventfulSilence)))
+        golden.add(
+            "clock, every field",
+            bytes(StoredClock(origin: 0x11, armedAt: .never, expiries: [.earliest], silence: eventfulSilence)))
         golden.add("exceptional silence", bytes(ExceptionalSilence(length: 3e10, buckets: [40, 120, 200])))
         var job = Job(at: 0x100)
         var details = PingDetails()

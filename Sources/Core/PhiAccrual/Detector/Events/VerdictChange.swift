@@ -59,7 +59,7 @@ struct VerdictChange {
         evidence.provisionalBudget = nodes.provisionalBudget(slot, level)
         if to == .suspected {
             let silence = clocks[slot]
-            evidence.cause = evidence.cause ?? nodes.coldStates[slot].suspicions.cause(atLevel: level) ?? .timeout
+            evidence.cause = evidence.cause ?? nodes.coldStates[slot].suspicions.cause(atLevel: level)
             if silence.heldSilence?.delays(level: level) == true { evidence.hold = silence.heldSilence }
             evidence.peers = silence.peers.evidence(
                 timeout: nodes.timeout(slot, 0), required: nodes.rules(slot).confirmations)

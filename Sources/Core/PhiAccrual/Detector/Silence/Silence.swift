@@ -9,8 +9,6 @@ struct Silence: Hashable, Sendable {
         var grantedTime: Duration?
         /// The level waits at least until then, because the node may be on its way back.
         var notBefore: Duration?
-        /// The deadline at which the level has suspected the node. It is history, so nothing moves it.
-        var expiredAt: Instant?
     }
 
     /// The time in which a node may connect again after its connection has closed.
@@ -82,17 +80,6 @@ struct Silence: Hashable, Sendable {
             self[deadline.level].notBefore = deadline.reading
         }
     }
-}
-
-/// When and why one level suspects a node that stays silent.
-struct Deadline {
-    /// The reading of the node's clock at which its time is up, if its connection stays open.
-    var limit: Duration
-    /// When its time is up. Users see this instant.
-    var expiry: Instant
-    /// When the level suspects the node. It is later than `expiry` while a pause, a hold, or other observers delay that.
-    var suspicion: Instant
-    var cause: Evidence.Cause
 }
 
 extension Instant {

@@ -8,7 +8,8 @@
 ///
 /// For example, a node has a timeout of 3 s, and is killed just after a heartbeat. Its connection closes, so it would be suspected
 /// after a grace of 2 s. But it is paused after 1 s. That stops its clock and ends the grace, and a paused node gets no new one.
-/// If the pause lasts for a minute, the node is suspected 3 s after its end. If it lasts for 1 s, the node has its remaining 2 s.
+/// If the pause lasts for 1 s, the node then has its remaining 2 s. If it lasts for a minute, the node has been away for longer than
+/// its timeout, and needs time to come back. So it gets its whole 3 s again, but only after one pause in each silence.
 ///
 /// The wheel has one entry for each node, which is never later than the node's next change. It may be earlier, and is then armed again.
 struct SilenceClocks: Sendable {
@@ -20,10 +21,15 @@ struct SilenceClocks: Sendable {
     }
 
     private var clocks: [Clock] = []
+    /// When each level last suspected the node. That is history, so nothing moves it.
+    private var expiries: LevelTable<Instant>
     private var wheel = TimingWheel()
     private(set) var ignored: IgnoredPeriods
 
-    init(ignoring ignored: IgnoredPeriods = IgnoredPeriods()) { self.ignored = ignored }
+    init(levels: Int, ignoring ignored: IgnoredPeriods = IgnoredPeriods()) {
+        expiries = LevelTable(levels: levels)
+        self.ignored = ignored
+    }
 
     /// The facts of a node's present silence.
     private(set) subscript(slot: Int) -> Silence {
@@ -57,6 +63,7 @@ struct SilenceClocks: Sendable {
             let latest = silence.allowanceStart + .nanoseconds(nodes.maximumTimeout(slot, level) ?? .max)
             expiry = max(limit, min(grace.end + grace.length, latest))
         }
+        // After a restart of the detector, the clock reads zero when the node has had time to reconnect.
         if silence.restart != nil { expiry = max(expiry, .zero) }
 
         // The suspicion waits for a hold, and for other observers. After those, each level follows the one before by an interval.
@@ -66,10 +73,13 @@ struct SilenceClocks: Sendable {
         }
         if let wait = silence.peers.wait { suspicion = max(suspicion, wait.upperBound + nodes.interval(slot) * level) }
 
-        let zero = zero(slot, nodes[slot], at: now)
+        // So far these were readings of the clock. As instants, they must not lie before the change of a setting that caused them.
+        let start = origin(slot, nodes[slot], at: now)
         var deadline = Deadline(
-            limit: limit, expiry: facts.expiredAt ?? max(zero + expiry, silence.changedAt),
-            suspicion: nodes[slot].isPaused ? .never : max(zero + suspicion, silence.changedAt), cause: cause)
+            limit: limit, expiry: max(start + expiry, silence.changedAt),
+            suspicion: nodes[slot].isPaused ? .never : max(start + suspicion, silence.changedAt), cause: cause)
+        let isOfThisSilence = expiries[slot, level] > silence.restart?.lastHeard ?? nodes[slot].arrivedAt
+        if nodes[slot].state.isSuspected(atLevel: level), isOfThisSilence { deadline.expiry = expiries[slot, level] }
 
         // No level comes before an earlier one.
         if level > 0, !nodes[slot].state.isSuspected(atLevel: level - 1),
@@ -86,7 +96,7 @@ struct SilenceClocks: Sendable {
         guard clocks[slot].silence.isEmpty, nodes[slot].isPlain, let timeout = nodes.timeoutOfPolicy(slot, 0),
             timeout < Retention.longestWithoutVerdict
         else { return nil }
-        let expiry = Instant(nanoseconds: zero(slot, nodes[slot], at: now).nanoseconds.addingSaturated(timeout))
+        let expiry = Instant(nanoseconds: origin(slot, nodes[slot], at: now).nanoseconds.addingSaturated(timeout))
         assert(expiry == deadline(slot, 0, in: nodes, at: now)?.expiry, "the shortcut agrees with the rule")
         return expiry
     }
@@ -114,19 +124,19 @@ struct SilenceClocks: Sendable {
     // MARK: The stopwatch
 
     /// The instant at which the clock would have read zero if it had never stood still.
-    @inline(__always) private func zero(_ slot: Int, _ node: WatchedNode, at now: Instant) -> Instant {
+    @inline(__always) private func origin(_ slot: Int, _ node: WatchedNode, at now: Instant) -> Instant {
         Instant(nanoseconds: clocks[slot].origin.addingSaturated(ignored.total(at: max(now, node.arrivedAt))))
     }
 
     /// How much silence has counted. It is negative while the clock waits for its start.
     func reading(_ slot: Int, _ node: WatchedNode, at now: Instant) -> Duration {
-        node.isPaused ? self[slot].pausedAt : now - zero(slot, node, at: now)
+        node.isPaused ? self[slot].pausedAt : now - origin(slot, node, at: now)
     }
 
     /// Whether a level's time is up, or would be without the node's present pause.
     func isOverdue<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>, at now: Instant) -> Bool {
         guard let deadline = deadline(slot, level, in: nodes, at: now) else { return false }
-        return max(.zero, now - zero(slot, nodes[slot], at: now)) > deadline.limit
+        return max(.zero, now - origin(slot, nodes[slot], at: now)) > deadline.limit
     }
 
     /// When the node was last heard, by this detector or in an earlier run. Heartbeats that were too old do not count.
@@ -163,7 +173,7 @@ struct SilenceClocks: Sendable {
         arm(slot, in: nodes, at: now)
     }
 
-    /// A policy, a rule, or a name has given the node another allowance or retention. The silence so far still counts.
+    /// A policy, a rule, a name, or a pause has given the node another allowance or retention. The silence so far still counts.
     mutating func settingsChanged<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) {
         // No event lies in the past, unless it was due there already.
         let earliest = min(now, armedInstant(of: slot))
@@ -176,7 +186,7 @@ struct SilenceClocks: Sendable {
     /// A job keeps to the wall clock, so its allowance counts from its last run. `Job` itself adds the time of excused runs.
     mutating func jobChanged<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) {
         if nodes.followsJob(slot), let lastRun = nodes.lastRun(slot) {
-            self[slot].allowanceStart = lastRun - zero(slot, nodes[slot], at: now)
+            self[slot].allowanceStart = lastRun - origin(slot, nodes[slot], at: now)
             for level in self[slot].levels.indices { self[slot][level].notBefore = nil }
         }
         settingsChanged(slot, in: nodes, at: now)
@@ -195,7 +205,7 @@ struct SilenceClocks: Sendable {
     /// - Parameter wasPaused: Whether only the end of a pause has changed.
     mutating func paused<Model>(_ slot: Int, wasPaused: Bool, in nodes: NodeTable<Model>, at now: Instant) {
         assert(nodes[slot].isPaused)
-        if !wasPaused { self[slot].pausedAt = max(.zero, now - zero(slot, nodes[slot], at: now)) }
+        if !wasPaused { self[slot].pausedAt = max(.zero, now - origin(slot, nodes[slot], at: now)) }
         self[slot].grace = nil
         arm(slot, in: nodes, at: now)
     }
@@ -291,7 +301,8 @@ struct SilenceClocks: Sendable {
 
     /// Returns the next level that must suspect the node now; nil if none must. Call it again after that level has its verdict.
     ///
-    /// If too few other observers agree, the first level waits for them instead, once, and for at most its timeout.
+    /// If too few other observers agree, the first level waits for them instead, once, and for at most its timeout. A job does not wait,
+    /// because no other observer gets its pings.
     mutating func expire<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) -> (
         level: Int, cause: Evidence.Cause
     )? {
@@ -303,21 +314,25 @@ struct SilenceClocks: Sendable {
             return nil
         }
         assert(!nodes[slot].isPaused, "a paused node is not suspected")
-        if level == 0, nodes[slot].state.isWatched, deadline.cause != .connectionClosed, self[slot].peers.wait == nil,
+        if level == 0, nodes[slot].state.isWatched, !nodes[slot].isJob, deadline.cause != .connectionClosed,
+            self[slot].peers.wait == nil,
             !isConfirmed(slot, in: nodes), let timeout = nodes.timeout(slot, 0)
         {
             let present = reading(slot, nodes[slot], at: now)
             self[slot].peers.wait = present..<present + .nanoseconds(max(0, timeout))
             return expire(slot, in: nodes, at: now)
         }
-        self[slot][level].expiredAt = deadline.expiry
-        self[slot].retainedSince = now
+        expiries[slot, level] = deadline.expiry
+        if now > deadline.expiry { self[slot].retainedSince = now }
         return (level, deadline.cause)
     }
 
     /// Continues a silence of an earlier run or of a checkpoint of an earlier version, on a clock that reads zero at `zero`.
-    mutating func restored<Model>(_ slot: Int, _ silence: Silence, zero: Instant, in nodes: NodeTable<Model>) {
+    mutating func restored<Model>(
+        _ slot: Int, _ silence: Silence, zero: Instant, expiries: [Instant], in nodes: NodeTable<Model>
+    ) {
         reset(slot, to: zero, at: .never)
+        self.expiries.setRow(slot) { expiries[$0] }
         if silence != Silence() { self[slot] = silence }
         arm(slot, in: nodes, at: .never)
     }
@@ -348,7 +363,8 @@ struct SilenceClocks: Sendable {
 
     /// Gives a slot a new clock without a deadline, for a node that appears or is forgotten.
     mutating func clear(_ slot: Int, at now: Instant) {
-        if slot == clocks.count { clocks.appendForRandomAccess(Clock()) }
+        if slot == clocks.count { append(StoredClock()) }
+        expiries.setRow(slot) { _ in .earliest }
         reset(slot, to: now, at: now)
         wheel.cancel(slot)
     }
@@ -356,6 +372,7 @@ struct SilenceClocks: Sendable {
     /// Removes the cleared slots from this one on, and gives their memory back.
     mutating func release(from slot: Int) {
         clocks.release(from: slot)
+        expiries.release(from: slot)
         wheel.release(from: slot)
     }
 
@@ -365,12 +382,27 @@ struct SilenceClocks: Sendable {
     }
 
     func stored(_ slot: Int) -> StoredClock {
-        StoredClock(origin: clocks[slot].origin, armedAt: armedInstant(of: slot), silence: clocks[slot].silence.first)
+        let expiries = expiries.withRow(slot) { row in row.indices.map { row[$0] } }
+        return StoredClock(
+            origin: clocks[slot].origin, armedAt: armedInstant(of: slot), expiries: expiries,
+            silence: clocks[slot].silence.first)
     }
 
     /// Adds the next slot of a checkpoint.
     mutating func append(_ stored: StoredClock) {
+        expiries.appendRow { $0 < stored.expiries.count ? stored.expiries[$0] : .earliest }
         wheel.schedule(clocks.count, at: stored.armedAt.nanoseconds)
         clocks.appendForRandomAccess(Clock(origin: stored.origin, silence: stored.silence.map { [$0] } ?? []))
     }
+}
+
+/// When and why one level suspects a node that stays silent.
+struct Deadline {
+    /// The reading of the node's clock at which its time is up, if its connection stays open.
+    var limit: Duration
+    /// When its time is up. Users see this instant.
+    var expiry: Instant
+    /// When the level suspects the node. It is later than `expiry` while a pause, a hold, or other observers delay that.
+    var suspicion: Instant
+    var cause: Evidence.Cause
 }

@@ -14,11 +14,16 @@ struct Verdicts {
     mutating func suspect(atLevel level: Int, because cause: Evidence.Cause, at now: Instant) -> Bool {
         assert(level == state.firstUnsuspectedLevel, "levels suspect a node in order")
         state.suspect(atLevel: level)
-        if suspicions.causes.isEmpty { suspicions.causes = Array(repeating: nil, count: levelCount) }
-        suspicions.causes[level] = cause
+        note(cause, atLevel: level)
         guard !rule.isImmediate || !suspicions.recoveries.isEmpty else { return false }
         countFlap(atLevel: level, at: now)
         return suspicions.recoveries[level].isDamped(at: now.nanoseconds, under: rule)
+    }
+
+    private mutating func note(_ cause: Evidence.Cause, atLevel level: Int) {
+        guard cause != suspicions.cause(atLevel: level) else { return }
+        if suspicions.causes.isEmpty { suspicions.causes = Array(repeating: .timeout, count: levelCount) }
+        suspicions.causes[level] = cause
     }
 
     /// The node has restarted, and was back before some levels suspected it. That counts towards their damping.
@@ -54,7 +59,7 @@ struct Verdicts {
             self[recoveryOf: level] = recovery
         }
         guard state.isSuspectedAnywhere else { return }
-        suspicions.causes = (0..<levelCount).map(stored.cause)
+        for level in 0..<levelCount { note(stored.cause(atLevel: level), atLevel: level) }
         for level in 0..<levelCount where state.isSuspected(atLevel: level) && !earlier.isSuspected(atLevel: level) {
             if !rule.isImmediate { countFlap(atLevel: level, at: now) }
         }
@@ -110,8 +115,8 @@ struct Verdicts {
 
 /// Why levels suspect a node, and how far it has come towards trust. Only `Verdicts` changes it.
 struct Suspicions: Sendable {
-    /// For each level, the cause of its last suspicion; nil if that is unknown. It is empty while no level suspects the node.
-    var causes: [Evidence.Cause?] = []
+    /// For each level, the cause of its last suspicion. It is empty while all causes are `timeout`, so that an outage takes no memory.
+    var causes: [Evidence.Cause] = []
     /// One for each level. It is empty until the node is first suspected under a rule that needs more than one heartbeat.
     var recoveries: [Recovery] = []
     /// Whether the silence is known to be an outage, because of a report or of a failed domain.
@@ -121,7 +126,7 @@ struct Suspicions: Sendable {
 
     var isEmpty: Bool { causes.isEmpty && recoveries.isEmpty && !hasKnownCause && delayed == nil }
 
-    func cause(atLevel level: Int) -> Evidence.Cause? { level < causes.count ? causes[level] : nil }
+    func cause(atLevel level: Int) -> Evidence.Cause { level < causes.count ? causes[level] : .timeout }
 }
 
 extension NodeTable {
