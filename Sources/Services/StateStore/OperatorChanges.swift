@@ -31,7 +31,7 @@ package struct StoredPause: Hashable, Sendable {
     }
 }
 
-/// A planned absence of all nodes of a selection, also of those that appear while it lasts.
+/// A request to pause or resume a node or a selection, for as long as it has an effect.
 package struct StoredSelectionPause: Hashable, Sendable {
     /// When it was requested, in Unix nanoseconds; later than all before it.
     package var id: Int64

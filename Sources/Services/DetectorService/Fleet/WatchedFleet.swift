@@ -9,7 +9,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     private static var clockTolerance: Int64 { 100_000 }  // ns
 
     var recorded: RecordingDetector<Model>
-    var pauses: SelectionPauses
+    var pauses: PausePlan
     private(set) var labels: NodeLabels
     private(set) var failures = FailureReasons()
     private var expected = ExpectedNodes()
@@ -19,7 +19,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     /// replays report the same times.
     private(set) var wallOffset: Int64
 
-    init(_ detector: Detector<Model>, labels: NodeLabels, pauses: SelectionPauses, wallOffset: Int64, at now: Instant) {
+    init(_ detector: Detector<Model>, labels: NodeLabels, pauses: PausePlan, wallOffset: Int64, at now: Instant) {
         recorded = RecordingDetector(detector, at: now)
         self.labels = labels
         self.pauses = pauses
@@ -33,8 +33,16 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     // MARK: Inputs and events
 
-    mutating func apply(_ input: DetectorInput) { recorded.apply(input, into: &events) }
-    mutating func receive(_ batch: Span<Heartbeat>, at now: Instant) { recorded.receive(batch, at: now, into: &events) }
+    mutating func apply(_ input: DetectorInput) {
+        let count = events.count
+        recorded.apply(input, into: &events)
+        if case .heartbeats(_, let now) = input { noteReturns(inEventsFrom: count, at: now) }
+    }
+    mutating func receive(_ batch: Span<Heartbeat>, at now: Instant) {
+        let count = events.count
+        recorded.receive(batch, at: now, into: &events)
+        if events.count > count { noteReturns(inEventsFrom: count, at: now) }
+    }
     mutating func advance(to now: Instant) { recorded.advance(to: now, into: &events) }
 
     /// - Returns: False if there is no room for one more node.
@@ -42,15 +50,23 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         let (identity, key) = (announcement.identity, announcement.key)
         let wasNamed = pauses.isEmpty && expected.isEmpty || detector.hasName(key)
         guard recorded.announce(identity, key: key, at: now, into: &events) else { return false }
-        if announcement.labels != labels[identity], isSuspected(key, at: now) {
+        let isRelabelled = announcement.labels != labels[identity]
+        if isRelabelled, isSuspected(key, at: now) {
             notices.append(NodeNotice(.relabelled, identity, labels: announcement.labels))
         }
         labels.apply(announcement)
-        guard !wasNamed else { return true }
         // It was forgotten on request, and is back.
-        if expected.contains(identity) { expect(identity, at: now) }
-        pauseIfSelected(identity, key, at: now)
+        if !wasNamed, expected.contains(identity) { expect(identity, at: now) }
+        if !pauses.isEmpty, !wasNamed || isRelabelled || pauses.presumesLabels(of: key) {
+            pauses.noteLabels(of: key)
+            updatePause(of: identity, at: now)
+        }
         return true
+    }
+
+    mutating func forget(_ key: NodeKey, at now: Instant) {
+        pauses.forget(key)
+        apply(.forgetting(key, at: now))
     }
 
     private func isSuspected(_ key: NodeKey, at now: Instant) -> Bool {
@@ -59,6 +75,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     /// Reports what an operator does with a node that the detector does not watch.
     mutating func report(_ change: NodeNotice.Change, of node: NodeIdentity, labels: [String: String]) {
+        if change == .forgotten { pauses.forget(NodeKey(of: node)) }
         notices.append(NodeNotice(change, node, labels: labels))
     }
 
@@ -105,6 +122,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     mutating func followCivilTime(offset: Int64, at now: Instant) {
         guard abs(offset.subtractingSaturated(wallOffset)) > Self.clockTolerance else { return }
         wallOffset = offset
+        pauses.wallOffset = offset
         recorded.setWallOffset(offset)
         apply(.wallOffset(offset, at: now))
     }
@@ -125,7 +143,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         let key = NodeKey(of: identity)
         let wasNamed = detector.hasName(key)
         apply(.expectation(identity, key, until: now + time, at: now))
-        if !wasNamed { pauseIfSelected(identity, key, at: now) }
+        if !wasNamed, !pauses.isEmpty { updatePause(of: identity, at: now) }
     }
 
     /// Whether the configuration expects the node.
@@ -146,17 +164,56 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     // MARK: Planned absences
 
-    mutating func pause(_ key: NodeKey, _ request: PauseRequest, until end: Instant, at now: Instant) {
-        apply(.pause(key, until: end, reason: request.reason, endsWhenHeard: request.endsWhenHeard, at: now))
+    /// Gives a node the pause that the plan derives for it. Nothing else in the service pauses or resumes a node.
+    /// - Returns: When that pause ends; nil if the node is not paused.
+    @discardableResult
+    mutating func updatePause(of node: NodeIdentity, at now: Instant) -> Instant? {
+        let key = NodeKey(of: node)
+        let present = detector.pause(of: key)
+        guard let planned = pauses.pause(of: node, labels: labels[node], at: now) else {
+            if present != nil { apply(.resumption(key, at: now)) }
+            return nil
+        }
+        if let present, PausePlan.isSame(present, planned) { return present.until }
+        apply(.pause(key, until: planned.until, reason: planned.reason, endsWhenHeard: planned.endsWhenHeard, at: now))
+        return planned.until
+    }
+
+    /// Ends all pauses of a node. Returns whether it had one.
+    mutating func resume(_ node: NodeIdentity, at now: Instant) -> Bool {
+        let wasPaused = detector.pause(of: NodeKey(of: node)) != nil
+        pauses.resume(node, labels: labels[node], at: now)
+        updatePause(of: node, at: now)
+        return wasPaused
+    }
+
+    /// Gives a node that is down and no longer watched the pause that the plan derives for it, and returns its end.
+    mutating func updatePause(of node: NodeIdentity, dropped: DroppedNode, at now: Instant) -> Instant? {
+        guard let planned = pauses.pause(of: node, labels: dropped.labels, at: now) else { return nil }
+        report(.paused(planned.until - now, reason: planned.reason), of: node, labels: dropped.labels)
+        return planned.until
+    }
+
+    /// Ends all pauses of a node that is down and no longer watched. Returns whether it had one.
+    mutating func resume(_ node: NodeIdentity, dropped: DroppedNode, at now: Instant) -> Bool {
+        pauses.resume(node, labels: dropped.labels, at: now)
+        if dropped.pausedUntil != nil { report(.resumed, of: node, labels: dropped.labels) }
+        return dropped.pausedUntil != nil
     }
 
     func isSelected(_ node: NodeIdentity, by selection: NodeSelection) -> Bool {
         selection.contains(group: node.group, node: node.name, labels: selection.labels.isEmpty ? [:] : labels[node])
     }
 
-    /// A new node may belong to a selection whose absence is planned.
-    private mutating func pauseIfSelected(_ identity: NodeIdentity, _ key: NodeKey, at now: Instant) {
-        guard let announced = pauses.pause(of: identity, labels: labels[identity], at: now) else { return }
-        pause(key, announced.request, until: announced.until, at: now)
+    /// Heartbeats have ended the pauses that waited for their nodes. Other requests may still cover these nodes.
+    private mutating func noteReturns(inEventsFrom first: Int, at now: Instant) {
+        for index in (first..<events.count).reversed() {
+            guard case .notice(let notice) = events[index], notice.code == .resumed, let node = notice.node else {
+                continue
+            }
+            pauses.resume(node, labels: labels[node], wasHeard: true, at: now)
+            // For subscribers, such a pause has only got another end.
+            if updatePause(of: node, at: now) != nil { events.remove(at: index) }
+        }
     }
 }

@@ -63,7 +63,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         while true {
             let asleep = links.now
             let isBusy = intake.hasClosedConnections || fleet.detector.isChangingPolicies
-            let workDue = isBusy ? asleep : requests.workDue(at: asleep)
+            let workDue = isBusy ? asleep : requests.workDue(at: asleep) ?? fleet.pauses.nextWindow
             guard let wakeUp = turn.sleep(at: asleep, nextDeadline: fleet.recorded.nextDeadline, workDue: workDue)
             else {
                 carryOutEffects()
@@ -78,6 +78,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 turn.disconnectedNodes(at: awake)
                 carryOutEffects()
             }
+            if awake >= fleet.pauses.nextWindow { beginMaintenance(at: awake) }
             try detect()
             links.report.note(
                 LoopReport.Turn(at: awake, listening: turn.listening(at: awake), heldGroups: fleet.detector.heldGroups))
@@ -87,7 +88,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             if awake - lastFlush >= Self.flushInterval {
                 flushRecording(at: awake)
                 intake.noteUsage(of: &fleet, at: awake)
-                requests.beginMaintenance(in: &fleet, at: awake)
+                fleet.pauses.removeEnded(at: awake)
             }
             learnedState?.proceed(with: &fleet, receivedUntil: turn.receivedUntil, at: awake)
         }
@@ -107,7 +108,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             completely: isEmpty, since: start, unread: unread, nextDeadline: fleet.recorded.nextDeadline,
             at: links.now)
         carryOutEffects()
-        if let target = ending.advanceTo { advance(to: target) }
+        if let target = ending.advanceTo { advance(to: min(target, fleet.pauses.nextWindow - .nanoseconds(1))) }
         try intake.updateConnections(of: &fleet, isDrained: isEmpty, isReliable: ending.areClosingsReliable)
         publish()
         let pinged = intake.dequeuePinged()
@@ -215,6 +216,15 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             case .reset: intake.requestReset()
             case .commonCause(let keys): fleet.apply(.commonCause(keys, at: links.now))
             }
+        }
+    }
+
+    /// Pauses the nodes of a window before any later deadline, so that it can follow another pause without a gap. In a large fleet,
+    /// the remaining nodes follow in the next turns: the loop must not stall.
+    private mutating func beginMaintenance(at awake: Instant) {
+        requests.beginMaintenance(in: &fleet, at: awake)
+        while requests.hasLongRequests, !fleet.detector.isChangingPolicies, links.now - awake < .milliseconds(50) {
+            publish(reply: requests.continueLongRequest(in: &fleet, at: awake))
         }
     }
 

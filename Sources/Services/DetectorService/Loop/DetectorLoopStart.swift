@@ -44,8 +44,7 @@ struct DetectorLoopStart: ModelVisitor {
             LearnedStateWriter(
                 LearnedStateSchedule(unpersisted: unpersisted, nodes: detector.nodeCount, at: now), links)
         }
-        let pauses = SelectionPauses(
-            recovered.selectionPauses(civilOffset: clocks.civilOffset), windows: configuration.maintenance)
+        let pauses = recovered.pausePlan(windows: configuration.maintenance, labels: labels)
         var fleet = WatchedFleet(
             detector, labels: labels, pauses: pauses, wallOffset: detectorConfiguration.wallOffset, at: now)
         if !events.isEmpty { links.publisher.put(.events(fleet.labelled(events, at: now))) }

@@ -106,14 +106,11 @@ struct RecoveredState {
         return Dictionary(shown, uniquingKeysWith: Incident.Pause.later)
     }
 
-    /// The planned absences of selections. Removes those that are over.
-    func selectionPauses(civilOffset: Int64) -> [SelectionPause] {
-        guard let kept else { return [] }
-        let now = clocks.wall()
-        forget(kept.found.selectionPauses.filter { $0.until <= now }.map { .selectionPauseEnd($0.id) })
-        return kept.found.selectionPauses.compactMap {
-            $0.until > now ? SelectionPause($0, civilOffset: civilOffset) : nil
-        }
+    func pausePlan(windows: [MaintenanceWindow], labels: NodeLabels) -> PausePlan {
+        var plan = PausePlan(kept?.found.selectionPauses ?? [], windows: windows, wallOffset: clocks.civilOffset)
+        let now = clocks.now
+        for pause in kept?.found.pauses ?? [] { plan.adopt(pause, labels: labels[pause.node], at: now) }
+        return plan
     }
 
     /// The configured policies with the tuned ones. Removes tunings that no longer apply.

@@ -4,7 +4,9 @@ import PhiAccrual
 /// A request that changes all nodes of a selection.
 struct BulkChange: Sendable {
     enum Action: Sendable {
-        case pause(SelectionPause)
+        case pause(PauseRequest, until: Instant)
+        /// Pauses the nodes of a maintenance window, which the plan has already.
+        case window
         case resume
         case forget
         /// Forgets the nodes of other shards.
@@ -22,6 +24,8 @@ struct BulkChange: Sendable {
     private var count = 0
     /// Number of forgotten nodes that the configuration expects.
     private var expected = 0
+    /// When the first of the paused nodes is watched again.
+    private var firstEnd: Instant?
     /// Whether it has changed the pause of the selection itself, which new nodes get.
     private var hasChangedSelection = false
 
@@ -35,7 +39,7 @@ struct BulkChange: Sendable {
     /// Changes the next nodes. Returns whether there are more.
     ///
     /// The pause of the selection changes before the first node does: a node that appears meanwhile may get a slot that was passed.
-    mutating func proceed<Model>(in fleet: inout WatchedFleet<Model>, civilOffset: Int64, at now: Instant)
+    mutating func proceed<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant)
         throws(ControlError) -> Bool
     {
         let (page, next) = fleet.detector.inspector.identities(from: cursor, limit: Self.nodesPerStep)
@@ -45,19 +49,20 @@ struct BulkChange: Sendable {
             ? [] : dropped.values.filter { selection.contains(group: $0.group, node: $0.node, labels: $0.labels) }
         switch action {
         // An operator's pause that matches no node is refused, and must leave an earlier one as it is.
-        case .pause(let announced)
-        where !hasChangedSelection && (sink == nil || !selected.isEmpty || !selectedDropped.isEmpty):
-            if sink != nil { try fleet.pauses.makeRoom(for: selection, at: now) }
-            fleet.pauses.add(announced, civilOffset: civilOffset)
+        case .pause(let request, let until)
+        where !hasChangedSelection && !(selected.isEmpty && selectedDropped.isEmpty):
+            try fleet.pauses.add(request, until: until, at: now)
             hasChangedSelection = true
             guard cursor == 0 else {
                 cursor = 0
                 return true
             }
-        case .resume where cursor == 0: hasChangedSelection = fleet.pauses.resume(selection)
-        case .pause, .resume, .forget, .release: break
+        case .resume where cursor == 0: hasChangedSelection = fleet.pauses.resume(selection, at: now)
+        case .window where next == nil: fleet.pauses.completeWindows(of: selection)
+        case .pause, .window, .resume, .forget, .release: break
         }
-        for (key, _) in selected where apply(to: key, in: &fleet, at: now) { count += 1 }
+        for (key, node) in selected where apply(to: node, key, in: &fleet, at: now) { count += 1 }
+        for (key, node) in page where fleet.pauses.presumesLabels(of: key) { fleet.updatePause(of: node, at: now) }
         if case .forget = action { expected += selected.count { fleet.isConfigured($0.identity) } }
         for node in selectedDropped where apply(toDropped: node, in: &fleet, at: now) { count += 1 }
         cursor = next ?? cursor
@@ -65,41 +70,40 @@ struct BulkChange: Sendable {
     }
 
     /// - Returns: Whether the node was changed.
-    private func apply<Model>(to key: NodeKey, in fleet: inout WatchedFleet<Model>, at now: Instant) -> Bool {
+    private mutating func apply<Model>(
+        to node: NodeIdentity, _ key: NodeKey, in fleet: inout WatchedFleet<Model>, at now: Instant
+    ) -> Bool {
         switch action {
-        case .pause(let announced):
-            // Operators may shorten a pause; a window that overlaps with it does not.
-            if sink == nil, let pause = fleet.detector.status(of: key, at: now)?.pause,
-                pause.until >= announced.until - .seconds(1)  // clocks are slewed
-            {
-                return false
-            }
-            fleet.pause(key, announced.request, until: announced.until, at: now)
-        case .resume:
-            guard fleet.detector.status(of: key, at: now)?.pause != nil else { return false }
-            fleet.apply(.resumption(key, at: now))
+        case .pause, .window: note(end: fleet.updatePause(of: node, at: now))
+        case .resume: return fleet.resume(node, at: now)
         case .release(let shards) where shards.contains(key.firstByte): return false
-        case .forget, .release: fleet.apply(.forgetting(key, at: now))
+        case .forget, .release: fleet.forget(key, at: now)
         }
         return true
     }
 
-    private func apply<Model>(toDropped node: DroppedNode, in fleet: inout WatchedFleet<Model>, at now: Instant) -> Bool
-    {
-        guard let identity = try? NodeIdentity(group: node.group, name: node.node),
-            !fleet.detector.knows(NodeKey(of: identity))
+    private mutating func apply<Model>(
+        toDropped dropped: DroppedNode, in fleet: inout WatchedFleet<Model>, at now: Instant
+    ) -> Bool {
+        guard let node = try? NodeIdentity(group: dropped.group, name: dropped.node),
+            !fleet.detector.knows(NodeKey(of: node))
         else { return false }
-        let change: NodeNotice.Change
         switch action {
-        case .pause(let announced):
-            if sink == nil, let end = node.pausedUntil, end >= fleet.civilTime(of: announced.until) { return false }
-            change = .paused(announced.until - now, reason: announced.request.reason)
-        case .resume where node.pausedUntil != nil: change = .resumed
-        case .forget: change = .forgotten
-        case .resume, .release: return false
+        case .window:
+            // The plan does not know the pauses that an earlier version gave such nodes.
+            let planned = fleet.pauses.pause(of: node, labels: dropped.labels, at: now)?.until ?? now
+            if let end = dropped.pausedUntil, end >= fleet.civilTime(of: planned) { return false }
+            fallthrough
+        case .pause: note(end: fleet.updatePause(of: node, dropped: dropped, at: now))
+        case .resume: return fleet.resume(node, dropped: dropped, at: now)
+        case .forget: fleet.report(.forgotten, of: node, labels: dropped.labels)
+        case .release: return false
         }
-        fleet.report(change, of: identity, labels: node.labels)
         return true
+    }
+
+    private mutating func note(end: Instant?) {
+        if let end { firstEnd = min(end, firstEnd ?? end) }
     }
 
     /// The answer, after the last step.
@@ -108,7 +112,7 @@ struct BulkChange: Sendable {
             throw ControlError(.noMatch, "no node matches \(selection), so nothing was changed")
         }
         var answer = SelectionAnswer(nodes: count)
-        if case .pause(let announced) = action { answer.until = fleet.civilTime(of: announced.until) }
+        if case .pause(_, let until) = action { answer.until = fleet.civilTime(of: firstEnd ?? until) }
         if expected > 0 { answer.expected = expected }
         return answer
     }

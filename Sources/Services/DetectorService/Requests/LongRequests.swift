@@ -51,7 +51,7 @@ struct LongRequests {
         switch requests.remove(at: index) {
         case .change(var change):
             do throws(ControlError) {
-                guard try change.proceed(in: &fleet, civilOffset: links.clocks.civilOffset, at: now) else {
+                guard try change.proceed(in: &fleet, at: now) else {
                     let answer = try change.answer(in: fleet)
                     return change.sink.map { .answer(answer, to: $0) }
                 }

@@ -29,6 +29,8 @@ struct RequestHandler {
 
     private var requestCount: Int { pendingRequests.count + longRequests.count }
 
+    var hasLongRequests: Bool { longRequests.count > 0 }
+
     /// When it has something to do; nil if nothing waits.
     func workDue(at now: Instant) -> Instant? {
         if longRequests.count > 0 || pendingCensus != nil { return now }
@@ -112,12 +114,12 @@ struct RequestHandler {
         case .forget(.all(let selection)):
             longRequests.append(BulkChange(action: .forget, selection: selection, sink: sink))
         case .resume(.node(let identity)):
-            let wasPaused = try fleet.status(of: identity, at: now).pause != nil
-            fleet.apply(.resumption(NodeKey(of: identity), at: now))
+            _ = try fleet.status(of: identity, at: now)
+            let wasPaused = fleet.resume(identity, at: now)
             return .answer(ResumeAnswer(node: identity.description, wasPaused: wasPaused), to: sink)
         case .forget(.node(let identity)):
             _ = try fleet.status(of: identity, at: now)
-            fleet.apply(.forgetting(NodeKey(of: identity), at: now))
+            fleet.forget(NodeKey(of: identity), at: now)
             return .answer(ForgetAnswer(node: identity.description, isExpected: fleet.isConfigured(identity)), to: sink)
         case .whatIf(let request): try whatIf(request, to: sink, &fleet, at: now)
         case .record(let isOn): return .answer(try recording.record(isOn, &fleet, at: now), to: sink)
@@ -129,8 +131,8 @@ struct RequestHandler {
 
     /// Pauses the nodes of the maintenance windows that begin.
     mutating func beginMaintenance<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant) {
-        for pause in fleet.pauses.beginWindows(at: now, civilOffset: links.clocks.civilOffset) {
-            longRequests.append(BulkChange(action: .pause(pause), selection: pause.selection, sink: nil))
+        for selection in fleet.pauses.beginWindows(at: now) {
+            longRequests.append(BulkChange(action: .window, selection: selection, sink: nil))
         }
     }
 
@@ -210,11 +212,11 @@ struct RequestHandler {
         switch request.target {
         case .node(let identity):
             _ = try fleet.status(of: identity, at: now)
-            fleet.pause(NodeKey(of: identity), request, until: until, at: now)
-            return .answer(PauseAnswer(node: identity.description, until: fleet.civilTime(of: until)), to: sink)
+            try fleet.pauses.add(request, until: until, at: now)
+            let end = fleet.updatePause(of: identity, at: now) ?? until
+            return .answer(PauseAnswer(node: identity.description, until: fleet.civilTime(of: end)), to: sink)
         case .all(let selection):
-            let announced = SelectionPause(id: WallClock.now, request, of: selection, until: until)
-            longRequests.append(BulkChange(action: .pause(announced), selection: selection, sink: sink))
+            longRequests.append(BulkChange(action: .pause(request, until: until), selection: selection, sink: sink))
             return nil
         }
     }

@@ -5,7 +5,7 @@ import PhiAccrual
 struct UnwatchedNodeRequest {
     private enum Action {
         case forget, resume, explain
-        case pause(Duration, reason: String)
+        case pause(PauseRequest)
     }
     private let action: Action
     private let node: NodeIdentity
@@ -26,7 +26,7 @@ struct UnwatchedNodeRequest {
             node = identity
         case .pause(let pause):
             guard case .node(let identity) = pause.target else { return nil }
-            action = .pause(pause.duration, reason: pause.reason)
+            action = .pause(pause)
             node = identity
         default: return nil
         }
@@ -51,12 +51,13 @@ struct UnwatchedNodeRequest {
         case .forget:
             fleet.report(.forgotten, of: node, labels: dropped.labels)
             return .answer(ForgetAnswer(node: node.description), to: sink)
-        case .pause(let time, let reason):
-            fleet.report(.paused(time, reason: reason), of: node, labels: dropped.labels)
-            return .answer(PauseAnswer(node: node.description, until: fleet.civilTime(of: now + time)), to: sink)
+        case .pause(let request):
+            try fleet.pauses.add(request, until: now + request.duration, at: now)
+            let end = fleet.updatePause(of: node, dropped: dropped, at: now) ?? now
+            return .answer(PauseAnswer(node: node.description, until: fleet.civilTime(of: end)), to: sink)
         case .resume:
-            if dropped.pausedUntil != nil { fleet.report(.resumed, of: node, labels: dropped.labels) }
-            return .answer(ResumeAnswer(node: node.description, wasPaused: dropped.pausedUntil != nil), to: sink)
+            let wasPaused = fleet.resume(node, dropped: dropped, at: now)
+            return .answer(ResumeAnswer(node: node.description, wasPaused: wasPaused), to: sink)
         case .explain:
             throw ControlError(
                 .unknownNode,

@@ -11,18 +11,18 @@ private let now = Instant.seconds(1)
 
 private func makeFleet() -> WatchedFleet<NormalModel> {
     WatchedFleet(
-        Watch().detector, labels: NodeLabels(), pauses: SelectionPauses([], windows: []), wallOffset: 0, at: now)
+        Watch().detector, labels: NodeLabels(), pauses: PausePlan([], windows: [], wallOffset: 0), wallOffset: 0,
+        at: now)
 }
 
 extension BulkChange {
     /// A change of the group `db`; nil resumes it.
-    fileprivate init(pausingFor seconds: Int?, id: Int64) throws {
+    fileprivate init(pausingFor seconds: Int?) throws {
         let selection = NodeSelection(groups: ["db"])
         let pause = try seconds.map {
-            SelectionPause(
-                id: id, try PauseRequest(.all(selection), for: .seconds($0)), of: selection, until: now + .seconds($0))
+            Action.pause(try PauseRequest(.all(selection), for: .seconds($0)), until: now + .seconds($0))
         }
-        self.init(action: pause.map { .pause($0) } ?? .resume, selection: selection, sink: ReplySink { _ in })
+        self.init(action: pause ?? .resume, selection: selection, sink: ReplySink { _ in })
     }
 }
 
@@ -37,9 +37,9 @@ extension WatchedFleet {
     }
 
     /// Pauses the group as an operator does. Returns whether that was accepted.
-    fileprivate mutating func pauseGroup(for seconds: Int, id: Int64) throws -> Bool {
-        var change = try BulkChange(pausingFor: seconds, id: id)
-        while try change.proceed(in: &self, civilOffset: 0, at: now) {}
+    fileprivate mutating func pauseGroup(for seconds: Int) throws -> Bool {
+        var change = try BulkChange(pausingFor: seconds)
+        while try change.proceed(in: &self, at: now) {}
         return (try? change.answer(in: self)) != nil
     }
 
@@ -69,10 +69,10 @@ extension WatchedFleet {
     @Test func `leaves the first one in force if it is refused`() throws {
         var fleet = makeFleet()
         let first = try fleet.join("n1")
-        let isAccepted = try fleet.pauseGroup(for: 3600, id: 1)
+        let isAccepted = try fleet.pauseGroup(for: 3600)
         _ = fleet.pauses.dequeueChanges()
         fleet.apply(.forgetting(NodeKey(of: first), at: now))
-        let (isAcceptedAgain, changes) = (try fleet.pauseGroup(for: 60, id: 2), fleet.pauses.dequeueChanges())
+        let (isAcceptedAgain, changes) = (try fleet.pauseGroup(for: 60), fleet.pauses.dequeueChanges())
         #expect(isAccepted && !isAcceptedAgain && changes.isEmpty)
         let next = try fleet.join("n2")
         let until = fleet.pausedUntil(next)
@@ -82,13 +82,13 @@ extension WatchedFleet {
     @Test func `replaces the first one, also by a shorter time`() throws {
         var fleet = makeFleet()
         let first = try fleet.join("n1")
-        _ = try fleet.pauseGroup(for: 3600, id: 1)
+        _ = try fleet.pauseGroup(for: 3600)
         _ = fleet.pauses.dequeueChanges()
-        _ = try fleet.pauseGroup(for: 60, id: 2)
+        _ = try fleet.pauseGroup(for: 60)
         let (next, changes) = (try fleet.join("n2"), fleet.pauses.dequeueChanges())
         let ends = [fleet.pausedUntil(first), fleet.pausedUntil(next)]
         #expect(ends == [now + .seconds(60), now + .seconds(60)])
-        #expect(changes.count == 2 && changes.first == .selectionPauseEnd(1))
+        #expect(changes.count == 2 && changes.first == .selectionPauseEnd(now.nanoseconds))
     }
 
     @Test(arguments: [60, nil], ["db", "other"])
@@ -96,12 +96,12 @@ extension WatchedFleet {
         var fleet = makeFleet()
         let first = try fleet.join("first")
         for number in 0..<1200 { try fleet.join("n\(number)", group: number < 600 ? firstGroup : "db") }
-        _ = try fleet.pauseGroup(for: 3600, id: 1)
+        _ = try fleet.pauseGroup(for: 3600)
         fleet.apply(.forgetting(NodeKey(of: first), at: now))
-        var change = try BulkChange(pausingFor: seconds, id: 2)
-        let hasMore = try change.proceed(in: &fleet, civilOffset: 0, at: now)
+        var change = try BulkChange(pausingFor: seconds)
+        let hasMore = try change.proceed(in: &fleet, at: now)
         let late = try fleet.join("late")
-        while try change.proceed(in: &fleet, civilOffset: 0, at: now) {}
+        while try change.proceed(in: &fleet, at: now) {}
         let until = fleet.pausedUntil(late)
         #expect(hasMore && until == seconds.map { now + .seconds($0) })
     }

@@ -1,0 +1,77 @@
+import HeartbeatProtocol
+import PhiAccrual
+import StateStore
+
+/// One line of a `PausePlan`.
+struct PauseEntry: Sendable {
+    enum Kind: Equatable {
+        case request
+        case window
+        /// The entry with this id has been ended early for the target.
+        case exemption(from: Int64)
+    }
+
+    static let reasonOfWindows = "maintenance window"
+
+    /// About when it was added, in Unix nanoseconds. It is higher than the ids of all earlier entries.
+    let id: Int64
+    let kind: Kind
+    let target: NodeTarget
+    let until: Instant
+    var reason = ""
+    /// Whether the pause ends for a node that is back.
+    var endsWhenHeard = false
+
+    var isPause: Bool { kind == .request || kind == .window }
+
+    var needsLabels: Bool {
+        guard case .all(let selection) = target else { return false }
+        return !selection.labels.isEmpty
+    }
+
+    /// Whether this entry of a selection is the window with this end, or has ended it. The wall clock may have been slewed since.
+    func isOfWindow(endingAt end: Instant) -> Bool {
+        kind != .request && max(until, end) - min(until, end) < .seconds(1)
+    }
+
+    func selects(_ node: NodeIdentity, labels: [String: String]) -> Bool {
+        guard case .all(let selection) = target else { return target == .node(node) }
+        return selection.contains(group: node.group, node: node.name, labels: labels)
+    }
+}
+
+/// An entry is stored as the request `pause`, or as `resume` with the id of the entry that it has ended.
+extension PauseEntry {
+    /// Nil if the stored request cannot be read.
+    init?(_ stored: StoredSelectionPause, wallOffset: Int64) {
+        guard let frame = try? WireJSON.decode(ControlFrame.self, from: stored.request) else { return nil }
+        id = stored.id
+        until = Instant(nanoseconds: stored.until.subtractingSaturated(wallOffset))
+        switch try? frame.request() {
+        case .detector(.pause(let request))?:
+            target = request.target
+            reason = request.reason
+            endsWhenHeard = request.endsWhenHeard
+            // Earlier versions stored no id with requests either.
+            kind = frame.id == 0 && reason == Self.reasonOfWindows ? .window : .request
+        case .detector(.resume(let resumed))?:
+            target = resumed
+            kind = .exemption(from: frame.id)
+        default: return nil
+        }
+    }
+
+    func stored(wallOffset: Int64) -> StoredSelectionPause? {
+        // The row has the end, so the request's duration does not matter.
+        guard let request = try? PauseRequest(target, for: .seconds(1), endsWhenHeard: endsWhenHeard, reason: reason)
+        else { return nil }
+        var frame = ControlFrame(.detector(isPause ? .pause(request) : .resume(target)))
+        switch kind {
+        case .request: frame.id = id
+        case .window: frame.id = 0
+        case .exemption(let ended): frame.id = ended
+        }
+        guard let json = try? WireJSON.encode(frame) else { return nil }
+        return StoredSelectionPause(id: id, until: until.nanoseconds.addingSaturated(wallOffset), request: json)
+    }
+}

@@ -1,0 +1,241 @@
+import DequeModule
+import HeartbeatProtocol
+import PhiAccrual
+import PhiConfiguration
+import StateStore
+
+/// All pauses that operators have requested or maintenance windows have begun. It says which pause a node must have.
+///
+/// Several requests may cover one node, by its name, its group, or a label, while the detector has room for only one pause. If each
+/// request wrote that pause, the last one would win. So the plan keeps the requests, and `pause(of:)` derives their union. The fleet
+/// asks again whenever a request, a name, or a label changes. All requests have begun, so their union has no gap and needs no timer.
+///
+/// A request for the same target as an earlier one corrects that one, and may shorten it. To resume a node ends all pauses that it has
+/// at that time. Those of selections go on for the other nodes, so the plan also keeps an entry that exempts the node from them.
+struct PausePlan {
+    /// Each new node is compared with at most so many selections, besides those of windows.
+    static let maxSelections = 100
+    /// Stored times have gone through the wall clock, so two that were equal may differ by this much.
+    private static let tolerance = Duration.milliseconds(10)
+    /// Entries that are over have no effect, so they are removed a few at a time. This many nodes take about a millisecond.
+    private static let nodesPerCleaning = 1000
+
+    private var ofSelections: [PauseEntry] = []
+    private var ofNodes: [NodeKey: [PauseEntry]] = [:]
+    /// For a restored node, the selection that covered it by a label that the state store did not have.
+    private var presumed: [NodeKey: NodeTarget] = [:]
+    private var maintenance: MaintenancePlan
+    private var lastID: Int64 = 0
+    /// The keys of `ofNodes`, in the order in which they are cleaned.
+    private var cleaningOrder: Deque<NodeKey> = []
+    /// What turns an instant into Unix nanoseconds.
+    var wallOffset: Int64
+    /// Not persisted yet.
+    private var changes: [StoreChange] = []
+
+    init(_ stored: [StoredSelectionPause], windows: [MaintenanceWindow], wallOffset: Int64) {
+        maintenance = MaintenancePlan(windows)
+        self.wallOffset = wallOffset
+        lastID = stored.map(\.id).max() ?? 0
+        for entry in stored.compactMap({ PauseEntry($0, wallOffset: wallOffset) }) { insert(entry) }
+    }
+
+    var isEmpty: Bool { ofSelections.isEmpty && ofNodes.isEmpty }
+
+    // MARK: The pause of a node
+
+    /// The union of all that covers a node, with the reason of the request that ends last; nil if the node must not be paused.
+    ///
+    /// If any of the requests lasts only until the node is heard, the detector must report that. The others then apply again.
+    func pause(of node: NodeIdentity, labels: [String: String], at now: Instant) -> Pause? {
+        let covering = entries(covering: node, labels: labels, at: now)
+        guard let longest = covering.max(by: { ($0.until, $0.id) < ($1.until, $1.id) }) else { return nil }
+        return Pause(
+            until: longest.until, reason: longest.reason, endsWhenHeard: covering.contains(where: \.endsWhenHeard))
+    }
+
+    private func entries(covering node: NodeIdentity, labels: [String: String], at now: Instant) -> [PauseEntry] {
+        let key = NodeKey(of: node)
+        let own = ofNodes[key] ?? []
+        let selecting = ofSelections.filter { $0.selects(node, labels: labels) || presumed[key] == $0.target }
+        return (own + selecting).filter { entry in
+            entry.isPause && entry.until > now && !own.contains { $0.kind == .exemption(from: entry.id) }
+        }
+    }
+
+    /// Whether the detector's pause of a node needs no change.
+    static func isSame(_ present: Pause, _ planned: Pause) -> Bool {
+        isSame(present.until, planned.until) && present.reason == planned.reason
+            && present.endsWhenHeard == planned.endsWhenHeard
+    }
+
+    private static func isSame(_ one: Instant, _ other: Instant) -> Bool {
+        max(one, other) - min(one, other) <= tolerance
+    }
+
+    // MARK: Requests
+
+    /// - Throws: If there is no room for a further selection. Then nothing changes.
+    mutating func add(_ request: PauseRequest, until: Instant, at now: Instant) throws(ControlError) {
+        let others = ofSelections.count { $0.kind == .request && $0.until > now && $0.target != request.target }
+        if case .all = request.target, others >= Self.maxSelections {
+            throw ControlError(
+                .refused,
+                "\(others) planned absences of groups, patterns, and labels are the maximum: end one with 'phi resume'")
+        }
+        remove(of: request.target) { $0.kind == .request }
+        add(
+            PauseEntry(
+                id: nextID(at: now), kind: .request, target: request.target, until: until, reason: request.reason,
+                endsWhenHeard: request.endsWhenHeard))
+    }
+
+    /// Ends the requests and windows of exactly this selection, so that they pause no further node.
+    /// - Returns: Whether there were any.
+    mutating func resume(_ selection: NodeSelection, at now: Instant) -> Bool {
+        let ended = remove(of: .all(selection), where: \.isPause).filter { $0.until > now }
+        for window in ended where window.kind == .window { exempt(window.target, from: window, at: now) }
+        return !ended.isEmpty
+    }
+
+    /// Ends the pauses that a node has now.
+    /// - Parameter wasHeard: Whether the node is back, which ends only the requests that waited for that.
+    mutating func resume(_ node: NodeIdentity, labels: [String: String], wasHeard: Bool = false, at now: Instant) {
+        let isEnded: (PauseEntry) -> Bool = { !wasHeard || $0.endsWhenHeard }
+        remove(of: .node(node)) { $0.isPause && isEnded($0) }
+        // Exemptions outlive a request that was corrected or ended, and must not pile up.
+        let needed = ofSelections.map { PauseEntry.Kind.exemption(from: $0.id) }
+        remove(of: .node(node)) { !$0.isPause && !needed.contains($0.kind) }
+        for entry in entries(covering: node, labels: labels, at: now) where isEnded(entry) {
+            exempt(.node(node), from: entry, at: now)
+        }
+        assert(
+            !entries(covering: node, labels: labels, at: now).contains(where: isEnded),
+            "all these pauses have ended")
+    }
+
+    private mutating func exempt(_ target: NodeTarget, from entry: PauseEntry, at now: Instant) {
+        add(PauseEntry(id: nextID(at: now), kind: .exemption(from: entry.id), target: target, until: entry.until))
+    }
+
+    /// If a node that an operator has forgotten comes back, it is a new node.
+    mutating func forget(_ key: NodeKey) {
+        presumed[key] = nil
+        if let entry = ofNodes[key]?.first { remove(of: entry.target) { _ in true } }
+    }
+
+    // MARK: Restarts
+
+    /// Accounts for the restored pause of a node. The node may have lost its labels, and earlier versions stored no request for a
+    /// single node.
+    mutating func adopt(_ stored: StoredPause, labels: [String: String], at now: Instant) {
+        let until = Instant(nanoseconds: stored.until.subtractingSaturated(wallOffset))
+        guard until > (pause(of: stored.node, labels: labels, at: now)?.until ?? now) + Self.tolerance else { return }
+        if let origin = ofSelections.first(where: { $0.isPause && $0.needsLabels && Self.isSame($0.until, until) }) {
+            presumed[stored.key] = origin.target
+            return
+        }
+        remove(of: .node(stored.node), where: \.isPause)
+        add(
+            PauseEntry(
+                id: nextID(at: now), kind: .request, target: .node(stored.node), until: until, reason: stored.reason,
+                endsWhenHeard: stored.endsWhenHeard))
+    }
+
+    /// Whether the node's pause rests on a label that it has not announced since the restart.
+    func presumesLabels(of key: NodeKey) -> Bool { !presumed.isEmpty && presumed[key] != nil }
+
+    mutating func noteLabels(of key: NodeKey) { presumed[key] = nil }
+
+    // MARK: Maintenance windows
+
+    mutating func reload(windows: [MaintenanceWindow]) {
+        if windows != maintenance.windows { maintenance = MaintenancePlan(windows) }
+    }
+
+    var nextWindow: Instant {
+        guard maintenance.nextStart != .max else { return Instant(nanoseconds: .max) }
+        return Instant(nanoseconds: maintenance.nextStart.subtractingSaturated(wallOffset))
+    }
+
+    /// Adds the windows that have begun, and returns their selections. Call `completeWindows` when their nodes are paused.
+    mutating func beginWindows(at now: Instant) -> [NodeSelection] {
+        maintenance.begun(at: now.nanoseconds.addingSaturated(wallOffset)).compactMap { window, end in
+            let until = Instant(nanoseconds: end.subtractingSaturated(wallOffset))
+            let target = NodeTarget.all(window.nodes)
+            // After a restart or a reload, a window may be known already, or have been ended by an operator.
+            let isKnown = ofSelections.contains { $0.target == target && $0.isOfWindow(endingAt: until) }
+            guard !isKnown else { return nil }
+            // A window may begin again before it has ended. Its earlier entries must not pile up.
+            let latestEnds = maintenance.ends.map { Instant(nanoseconds: $0.subtractingSaturated(wallOffset)) }
+            remove(of: target) { $0.kind != .request && $0.until < until && !latestEnds.contains(where: $0.isOfWindow) }
+            insert(
+                PauseEntry(
+                    id: nextID(at: now), kind: .window, target: target, until: until, reason: PauseEntry.reasonOfWindows
+                ))
+            return window.nodes
+        }
+    }
+
+    /// A window is stored only now, so that it begins again if the detector stops halfway.
+    mutating func completeWindows(of selection: NodeSelection) {
+        for entry in ofSelections where entry.kind == .window && entry.target == .all(selection) { store(entry) }
+    }
+
+    // MARK: Entries
+
+    /// What to persist.
+    mutating func dequeueChanges() -> [StoreChange] { changes.isEmpty ? [] : exchange(&changes, with: []) }
+
+    mutating func removeEnded(at now: Instant) {
+        for entry in ofSelections where entry.until <= now { remove(of: entry.target) { $0.id == entry.id } }
+        for _ in 0..<min(cleaningOrder.count, Self.nodesPerCleaning) {
+            let key = cleaningOrder.removeFirst()
+            if let ended = ofNodes[key]?.first(where: { $0.until <= now }) {
+                remove(of: ended.target) { $0.until <= now }
+            }
+            if ofNodes[key]?.isEmpty == false { cleaningOrder.append(key) } else { ofNodes[key] = nil }
+        }
+        assert(cleaningOrder.count == ofNodes.count)
+        if ofSelections.isEmpty { presumed = [:] }
+    }
+
+    private mutating func nextID(at now: Instant) -> Int64 {
+        lastID = max(lastID.addingSaturated(1), now.nanoseconds.addingSaturated(wallOffset))
+        return lastID
+    }
+
+    private mutating func add(_ entry: PauseEntry) {
+        insert(entry)
+        store(entry)
+    }
+
+    private mutating func insert(_ entry: PauseEntry) {
+        guard case .node(let node) = entry.target else { return ofSelections.append(entry) }
+        let key = NodeKey(of: node)
+        if ofNodes[key] == nil { cleaningOrder.append(key) }
+        ofNodes[key, default: []].append(entry)
+    }
+
+    private mutating func store(_ entry: PauseEntry) {
+        if let stored = entry.stored(wallOffset: wallOffset) { changes.append(.selectionPause(stored)) }
+    }
+
+    @discardableResult
+    private mutating func remove(of target: NodeTarget, where isRemoved: (PauseEntry) -> Bool) -> [PauseEntry] {
+        var removed: [PauseEntry] = []
+        func keep(_ entry: PauseEntry) -> Bool {
+            guard entry.target == target, isRemoved(entry) else { return true }
+            removed.append(entry)
+            return false
+        }
+        switch target {
+        case .all: ofSelections = ofSelections.filter(keep)
+        case .node(let node):
+            let key = NodeKey(of: node)
+            ofNodes[key] = ofNodes[key]?.filter(keep)
+        }
+        changes += removed.map { .selectionPauseEnd($0.id) }
+        return removed
+    }
+}
