@@ -50,7 +50,9 @@ private final class PauseHistory {
     private static let names = [expected, "db/other", "web/one", "web/two"]
     private static let selections: [PauseJudge.Target] = [.group("db"), .group("web"), .rack("7"), .rack("8")]
     /// The periods and lengths of windows, in seconds. The second one follows itself without a gap.
-    private static let schedules = [(cron: "* * * * *", period: 60.0, length: 40.0), ("*/3 * * * *", 180, 180)]
+    private static let schedules: [(cron: String, period: Double, length: Double)] = [
+        ("* * * * *", 60, 40), ("*/3 * * * *", 180, 180),
+    ]
 
     private let folder: Folder
     private let settings = Settings()
