@@ -44,7 +44,7 @@ struct DetectorLoopStart: ModelVisitor {
             LearnedStateWriter(
                 LearnedStateSchedule(unpersisted: unpersisted, nodes: detector.nodeCount, at: now), links)
         }
-        let pauses = recovered.pausePlan(windows: configuration.maintenance, labels: labels)
+        let pauses = recovered.pausePlan(windows: configuration.maintenance, labels: labels, shard: configuration.shard)
         var fleet = WatchedFleet(
             detector, labels: labels, pauses: pauses, wallOffset: detectorConfiguration.wallOffset, at: now)
         if !events.isEmpty { links.publisher.put(.events(fleet.labelled(events, at: now))) }

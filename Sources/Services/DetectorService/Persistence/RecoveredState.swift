@@ -106,10 +106,16 @@ struct RecoveredState {
         return Dictionary(shown, uniquingKeysWith: Incident.Pause.later)
     }
 
-    func pausePlan(windows: [MaintenanceWindow], labels: NodeLabels) -> PausePlan {
+    func pausePlan(windows: [MaintenanceWindow], labels: NodeLabels, shard: Shard) -> PausePlan {
         var plan = PausePlan(kept?.found.selectionPauses ?? [], windows: windows, wallOffset: clocks.civilOffset)
         let now = clocks.now
-        for pause in kept?.found.pauses ?? [] { plan.adopt(pause, labels: labels[pause.node], at: now) }
+        for pause in kept?.found.pauses ?? [] {
+            if shard.contains(pause.key) {
+                plan.adopt(pause, labels: labels[pause.node], at: now)
+            } else {
+                plan.forget(pause.key)
+            }
+        }
         return plan
     }
 
