@@ -92,11 +92,11 @@ import Testing
         life.forget()
         #expect(life.counts() == SuspicionCounts(outages: 2))
     }
-    @Test func `is neither if a new policy ends it`() throws {
+    @Test func `is false even if a new policy would have spared it`() throws {
         var life = try Life()
         life.wait(4)
         try life.tune(toTimeout: 8)
         life.beat(after: 1)
-        #expect(life.counts() == SuspicionCounts())
+        #expect(life.counts() == SuspicionCounts(mistakes: 1))
     }
 }

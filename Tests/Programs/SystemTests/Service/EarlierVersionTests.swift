@@ -13,12 +13,14 @@ extension SystemTests {
             }
         }
 
-        /// What each event of a file says, without its times and figures.
-        private func summaries(_ events: some Collection<UInt8>) throws -> [String] {
-            try events.split(separator: UInt8(ascii: "\n")).map { line in
+        /// What each event of a file says, without its times and figures. Each hold is checked at its own pace, so two of them may
+        /// end in either order. The events of each hold therefore have their own list.
+        private func summaries(_ events: some Collection<UInt8>) throws -> [String: [String]] {
+            try events.split(separator: UInt8(ascii: "\n")).reduce(into: [:]) { lists, line in
                 let event = try JSONSerialization.jsonObject(with: Data(line)) as? [String: Any] ?? [:]
                 let keys = ["kind", "code", "group", "node", "level", "from", "to", "cause", "life"]
-                return keys.map { "\(event[$0] ?? "")" }.joined(separator: " ")
+                let subject = event["kind"] as? String == "hold" ? "hold of \(event["group"] ?? "")" : "nodes"
+                lists[subject, default: []].append(keys.map { "\(event[$0] ?? "")" }.joined(separator: " "))
             }
         }
 
@@ -69,7 +71,7 @@ extension SystemTests {
                 #expect(rows == (try arrivals(Fixture.bytes("\(version)/recording.deadlines"))))
                 // The present rules move some deadlines by a fraction of an interval.
                 let before = try summaries(Fixture.bytes("\(version)/recording.events"))
-                #expect(before.count > 50)
+                #expect(before.values.joined().count > 50)
                 #expect(try summaries(bed.contents("events").utf8) == before)
             }
         }

@@ -7,7 +7,7 @@ import Testing
 extension SystemTests {
     /// Changes settings of a real detector, and checks the effect on its nodes.
     @Suite struct `A detector whose settings change at run time` {
-        @Test func `moves a silent node's deadline and verdict at once when it is tuned`() async throws {
+        @Test func `moves a silent node's deadline when it is tuned, but trusts it only when it is heard`() async throws {
             try await TestBed.run { bed in
                 // φ = 1000 means 68 standard deviations, each at least one interval.
                 let detector = try await bed.detector("--level", "suspect=phi=1000")
@@ -41,10 +41,10 @@ extension SystemTests {
                 let suspicion = try await watch.transition(of: "n", to: .suspected)
                 #expect(suspicion.threshold.policy == "phi=0.001" && suspicion.threshold.origin == "tune, node lab/n")
                 _ = try await bed.request(detector, "tune", "--unset", "suspect", "--node", "lab/n") as TuneAnswer
-                // The silence is shorter than the timeout again, so the node is trusted without a heartbeat.
+                node.signal(SIGCONT)
                 let trust = try await watch.transition(of: "n", to: .trusted, after: suspicion)
                 #expect(trust.threshold.policy == "phi=1000" && trust.silenceSeconds > suspicion.silenceSeconds)
-                #expect(trust.explanation.hasPrefix("The policy was changed. "), "\(trust.explanation)")
+                #expect(trust.explanation.hasPrefix("Heartbeat received"), "\(trust.explanation)")
             }
         }
 
