@@ -66,6 +66,10 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     mutating func forget(_ key: NodeKey, at now: Instant) {
         pauses.forget(key)
+        // A node that was never heard is forgotten without an event, so the state store and subscribers would keep its pause.
+        if detector.pause(of: key) != nil, detector.status(of: key, at: now)?.levels[0].verdict == .new {
+            apply(.resumption(key, at: now))
+        }
         apply(.forgetting(key, at: now))
     }
 
@@ -141,9 +145,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         let rules = detector.configuration.rules[identity.group]
         let time = time ?? .nanoseconds(rules.joinWithin(forInterval: nil) ?? .max)
         let key = NodeKey(of: identity)
-        let wasNamed = detector.hasName(key)
         apply(.expectation(identity, key, until: now + time, at: now))
-        if !wasNamed, !pauses.isEmpty { updatePause(of: identity, at: now) }
+        if !pauses.isEmpty, detector.pause(of: key) == nil { updatePause(of: identity, at: now) }
     }
 
     /// Whether the configuration expects the node.
