@@ -7,7 +7,8 @@ import Testing
 extension SystemTests {
     /// Changes settings of a real detector, and checks the effect on its nodes.
     @Suite struct `A detector whose settings change at run time` {
-        @Test func `moves a silent node's deadline when it is tuned, but trusts it only when it is heard`() async throws {
+        @Test func `moves a silent node's deadline when it is tuned, but trusts it only when it is heard`() async throws
+        {
             try await TestBed.run { bed in
                 // φ = 1000 means 68 standard deviations, each at least one interval.
                 let detector = try await bed.detector("--level", "suspect=phi=1000")
