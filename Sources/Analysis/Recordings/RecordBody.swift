@@ -171,10 +171,6 @@ extension DetectorInput {
     }
 }
 
-extension BinaryReader {
-    fileprivate mutating func instant() throws(CorruptData) -> Instant { Instant(nanoseconds: try integer()) }
-}
-
 extension Heartbeat {
     /// Bytes of one recorded heartbeat.
     static let recordedCount = 33

@@ -107,7 +107,7 @@ extension RecordingHeader: BinaryCodable {
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         createdAt = try reader.integer()
-        start = Instant(nanoseconds: try reader.integer())
+        start = try reader.instant()
         wallOffset = try reader.integer()
         program = try reader.text()
         detector = try reader.text()

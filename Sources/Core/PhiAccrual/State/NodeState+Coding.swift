@@ -60,9 +60,9 @@ extension Pause: BinaryCodable {
         writer.write(heartbeats)
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
-        self.init(until: Instant(nanoseconds: try reader.integer()), reason: try reader.text())
+        self.init(until: try reader.instant(), reason: try reader.text())
         guard reader.layout >= StateLayout.lives else { return }
-        began = try reader.optional { reader throws(CorruptData) in Instant(nanoseconds: try reader.integer()) }
+        began = try reader.optionalInstant()
         endsWhenHeard = try reader.bool()
         (life, heartbeats) = (try reader.integer(), try reader.integer(in: 0...WatchedNode.requiredConfirmations))
     }
@@ -146,13 +146,13 @@ extension HeldSilence: BinaryCodable {
         writer.write(levels)
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
-        began = Instant(nanoseconds: try reader.integer())
+        began = try reader.instant()
         guard let reason = Reason(rawValue: try reader.text()) else {
             throw CorruptData("a hold has an unknown reason")
         }
         self.reason = reason
         held = try reader.integer(in: 0...(.max))
-        silentSince = Instant(nanoseconds: try reader.integer())
+        silentSince = try reader.instant()
         levels = try reader.integer()
     }
 }

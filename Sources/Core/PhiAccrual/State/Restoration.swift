@@ -240,7 +240,7 @@ struct Restoration<Model: ArrivalModel> {
         let lastRun = wallTime.subtractingSaturated(countdown.silence)
         if countdown.wallTime == nil {
             // Version 0.3.0 stored how much of its timeout the job had used. In a pause, that clock stood still.
-            let used = stored.flags.contains(.paused) ? nil : countdown.used.first
+            let used = stored.isPaused ? nil : countdown.used.first
             let postponement = max(0, countdown.silence.subtractingSaturated(used ?? .max))
             nodes.coldStates[slot].job?.place(
                 since: lastRun, hasSucceeded: stored.state.phase != .new, postponement: postponement)

@@ -81,7 +81,7 @@ extension Silence: BinaryCodable {
 }
 
 extension BinaryReader {
-    mutating func instant() throws(CorruptData) -> Instant { Instant(nanoseconds: try integer()) }
+    package mutating func instant() throws(CorruptData) -> Instant { Instant(nanoseconds: try integer()) }
     mutating func duration() throws(CorruptData) -> Duration { .nanoseconds(try integer(Int64.self)) }
     mutating func optionalInstant() throws(CorruptData) -> Instant? { try bool() ? instant() : nil }
     mutating func optionalDuration() throws(CorruptData) -> Duration? { try bool() ? duration() : nil }

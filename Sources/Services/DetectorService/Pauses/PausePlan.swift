@@ -129,7 +129,7 @@ struct PausePlan {
     /// Accounts for the restored pause of a node. The node may have lost its labels, and earlier versions stored no request for a
     /// single node.
     mutating func adopt(_ stored: StoredPause, labels: [String: String], at now: Instant) {
-        let until = Instant(nanoseconds: stored.until.subtractingSaturated(wallOffset))
+        let until = instant(ofWallTime: stored.until)
         guard until > (pause(of: stored.node, labels: labels, at: now)?.until ?? now) + Self.tolerance else { return }
         if let origin = ofSelections.first(where: { $0.isPause && $0.needsLabels && Self.isSame($0.until, until) }) {
             presumed[stored.key] = origin.target
@@ -155,19 +155,19 @@ struct PausePlan {
 
     var nextWindow: Instant {
         guard maintenance.nextStart != .max else { return Instant(nanoseconds: .max) }
-        return Instant(nanoseconds: maintenance.nextStart.subtractingSaturated(wallOffset))
+        return instant(ofWallTime: maintenance.nextStart)
     }
 
     /// Adds the windows that have begun, and returns their selections. Call `completeWindows` when their nodes are paused.
     mutating func beginWindows(at now: Instant) -> [NodeSelection] {
         maintenance.begun(at: now.nanoseconds.addingSaturated(wallOffset)).compactMap { window, end in
-            let until = Instant(nanoseconds: end.subtractingSaturated(wallOffset))
+            let until = instant(ofWallTime: end)
             let target = NodeTarget.all(window.nodes)
             // After a restart or a reload, a window may be known already, or have been ended by an operator.
             let isKnown = ofSelections.contains { $0.target == target && $0.isOfWindow(endingAt: until) }
             guard !isKnown else { return nil }
             // A window may begin again before it has ended. Its earlier entries must not pile up.
-            let latestEnds = maintenance.ends.map { Instant(nanoseconds: $0.subtractingSaturated(wallOffset)) }
+            let latestEnds = maintenance.ends.map { instant(ofWallTime: $0) }
             remove(of: target) { $0.kind != .request && $0.until < until && !latestEnds.contains(where: $0.isOfWindow) }
             insert(
                 PauseEntry(
@@ -198,6 +198,10 @@ struct PausePlan {
         }
         assert(cleaningOrder.count == ofNodes.count)
         if ofSelections.isEmpty { presumed = [:] }
+    }
+
+    private func instant(ofWallTime time: Int64) -> Instant {
+        Instant(nanoseconds: time.subtractingSaturated(wallOffset))
     }
 
     private mutating func nextID(at now: Instant) -> Int64 {

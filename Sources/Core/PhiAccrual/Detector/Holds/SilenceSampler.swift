@@ -51,7 +51,7 @@ struct SilenceSampler {
         if wasHeld, node.flags.contains(.exempt), fleet.clocks[slot].wasHeld { return }
         guard fleet.isEstablished(slot) else {
             guard found.youngOverdue + found.youngHeard < HoldRule.sampleSize, node.state.isWatched,
-                !node.state.isSuspectedAnywhere, !node.flags.contains(.paused),
+                !node.state.isSuspectedAnywhere, !node.isPaused,
                 fleet.nodes.coldStates[slot].identity != nil
             else { return }
             if fleet.isOverdue(slot, at: now) {
