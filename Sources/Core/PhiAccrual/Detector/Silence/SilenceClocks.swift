@@ -78,6 +78,9 @@ struct SilenceClocks: Sendable {
         var deadline = Deadline(
             limit: limit, expiry: max(start + expiry, silence.changedAt),
             suspicion: nodes[slot].isPaused ? .never : max(start + suspicion, silence.changedAt), cause: cause)
+
+        // A level that has suspected the node keeps the instant at which it did, whatever has changed since. But a node may be heard
+        // and stay suspected, as under `trust_again_after`. That instant then belongs to an earlier silence.
         let isOfThisSilence = expiries[slot, level] > silence.restart?.lastHeard ?? nodes[slot].arrivedAt
         if nodes[slot].state.isSuspected(atLevel: level), isOfThisSilence { deadline.expiry = expiries[slot, level] }
 
@@ -273,10 +276,12 @@ struct SilenceClocks: Sendable {
             self[slot][level].notBefore = earliest
             earliest += nodes.interval(slot)
         }
+        // A grace that has run out during the hold ends now, so that its suspicion is not dated in the past.
         if let grace = self[slot].grace, grace.end < present, !nodes[slot].state.isSuspected(atLevel: 0) {
             self[slot].grace?.start = present - grace.length
         }
         if report.held > 0 { self[slot].heldSilence = report }
+        // Only the first hold sets the limit, which later holds of this silence share.
         if !self[slot].wasHeld, release.reason != .undecided { self[slot].holdLimit = present + (release.limit - now) }
         if release.countsAsHeld { self[slot].wasHeld = true }
         self[slot].heldUntil = nil
