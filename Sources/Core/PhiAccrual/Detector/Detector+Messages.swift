@@ -60,10 +60,9 @@ extension Detector {
     ) -> HeartbeatOutcome {
         let node = nodes[slot]
         let isSameSender = !isTakeover && node.hasSameSender(as: heartbeat)
-        // At most one. In an array, because an optional value of this size would be copied for each heartbeat.
-        var comebacks: [Comeback] = []
+        var comeback: Comeback?
         if !node.state.isTrusted || heartbeat.isLeaving {
-            comebacks = [Comeback(heartbeat, slot, isSameSender: isSameSender, in: &nodes, clocks: clocks, at: now)]
+            comeback = Comeback(heartbeat, slot, isSameSender: isSameSender, in: &nodes, clocks: clocks, at: now)
         }
         if node.isPaused {
             nodes.noteAbsence(before: heartbeat, slot, clocks: clocks, disturbedUntil: learner.disturbedUntil, at: now)
@@ -83,7 +82,7 @@ extension Detector {
         }
         if !holds.isEmpty { holds.noteArrival(at: now) }
         nodes.record(heartbeat, slot, at: now)
-        for comeback in comebacks { comeback.complete(in: &nodes, clocks: clocks, into: &events) }
+        comeback?.complete(in: &nodes, clocks: clocks, into: &events)
         clocks.heard(slot, in: nodes, at: now)
         if node.isPaused, nodes.countPausedHeartbeat(slot) { resume(heartbeat.key, at: now, into: &events) }
         return .fresh
