@@ -7,6 +7,8 @@ package struct MailEnvelope: Hashable, Sendable {
     package struct Login: Hashable, Sendable {
         package let user: String
         package let password: String
+        /// Whether only PLAIN and LOGIN are tried. Otherwise libcurl takes the strongest mechanism, and tries no other if that fails.
+        package var isPlain = true
 
         package init(user: String, password: String) {
             self.user = user

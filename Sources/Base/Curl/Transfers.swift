@@ -51,6 +51,8 @@ package final class Transfers {
         package var status: Int { number(CURLINFO_RESPONSE_CODE) }
         /// Whether the server has accepted the connection, and any TLS or login, so that it may have seen the request.
         package var wasConnected: Bool { number(CURLINFO_PRETRANSFER_TIME_T) > 0 }
+        /// Whether the server has accepted the TCP connection.
+        package var wasReached: Bool { number(CURLINFO_CONNECT_TIME_T) > 0 }
         /// The status with which a proxy has answered the request for a tunnel; 0 without one.
         package var proxyStatus: Int { number(CURLINFO_HTTP_CONNECTCODE) }
         /// What the header `Retry-After` asks for, in seconds or as a date.
@@ -112,6 +114,7 @@ package final class Transfers {
         if let login = envelope.login {
             phi_curl_set_pointer(easy, CURLOPT_USERNAME, login.user)
             phi_curl_set_pointer(easy, CURLOPT_PASSWORD, login.password)
+            if login.isPlain { phi_curl_set_pointer(easy, CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN;AUTH=LOGIN") }
         }
         phi_curl_set(easy, CURLOPT_UPLOAD, 1)
         // libcurl blocks while it waits for the answer to QUIT. Only these two options put a limit on that.

@@ -49,9 +49,13 @@ struct HTTPAnswer {
 struct SMTPAnswer {
     /// The last line of each reply, such as `550 5.1.1 no such user`.
     private let replies: [String]
+    /// Whether the server offers a login, but neither PLAIN nor LOGIN.
+    let lacksPlainLogin: Bool
 
     init(_ bytes: [UInt8]) {
         let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
+        let offer = lines.map { $0.dropFirst(4).uppercased().split(separator: " ") }.last { $0.first == "AUTH" }
+        lacksPlainLogin = offer.map { !$0.contains("PLAIN") && !$0.contains("LOGIN") } ?? false
         replies = lines.filter { Int($0.prefix(3)) != nil && $0.dropFirst(3).first != "-" }.map(String.init)
     }
 

@@ -76,14 +76,24 @@ final class Sender: Sendable {
         let transfers = transfers(for: receiver, usesProxy: false)
         var envelope = envelope
         var refusals: [String: String] = [:]
+        let url = MailGreeting(ofSender: envelope.sender).added(to: request.target)
         for (attempt, pause) in Self.pausesBeforeMails.enumerated() where !envelope.recipients.isEmpty {
             if pause > .zero { transfers.proceed(within: pause, orOn: [cancellation]) }
             let transfer = transfers.begin(
-                request.target, mail: request.body ?? [], in: envelope, timeout: receiver.timeout)
+                url, mail: request.body ?? [], in: envelope, timeout: receiver.timeout)
             wait(for: transfer, of: transfers)
             let answer = SMTPAnswer(transfer.received)
             guard case .success = transfer.outcome else {
                 if attempt > 0 { continue }
+                if answer.lacksPlainLogin, envelope.login?.isPlain == true, !transfer.wasConnected {
+                    envelope.login?.isPlain = false
+                    return mail(request, in: envelope, to: receiver)
+                }
+                if url.hasPrefix("smtp:"), transfer.wasReached, transfer.received.isEmpty {
+                    return .unavailable(
+                        "it sent no greeting: if it expects TLS at once, as on port 465, write smtps:// in place of smtp://"
+                    )
+                }
                 guard let refusal = answer.lastRefusal else { return Self.outcome(ofUnanswered: transfer) }
                 return .rejected("it answered \(Quotation.of(refusal, hidingSecretsOf: receiver))")
             }

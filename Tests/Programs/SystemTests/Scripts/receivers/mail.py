@@ -131,4 +131,28 @@ def put_off(run):
     assert [mail.recipients for mail in server.mails] == [["db@example.org"], ["ops@example.org"], ["ops@example.org", "db@example.org"]]
 
 
-Run(__doc__).main(thread, refusals, put_off)
+class CompanyServer(MailServer):
+    """Also offers mechanisms that refuse every password, and demands a full name in the greeting."""
+
+    async def auth_GSSAPI(self, _server, _arguments):
+        return AuthResult(success=False, handled=False)
+
+    auth_NTLM = auth_GSSAPI
+
+    async def handle_MAIL(self, _server, session, envelope, address, _options):
+        envelope.mail_from = address
+        return "250 OK" if "." in session.host_name else "504 5.5.2 need a full name"
+
+
+def companies(run):
+    """a server with further logins that demands a full name gets its mail, and a port that expects TLS is explained"""
+    server, secure = CompanyServer(run, "starttls"), MailServer(run, "smtps")
+    mistaken = secure.item | {"email": secure.item["email"].replace("smtps", "smtp"), "timeout": "1s"}
+    site = Site(run, *configuration(server.item, mistaken))
+    site.up("db/a")
+    site.end("db/a")
+    server.wait(1)
+    until("the advice", lambda: "smtps://" in site.phi("status"))
+
+
+Run(__doc__).main(thread, refusals, put_off, companies)
