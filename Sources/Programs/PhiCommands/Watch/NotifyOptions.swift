@@ -31,7 +31,9 @@ struct NotifyOptions: ParsableArguments {
     /// The file as it is now; nil without one.
     func read() throws -> NotifyFile? {
         try file.map {
-            try NotifyFile(InputFile.contents(ofFile: $0, upTo: ConfigurationSources.maxFileSize), named: $0)
+            let read = try NotifyFile(InputFile.contents(ofFile: $0, upTo: ConfigurationSources.maxFileSize), named: $0)
+            for warning in read.warnings { Console.note(warning) }
+            return read
         }
     }
 }

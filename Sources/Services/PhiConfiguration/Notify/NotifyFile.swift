@@ -9,6 +9,7 @@ package struct NotifyFile: Hashable, Sendable {
     package let page: String?
     /// The state folder.
     package let state: String?
+    package let warnings: [String]
 
     /// Checks each key by itself, since the levels are those of another process.
     /// - Parameter name: The file's name in messages.
@@ -25,5 +26,6 @@ package struct NotifyFile: Hashable, Sendable {
         (receivers, incidents) = (builder.configuration.notify, builder.configuration.incidents)
         page = builder.configuration.externalURL.resolved(servingAt: nil)
         state = builder.configuration.state
+        warnings = builder.notationWarnings
     }
 }

@@ -4,6 +4,8 @@ import PhiAccrual
 // Parsing of single values. An invalid value is reported with what was expected, and changes nothing.
 
 extension ConfigurationBuilder {
+    private static let synonyms = ["tz": "timezone", "cron": "schedule", "schedule": "cron"]
+
     /// Calls `parse` for each entry of a mapping. Reports unknown keys, and ignores keys without a value.
     /// A former name of one of the keys stands for that key.
     mutating func entries(
@@ -15,9 +17,17 @@ extension ConfigurationBuilder {
             let name = presentName(of: written, in: .configuration, at: entry.location, valid: keys) { key in
                 entries.contains { $0.name == key && !$0.entry.value.isNothing }
             }
-            guard let name else { continue }
+            guard var name else { continue }
+            if let synonym = Self.synonyms[name], keys.contains(synonym) {
+                if entries.contains(where: { $0.name == synonym }) {
+                    report(entry.location, "\"\(name)\" and \"\(synonym)\" mean the same, and both are set: remove one")
+                }
+                name = synonym
+            }
             guard keys.contains(name) else {
-                report(entry.location, "unknown key \"\(name.escapingControls)\": \(name.suggestion(from: keys))")
+                // Within braces, a comma ends a value, and the rest of a schedule becomes a key.
+                let advice = name.contains(" *") ? RawValue.adviceOnSchedules : name.suggestion(from: keys)
+                report(entry.location, "unknown key \"\(name.escapingControls)\": \(advice)")
                 continue
             }
             if entry.value.isNothing { continue }

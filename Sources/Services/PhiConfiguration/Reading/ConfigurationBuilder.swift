@@ -14,6 +14,8 @@ struct ConfigurationBuilder {
 
     var configuration = ServiceConfiguration()
     var problems: [ConfigurationProblem] = []
+    /// Notations in the file that are valid, but probably mean something else to their author.
+    var notationWarnings: [String] = []
     var secretsMayBeHidden = false
     /// Where each value was set, by its path, such as `limits.nodes`. A value whose path is missing has its default.
     private(set) var locations: [String: SourceLocation] = [:]

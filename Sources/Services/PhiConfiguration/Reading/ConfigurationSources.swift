@@ -42,7 +42,7 @@ package struct ConfigurationSources: Sendable {
             key.codec.parse(&builder, RawValue(content: .text(text), location: .variable(name)), key.path)
         }
         if let file { builder.parse(file.contents, named: file.name) }
-        let warnings = builder.parse(environment: environment)
+        let warnings = builder.parse(environment: environment) + builder.notationWarnings
         for option in options { builder.parse(option.written) }
         builder.finish(lateness: lateness)
         guard builder.problems.isEmpty else { throw InvalidConfiguration(builder.problems) }
@@ -68,7 +68,12 @@ extension ConfigurationBuilder {
             return report(first, "the file is larger than the maximum of \(ConfigurationSources.maxFileSize) bytes")
         }
         do throws(UnreadableYAML) {
-            parse(try RawValue(yaml: String(fileBytes: contents)) { .line($0, of: name) })
+            let document = try RawValue(yaml: String(fileBytes: contents)) { .line($0, of: name) }
+            parse(document)
+            let notations = document.foreignNotations().prefix(20)
+            notationWarnings = notations.map(\.description)
+            // An invalid file shows no warnings, and these may be the cause.
+            if !problems.isEmpty { problems += notations }
         } catch { problems.append(error.problem) }
     }
 

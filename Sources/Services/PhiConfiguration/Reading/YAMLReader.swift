@@ -105,6 +105,7 @@ struct YAMLReader: ~Copyable {
         total.depth = 0
         try count(Extent(values: 1, bytes: tag?.utf8.count ?? 0, depth: depth))
         var value = RawValue(content: .nothing, location: here)
+        value.hasForeignTag = tag?.hasPrefix("!") == true && tag != "!"
         switch event.type {
         case YAML_SEQUENCE_START_EVENT:
             var items: [RawValue] = []
@@ -199,6 +200,7 @@ struct YAMLReader: ~Copyable {
     }
 
     private nonisolated(unsafe) static let bareAddress = /: +(\[[0-9A-Fa-f:.]+\]|\*):[0-9*]/
+    private nonisolated(unsafe) static let bareSchedule = /(schedule|cron): +[*@?]/
 
     /// The likely cause of a syntax error, in the terms of the person who typed or pasted the text.
     /// - Parameter line: From 0.
@@ -209,6 +211,8 @@ struct YAMLReader: ~Copyable {
         if text.hasPrefix("```") { return "remove the ``` of Markdown" }
         if text.prefix(while: \.isWhitespace).contains("\t") { return "indent with spaces, not with tabs" }
         if text.contains(Self.bareAddress) { return "put the address in quotes" }
+        if text.contains(Self.bareSchedule) { return RawValue.adviceOnSchedules }
+        if text.contains("${") { return RawValue.adviceOnVariables }
         // The parser takes such a space for a part of a word, and fails only later.
         return lines.reversed().enumerated().first { $0.element.contains("\u{A0}") }
             .map { "replace the no-break space in line \(line + 1 - $0.offset)" }
