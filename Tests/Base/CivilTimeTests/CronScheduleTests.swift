@@ -28,7 +28,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "45 1 * * sat-sun", "45 1 * * sunday", "5/20 1 * * *", "@reboot", "0 0 30 2 *", "1-2-3 * * * *", "* * * *",
+        "45 1 * * sat-sun", "45 1 * * sunday", "5/0 1 * * *", "@reboot", "0 0 30 2 *", "1-2-3 * * * *", "* * * *",
     ])
     func `is refused where that cron never runs it at a time`(text: String) {
         #expect(throws: InvalidSchedule.self) { try CronSchedule(parsing: text) }

@@ -76,7 +76,7 @@ import Testing
         ("0 3 * * monday", #""monday" is not a number from 0 to 7"#),
         ("0 3 30 2 *", "no year has this day"), ("*/0 3 * * *", #""*/0" is not a number"#),
         ("1, 3 * * *", "is not a number"),
-        ("5/2 3 * * *", "is not a number"), ("0 -3 * * *", "is not a number"),
+        ("5/0 3 * * *", "is not a number"), ("0 -3 * * *", "is not a number"),
     ]) func `needs a schedule that occurs`(schedule: String, reason: String) throws {
         let problems = problems("maintenance: [{group: db, cron: '\(schedule)', for: 1h}]")
         #expect(problems.count == 1 && problems[0].contains(reason), "\(problems)")

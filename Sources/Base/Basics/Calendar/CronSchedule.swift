@@ -1,7 +1,8 @@
 /// Minutes at which something begins, written as in a crontab: minute, hour, day of the month, month, and weekday, where 0 and
 /// 7 are Sunday. If day and weekday are both restricted, either is enough. All times are seconds since 1970.
 ///
-/// Source: crontab(5) and cron(8) of Debian's cron 3.0pl1, which also say what happens when clocks change.
+/// Source: crontab(5) and cron(8) of Debian's cron 3.0pl1, which also say what happens when clocks change. The forms `20/15` and `?`
+/// are from Kubernetes.
 package struct CronSchedule: Hashable, Sendable, CustomStringConvertible {
     package let description: String
     /// The numbers that each field allows, as bits.
@@ -30,7 +31,7 @@ package struct CronSchedule: Hashable, Sendable, CustomStringConvertible {
         }
         description = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         let written = description.lowercased()
-        let fields = (Self.shorthands[written] ?? written).split(separator: " ")
+        let fields = (Self.shorthands[written] ?? written).split(separator: " ").map { $0 == "?" ? "*" : $0 }
         guard fields.count == 5 else {
             let reason =
                 written.hasPrefix("@") ? "it names no regular time" : "it has \(counted(fields.count, "field"))"
@@ -57,7 +58,7 @@ package struct CronSchedule: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Nil if the field is invalid: `*`, or numbers and ranges with commas, each with a step if it is no single number.
+    /// Nil if the field is invalid: `*`, or numbers and ranges with commas, each perhaps with a step.
     /// - Parameter names: What may stand for the numbers of the range, in their order.
     private static func bits(of field: Substring, in range: ClosedRange<Int>, names: [String]) -> UInt64? {
         func number(_ text: Substring) -> Int? {
@@ -67,9 +68,12 @@ package struct CronSchedule: Hashable, Sendable, CustomStringConvertible {
         for item in field.split(separator: ",", omittingEmptySubsequences: false) {
             let parts = item.split(separator: "/", omittingEmptySubsequences: false)
             let numbers = parts[0].split(separator: "-", omittingEmptySubsequences: false).map(number)
-            let ends = parts[0] == "*" ? [range.lowerBound, range.upperBound] : numbers
-            let maxParts = ends.count == 1 ? 1 : 2
-            guard parts.count <= maxParts, ends.count <= 2, let first = ends[0], let last = ends[ends.count - 1],
+            var ends = parts[0] == "*" ? [range.lowerBound, range.upperBound] : numbers
+            if ends.count == 1, parts.count == 2 {
+                // `20/15` goes on to the end of the field. A week ends on Saturday, although 7 is valid too.
+                ends.append(names == weekdayNames ? max(6, ends[0] ?? 0) : range.upperBound)
+            }
+            guard parts.count <= 2, ends.count <= 2, let first = ends[0], let last = ends[ends.count - 1],
                 first <= last, range.contains(first), range.contains(last),
                 let step = parts.count == 1 ? 1 : Int(parts[1]), step > 0
             else { return nil }
@@ -138,14 +142,5 @@ package struct CronSchedule: Hashable, Sendable, CustomStringConvertible {
         if let offset = zone.steadyOffset(onDay: day) { return readings.map { $0 - offset } }
         if hasFixedTimes { return readings.map(zone.firstInstant(from:)) }
         return readings.compactMap(zone.instants(showing:)).flatMap { [$0.first, $0.last] }.sorted()
-    }
-}
-
-/// A schedule that cannot be parsed, or that never occurs.
-package struct InvalidSchedule: Error, CustomStringConvertible {
-    let text: String
-    let reason: String
-    package var description: String {
-        "invalid schedule \"\(text.escapingControls)\": \(reason); write minute, hour, day, month, and weekday, such as '0 3 * * 0'"
     }
 }
