@@ -43,12 +43,14 @@ import Testing
         var change = TransitionMessage(transition, level: "suspect", at: place)
         change.scope = .local
         change.failure = "status 503"
+        change.run = TransitionMessage.Run()
         let message = EventMessage.transition(change)
         #expect(try names(in: ["Fields of all events", "Fields of transitions"]) == keys(of: message))
         var notice = NoticeMessage(code: "paused", about: nil, at: place)
         notice.incident = Incident()
+        notice.incident?.runs = ["jobs/backup: it missed a run"]
         notice.reason = "new disk"
-        let incident = try JSONSerialization.jsonObject(with: Data(WireJSON.encode(Incident())))
+        let incident = try JSONSerialization.jsonObject(with: Data(WireJSON.encode(notice.incident)))
         #expect(try names(in: ["Fields of incidents"]) == Set(#require(incident as? [String: Any]).keys))
         #expect(try names(in: ["Fields of all events", "Fields of notices"]) == keys(of: .notice(notice)))
     }

@@ -87,6 +87,12 @@ struct Ballot: Sendable {
         {
             return set(.current, of: detector)
         }
+        var opinion = opinion
+        // A restored job without due times may be learning for weeks. Without a vote, its alert would stay open for as long.
+        let mayHaveAlert = verdict?.to == .suspected || opinion.transition.cause == Evidence.Cause.restored.rawValue
+        if mayHaveAlert, opinion.transition.to == .learning, opinion.transition.run?.lastSuccess != nil {
+            opinion.transition.to = .trusted
+        }
         let index = place(of: opinion.transition.incarnation, for: detector)
         for other in starts.indices where other != index {
             starts[other].newestFor.remove(detector)

@@ -95,7 +95,7 @@ struct QuorumTally: Sendable {
                 ballots[Subject(node: node, level: level)]?.noteLabels(notice.labels, at: detector)
             }
             pass(notice)
-        case NodeNotice.forgottenCode, NodeNotice.runFailedCode: pass(notice)
+        case NodeNotice.forgottenCode, NodeNotice.runFailedCode, Notice.Code.runSucceeded.rawValue: pass(notice)
         case Notice.Code.paused.rawValue, Notice.Code.resumed.rawValue: if !isWatched(node) { pass(notice) }
         default: break
         }

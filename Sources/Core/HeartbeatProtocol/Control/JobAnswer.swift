@@ -6,7 +6,7 @@ public struct JobAnswer: Codable, Hashable, Sendable {
     public struct Run: Codable, Hashable, Sendable {
         /// When it ended, or when an unfinished run began.
         public var at: Timestamp
-        /// `succeeded`, `failed`, or `unfinished`: the next run began before this one reported an end.
+        /// `succeeded`, `failed`, or `unfinished`: it never reported an end.
         public var status: String
         /// Nil if the run reported no start, or no end.
         public var durationSeconds: Double?
@@ -42,11 +42,13 @@ public struct JobAnswer: Codable, Hashable, Sendable {
     public var parameters: [String: String]
     /// A sentence that advises a schedule; nil if the job needs none.
     public var advice: String?
+    /// Sentences about settings that also apply to the job, although they are usually meant for servers; nil if there are none.
+    public var remarks: [String]?
     /// The newest first.
     public var runs: [Run]
 
     private enum CodingKeys: String, CodingKey {
-        case rule, schedule, timezone, due, started, parameters, advice, runs
+        case rule, schedule, timezone, due, started, parameters, advice, remarks, runs
         case intervalSeconds = "interval_seconds"
         case marginSeconds = "margin_seconds"
         case maxDurationSeconds = "max_duration_seconds"
@@ -80,6 +82,20 @@ extension JobAnswer {
         }
     }
 
+    /// - Parameter minTrusted: That of the job's group; nil if it has none.
+    package mutating func remark(on recovery: RecoveryRule, minTrusted: Int?) {
+        var sentences: [String] = []
+        if recovery.minConsecutive > 1 {
+            sentences.append(
+                "Because of trust_again_after, an alert ends only after \(recovery.minConsecutive) successful runs in a row."
+            )
+        }
+        if let minTrusted {
+            sentences.append("The job counts as one node towards the min_trusted of its group, which is \(minTrusted).")
+        }
+        remarks = sentences.isEmpty ? nil : sentences
+    }
+
     /// The last run, the next one, and the rule, for people.
     func sentences(about name: String, at now: Timestamp) -> [String] {
         func seconds(until time: Timestamp) -> Double {
@@ -100,7 +116,7 @@ extension JobAnswer {
             sentences.append(
                 left > 0 ? "The next run is due in \(left.formattedDuration)." : "A run was due \(ago(due)).")
         }
-        return sentences + [advice].compactMap(\.self)
+        return sentences + [advice].compactMap(\.self) + (remarks ?? [])
     }
 }
 

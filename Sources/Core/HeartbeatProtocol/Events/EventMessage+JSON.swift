@@ -42,6 +42,7 @@ extension TransitionMessage: JSONObject {
         try fields.field("phi", &phi)
         try fields.field("prev", &place.previous)
         try fields.field("published_late_seconds", &publishedLateSeconds)
+        if reports.run != nil || Fields.self == JSONFieldReader.self { try fields.field("run", &reports.run) }
         try fields.field("samples", &samples)
         // Written only in a cluster.
         if scope != nil || Fields.self == JSONFieldReader.self { try fields.field("scope", &scope) }

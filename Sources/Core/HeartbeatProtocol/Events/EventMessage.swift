@@ -245,6 +245,7 @@ public struct TransitionMessage: Hashable, Sendable {
         var failure: String?
         /// Nil for other nodes, and in events before version 0.4.
         var isJob: Bool?
+        var run: Run?
     }
 
     var delays = Delays()
@@ -278,6 +279,7 @@ extension TransitionMessage {
         incarnation = transition.incarnation
         life = transition.life
         reports.isJob = transition.isJob ? true : nil
+        reports.run = transition.run.map(Run.init)
         self.level = level
         from = transition.from
         to = transition.to

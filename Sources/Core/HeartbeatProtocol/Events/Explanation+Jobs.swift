@@ -3,6 +3,8 @@ import PhiAccrual
 // Sentences about the runs of jobs.
 
 extension Explanation {
+    static let ofFirstSuccess = "A run has succeeded. It is the first one since the detector started."
+
     /// Nil where the sentence for any node fits, such as after a goodbye, or if a policy decides.
     static func ofJob(_ transition: Transition) -> String? {
         let evidence = transition.evidence
@@ -57,7 +59,7 @@ extension Explanation {
 
     static func ownRule(ofJobs count: Int) -> String {
         "\(counted(count, "job")) \(count == 1 ? "follows its" : "follow their") own rule, a due time and a margin, "
-            + "which only a policy for a group or a node replaces."
+            + "which a policy for a single job replaces."
     }
 
     /// A sentence without its subject.

@@ -206,6 +206,7 @@ enum Explanation {
             let duration = formatted(max(0, (pause.until - notice.at).nanoseconds))
             return joined("Planned absence: \(node) is not suspected for \(duration).", reason(notice))
         case .resumed: return joined("The planned absence of \(node) ended.", presence(notice), reason(notice))
+        case .runSucceeded: return ofFirstSuccess
         case .intervalChanged, .scheduleAdvised: return notice.finding.map { of($0, about: node) } ?? ""
         }
     }

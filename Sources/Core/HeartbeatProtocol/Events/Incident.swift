@@ -3,6 +3,7 @@
 /// Its JSON keys are an interface. Its size is bounded, however many nodes it has.
 public struct Incident: Hashable, Sendable {
     package static let maxNamedNodes = 100
+    package static let maxRuns = 20
 
     package enum Kind: String, Hashable, Sendable, CaseIterable {
         /// A node stays suspected. Nodes that name it as their `parent` belong to it.
@@ -72,6 +73,8 @@ public struct Incident: Hashable, Sendable {
     package var group: String?
     /// The name of the node that it is about, within that group. Fixed for its life.
     package var node: String?
+    /// For each of its jobs, one line that says what went wrong, the newest first. A job that the summary describes has none.
+    package var runs: [String] = []
     /// The labels that all its nodes have.
     package var labels: [String: String] = [:]
     /// The groups of all nodes that it ever had. Empty if there are none, or too many to list.
@@ -155,6 +158,9 @@ extension Incident: JSONObject, Codable {
         try fields.field("nodes", &nodes)
         try fields.field("pause", &pause)
         try fields.field("revision", &revision)
+        var listedRuns = runs.isEmpty ? nil : runs
+        if listedRuns != nil || Fields.self == JSONFieldReader.self { try fields.field("runs", &listedRuns) }
+        runs = listedRuns ?? []
         try fields.field("silenced", &isSilenced)
         try fields.field("subject", &subject)
         try fields.field("summary", &summary)

@@ -12,6 +12,8 @@ package struct NodeNotice: Hashable, Sendable {
         case resumed
         /// A run has failed while its job was suspected or paused, so no transition has the reason.
         case runFailed(reason: String)
+        /// The detector's notice `run-succeeded`, which a cluster passes on.
+        case runSucceeded
         /// A ping had options that the detector cannot use. The text says why.
         case invalidJobOptions(String)
     }
@@ -55,9 +57,12 @@ extension NoticeMessage {
             code = NodeNotice.runFailedCode
             self.reason = reason
             explanation = "A run has failed. " + Explanation.of(failure: reason)
+        case .runSucceeded:
+            code = Notice.Code.runSucceeded.rawValue
+            explanation = Explanation.ofFirstSuccess
         case .invalidJobOptions(let problem):
             code = NodeNotice.invalidJobOptionsCode
-            explanation = "A ping of the job counts without its options: \(problem)."
+            explanation = "A ping of the job counts without its invalid options: \(problem)."
         }
     }
 }
@@ -74,13 +79,14 @@ extension EventMessage {
     /// Whether it is a notice that a subscriber needs beside the last verdicts.
     package var amendsVerdicts: Bool { amendment != nil }
 
-    /// What such a notice says: that a node has other labels, was forgotten, or has failed for a new reason.
+    /// What such a notice says: that a node has other labels, was forgotten, has failed for a new reason, or has succeeded.
     package var amendment: NodeNotice.Change? {
         guard case .notice(let notice) = self else { return nil }
         switch notice.code {
         case NodeNotice.relabelledCode: return .relabelled
         case NodeNotice.forgottenCode: return .forgotten
         case NodeNotice.runFailedCode: return notice.reason.map { .runFailed(reason: $0) }
+        case Notice.Code.runSucceeded.rawValue: return .runSucceeded
         default: return nil
         }
     }

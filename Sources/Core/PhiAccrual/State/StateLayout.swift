@@ -24,8 +24,10 @@ package enum StateLayout {
     /// Version 8: the evidence of a new pace, and recurring stalls and phases.
     static let paces: UInt32 = 8
     /// Version 9: the facts of a silence in place of its deadlines, and the causes of suspicions.
-    static let silences: UInt32 = 9
-    package static let current = silences
+    package static let silences: UInt32 = 9
+    /// Version 10: several open runs of a job, with their identifiers.
+    static let runs: UInt32 = 10
+    package static let current = runs
 
     /// What a version says after the version of the model.
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }

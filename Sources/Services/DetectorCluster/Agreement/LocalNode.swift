@@ -39,7 +39,7 @@ struct LocalNode: Sendable {
 
     /// - Parameter now: Nil if an earlier run published it.
     mutating func apply(_ transition: TransitionMessage, level: Int, at now: Instant?) {
-        let isJob = transition.threshold.origin == Origin.Source.job.rawValue
+        let isJob = transition.isJob
         if level == 0, let now {
             switch (transition.to, transition.cause.flatMap(Evidence.Cause.init)) {
             case (_, .restored): break

@@ -5,7 +5,7 @@ import { $, badge, counted, element, marked, update } from './dom.js';
 /**
  * @typedef {{at: string, status: string, duration_seconds?: number, reason?: string, output?: string, pings: number}} Run
  * @typedef {{rule: string, schedule?: string, due?: string, started?: string, margin_seconds?: number, max_duration_seconds?: number,
- *   interval_seconds?: number, parameters: Object<string, string>, advice?: string, runs: Run[]}} Job
+ *   interval_seconds?: number, parameters: Object<string, string>, advice?: string, remarks?: string[], runs: Run[]}} Job
  */
 
 /** @type {Object<string, string>} */
@@ -79,7 +79,7 @@ export function show(name, job) {
   update($('last-run'), ...lastRun(job));
   update($('next-run'), nextRun(job));
   update($('job-rule'), marked(`${job.rule[0].toUpperCase()}${job.rule.slice(1)}.`));
-  update($('job-advice'), job.advice ?? '');
+  update($('job-advice'), [job.advice ?? '', ...job.remarks ?? []].join(' ').trim());
   $('job-runs').hidden = !job.runs.length;
   update($('runs'), ...job.runs.map(runRow));
   update($('crontab'), crontabLine(name, job));

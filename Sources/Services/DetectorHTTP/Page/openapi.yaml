@@ -597,6 +597,7 @@ components:
         began: {$ref: "#/components/schemas/Time"}
         ended: {type: [string, "null"], format: date-time}
         end_reason: {enum: [recovered, left, forgotten, merged, reconfigured, null]}
+        runs: {type: array, items: {type: string}, description: What went wrong with each of its jobs}
         count: {type: integer}
         nodes: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/NodeName"}}
         silenced: {type: boolean}
@@ -798,6 +799,7 @@ components:
         max_duration_seconds: {type: number}
         parameters: {$ref: "#/components/schemas/Labels"}
         advice: {type: string}
+        remarks: {type: array, items: {type: string}}
         runs:
           type: array
           maxItems: 20
@@ -848,5 +850,6 @@ components:
         cause: {type: [string, "null"]}
         failure: {type: string, description: Why the last probe or run failed}
         job: {type: boolean, description: Present if the node sends pings}
+        run: {type: object, description: The due time and the last success of a job}
         code: {type: string}
         incident: {$ref: "#/components/schemas/Incident"}

@@ -10,6 +10,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     var recorded: RecordingDetector<Model>
     var pauses: PausePlan
+    /// The `min_trusted` of each group, for explanations.
+    var minTrusted: [String: Int] = [:]
     private(set) var labels: NodeLabels
     private(set) var failures = FailureReasons()
     private var expected = ExpectedNodes()

@@ -48,6 +48,7 @@ struct DetectorLoopStart: ModelVisitor {
         var fleet = WatchedFleet(
             detector, labels: labels, pauses: pauses, wallOffset: detectorConfiguration.wallOffset, at: now)
         if !events.isEmpty { links.publisher.put(.events(fleet.labelled(events, at: now))) }
+        fleet.minTrusted = configuration.incidents.minTrusted
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
         let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)
         var recording = LoopRecording(session)

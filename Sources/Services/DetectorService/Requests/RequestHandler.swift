@@ -239,6 +239,7 @@ struct RequestHandler {
     private func apply<Model>(_ reload: Reload, to fleet: inout WatchedFleet<Model>, at now: Instant) {
         let configuration = reload.configuration
         fleet.apply(.rules(configuration.rules, at: now))
+        fleet.minTrusted = configuration.incidents.minTrusted
         fleet.updateExpectations(configured: configuration.expected, at: now)
         fleet.pauses.reload(windows: configuration.maintenance)
         // Tuned policies are not in the configuration. They stay.

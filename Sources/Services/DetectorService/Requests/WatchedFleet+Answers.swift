@@ -20,6 +20,9 @@ extension WatchedFleet {
             discarded: status.discardedSinceArrival.map(TransitionMessage.Discarded.init))
         answer.failure = failure(of: status)
         answer.job = status.job.map(JobAnswer.init)
+        if let group = status.identity?.group {
+            answer.job?.remark(on: detector.configuration.rules[group].recovery, minTrusted: minTrusted[group])
+        }
         let lessons = detector.inspector.lessons(of: status.key)
         answer.learned = lessons.isEmpty ? nil : lessons.map(\.explanation)
         if let long = detector.inspector.longTimeout(of: status.key) {

@@ -72,7 +72,7 @@ import Testing
                 == Set(Notice.Code.allCases).subtracting(
                     [
                         .nameCollision, .budgetInfeasible, .budgetFeasible, .flapping, .paused, .resumed,
-                        .intervalChanged, .scheduleAdvised,
+                        .intervalChanged, .scheduleAdvised, .runSucceeded,
                     ]))
         #expect(
             heartbeatCounts

@@ -90,10 +90,13 @@ import Testing
         job.fail(details, at: 0x5400)
         job.start(details, at: 0x5500)
         golden.add("job with runs", bytes(job))
+        details.runID = 0x77
+        job.start(details, at: 0x5600)
+        golden.add("overlapping runs", bytes(job.open))
         let codes: [Notice.Code] = [
             .unnamed, .restarted, .duplicateNode, .nameCollision, .budgetInfeasible, .budgetFeasible, .flapping,
             .paused,
-            .resumed, .intervalChanged, .scheduleAdvised,
+            .resumed, .intervalChanged, .scheduleAdvised, .runSucceeded,
         ]
         for code in codes { golden.add("notice \(code)", code.rawValue) }
         try golden.check()

@@ -39,6 +39,8 @@ package struct Transition: Hashable, Sendable {
     package var evidence: Evidence
     /// Whether the node sends pings instead of numbered heartbeats.
     package var isJob = false
+    /// Nil unless the node is a job.
+    package var run: RunFacts?
 }
 
 /// What a verdict rests on. Times are nanoseconds.
@@ -132,6 +134,8 @@ package struct Notice: Hashable, Sendable {
         case intervalChanged = "interval-changed"
         /// A job misses its runs at the same time of every day or week.
         case scheduleAdvised = "schedule-advised"
+        /// A job has succeeded for the first time since the detector started, and its verdict stays.
+        case runSucceeded = "run-succeeded"
 
         /// Whether the notice concerns the whole group of its node.
         package var concernsGroup: Bool { self == .budgetInfeasible || self == .budgetFeasible }

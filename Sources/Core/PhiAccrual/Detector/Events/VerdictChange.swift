@@ -21,7 +21,7 @@ struct VerdictChange {
         guard node.isJob, let job = nodes.coldStates[slot].job else { return }
         let time = nodes.wallTime(of: now)
         evidence.job = JobEvidence(
-            running: job.openRun.map { max(0, time.subtractingSaturated($0.firstStart)) },
+            running: job.awaitedRun.map { max(0, time.subtractingSaturated($0.firstStart)) },
             hasMissedRun: job.hasMissedRun(at: time), hasGrace: job.terms.grace != nil, hasSucceeded: job.hasSucceeded)
         guard nodes.hasRuleOfJob(slot, 0) else { return }
         let lastRun = node.state.phase == .new ? node.arrivedAt : lastHeard
@@ -64,10 +64,14 @@ struct VerdictChange {
             evidence.peers = silence.peers.evidence(
                 timeout: nodes.timeout(slot, 0), required: nodes.rules(slot).confirmations)
         }
-        let transition = Transition(
+        var transition = Transition(
             node: identity, incarnation: node.incarnation, life: nodes.coldStates[slot].life, level: level,
             effectivePolicy: nodes.decisivePolicy(slot, level), from: from, to: to, at: now, evidence: evidence,
             isJob: node.isJob)
+        if node.isJob, let job = nodes.coldStates[slot].job {
+            transition.run = RunFacts(
+                job, isSuspected: to == .suspected, recovery: nodes.rules(slot).recovery, at: nodes.wallTime(of: now))
+        }
         events.append(.transition(transition))
     }
 }

@@ -8,16 +8,10 @@ import BinaryCoding
 /// - Between runs, that is the due time plus a margin. The due time comes from a schedule, else from a stated interval, else from
 ///   the learned one. The margin is the stated grace, or is learned from how late the runs end.
 /// - After a start, it is that start plus the time that a run may take, which is also stated or learned.
+/// - If runs overlap, the earliest of their deadlines counts.
 ///
 /// Only a successful run moves the due time. Beyond that, one pause and one downtime of the detector may each excuse a run.
 package struct Job: Hashable, Sendable {
-    /// A run that has begun, and not ended.
-    struct OpenRun: Hashable, Sendable {
-        /// Further starts do not move the deadline, or a job that crashes and starts again would never be found.
-        var firstStart: Int64
-        var lastStart: Int64
-        var deadline: Int64
-    }
     private enum Excuse: UInt8 {
         case pause = 1
         case downtime = 2
@@ -28,7 +22,7 @@ package struct Job: Hashable, Sendable {
     /// Nil while no schedule or interval is known.
     private(set) var due: Int64?
     private(set) var margin: Int64 = 0
-    private(set) var openRun: OpenRun?
+    private(set) var open = OpenRuns()
     /// Whether a run has failed since the last successful one.
     private(set) var hasFailed = false
     private(set) var hasSucceeded = false
@@ -38,7 +32,7 @@ package struct Job: Hashable, Sendable {
     /// The interval, or the longest gap of the schedule, at which `lateness` was learned.
     private(set) var period: Int64?
 
-    private var announced = AnnouncedTerms()
+    private(set) var announced = AnnouncedTerms()
     private var configured = JobTerms()
     private var rhythm = Rhythm()
     private(set) var lateness = RecentDelays()
@@ -67,7 +61,16 @@ package struct Job: Hashable, Sendable {
     }
 
     /// Nil while neither a due time is known nor a run is open.
-    var deadline: Int64? { openRun?.deadline ?? due?.addingSaturated(margin) }
+    var deadline: Int64? { awaitedRun?.deadline ?? due?.addingSaturated(margin) }
+
+    /// The open run that gives the job its deadline; nil if the due time does.
+    var awaitedRun: OpenRuns.Run? {
+        guard let run = open.firstToExpire else { return nil }
+        return hasBegunDueRun || run.deadline <= due?.addingSaturated(margin) ?? .max ? run : nil
+    }
+
+    /// A run that began before the last success is not the one that is due.
+    private var hasBegunDueRun: Bool { open.runs.contains { $0.lastStart >= since } }
 
     /// Whether a run that ends now is too late to be the one that is due.
     func hasMissedRun(at now: Int64) -> Bool {
@@ -131,19 +134,22 @@ package struct Job: Hashable, Sendable {
                 guess: dueTimes.firstMargin(after: due), minSlack: dueTimes.minSlack(after: due))
             margin = terms.grace ?? min(learned, dueTimes.maxMargin(after: due))
         }
-        updateDeadlineOfRun()
+        updateDeadlinesOfRuns()
     }
 
-    private mutating func updateDeadlineOfRun() {
-        guard let start = openRun?.firstStart else { return }
-        var deadline = start.addingSaturated(maxDuration)
+    private mutating func updateDeadlinesOfRuns() {
+        guard !open.runs.isEmpty else { return }
+        let job = self
+        open.updateDeadlines(job.deadline(of:))
+    }
+
+    private func deadline(of run: OpenRuns.Run) -> Int64 {
+        let end = run.firstStart.addingSaturated(maxDuration)
         // A grace is a promise of time after the due time, which an early start does not shorten.
-        if terms.maxDuration == nil, let grace = terms.grace, let due,
-            start >= dueTimes?.earliestEnd(ofRunDueAt: due) ?? due
-        {
-            deadline = max(deadline, due.addingSaturated(grace))
-        }
-        openRun?.deadline = deadline
+        guard terms.maxDuration == nil, let grace = terms.grace, let due,
+            run.firstStart >= dueTimes?.earliestEnd(ofRunDueAt: due) ?? due
+        else { return end }
+        return max(end, due.addingSaturated(grace))
     }
 
     /// How long a run may take.
@@ -160,31 +166,32 @@ package struct Job: Hashable, Sendable {
 
     mutating func start(_ details: PingDetails, at now: Int64) {
         announce(details.terms, at: now)
-        if let open = openRun, now.subtractingSaturated(open.lastStart) > burstGap / 10 {
-            log.append(JobRun(time: open.lastStart, status: .unfinished))
+        if let earlier = open.start(details.runID, at: now), now.subtractingSaturated(earlier) > burstGap / 10 {
+            log.append(JobRun(time: earlier, status: .unfinished))
         }
-        openRun = OpenRun(firstStart: openRun?.firstStart ?? now, lastStart: now, deadline: now)
-        updateDeadlineOfRun()
+        updateDeadlinesOfRuns()
     }
 
     /// The due time stays, so that later levels escalate if the job goes on failing.
     mutating func fail(_ details: PingDetails, at now: Int64) {
-        let duration = endOpenRun(at: now)
+        let duration = open.end(details.runID, at: now)
         announce(details.terms, at: now)
         log.append(
             JobRun(time: now, duration: duration, status: .failed, reason: details.reason, output: details.output))
         hasFailed = true
     }
 
-    /// A goodbye ends an open run, and the suspicion that a failed run has caused.
+    /// A goodbye ends all open runs, and the suspicion that a failed run has caused.
     mutating func leave() {
-        if let run = openRun.take() { log.append(JobRun(time: run.lastStart, status: .unfinished)) }
+        abandonRuns { _ in true }
         hasFailed = false
     }
 
     /// - Parameter isDisturbed: Whether the job is paused, or had said goodbye. The run then says nothing about its habits.
     mutating func succeed(_ details: PingDetails, at now: Int64, isDisturbed: Bool) -> JobFinding? {
-        let duration = endOpenRun(at: now)
+        let duration = open.end(details.runID, at: now)
+        // These runs were reported, and this success ends their alert.
+        abandonRuns { $0.deadline < now }
         let gap = max(0, now.subtractingSaturated(since))
         if duration == nil, gap <= burstGap, log.runs.last?.status == .succeeded {
             log.extendLast(to: now, output: details.output)
@@ -216,10 +223,8 @@ package struct Job: Hashable, Sendable {
     /// The time between the run that is due and the one after it.
     private var nextGap: Int64? { due.flatMap { dueTimes?.gap(after: $0) } }
 
-    /// - Returns: How long the run took; nil if none was open.
-    private mutating func endOpenRun(at now: Int64) -> Int64? {
-        defer { openRun = nil }
-        return openRun.map { max(0, now.subtractingSaturated($0.lastStart)) }
+    private mutating func abandonRuns(where isOver: (OpenRuns.Run) -> Bool) {
+        for run in open.remove(where: isOver) { log.append(JobRun(time: run.lastStart, status: .unfinished)) }
     }
 
     private mutating func learn(fromRunAt now: Int64, gap: Int64) -> JobFinding? {
@@ -274,9 +279,11 @@ package struct Job: Hashable, Sendable {
     // MARK: Times in which no run counts
 
     /// A pause excuses the runs that would have ended in it, once in a silence. Otherwise the job gets the time that it had left when
-    /// the pause began: a window in every night must not hide a job that has stopped.
+    /// the pause began: a window in every night must not hide a job that has stopped. A run that has begun is never excused, because
+    /// the detector has listened, and knows that the run has not ended.
     /// - Parameter timeout: That of the first level.
     mutating func endPause(from start: Int64, to end: Int64, timeout: Int64) {
+        guard !hasBegunDueRun else { return }
         let isOverdue = since.addingSaturated(timeout) <= end
         let coversRun = usualEnd.map { start <= $0.lowerBound && $0.lowerBound <= end } ?? false
         let beganInTime = start <= usualEnd?.upperBound ?? .max
@@ -286,15 +293,18 @@ package struct Job: Hashable, Sendable {
 
     /// A downtime of the detector excuses a run whose ping it has probably lost, once in a silence.
     mutating func endDowntime(from start: Int64, to end: Int64) {
-        if mayHaveEnded(from: start, to: end), use(.downtime) { excuseRuns(until: end) }
+        let lost = open.runs.filter { $0.mayHaveEnded(from: start, to: end, usual: durations.usual) }
+        let isDueRunLost = hasBegunDueRun ? lost.contains { $0.lastStart >= since } : mayHaveRun(from: start, to: end)
+        guard isDueRunLost || !lost.isEmpty, use(.downtime) else { return }
+        abandonRuns(where: lost.contains)
+        if isDueRunLost { excuseRuns(until: end) }
     }
 
     /// If the wall clock was set back before the last run, the job would otherwise have no deadline until it is there again.
     mutating func followClockSetBack(to now: Int64) {
         if now < since { beginSilence(at: now) }
-        guard let run = openRun, now < run.firstStart else { return }
-        openRun = OpenRun(firstStart: now, lastStart: now, deadline: now)
-        updateDeadlineOfRun()
+        open.followClockSetBack(to: now)
+        updateDeadlinesOfRuns()
     }
 
     private mutating func use(_ excuse: Excuse) -> Bool {
@@ -303,7 +313,6 @@ package struct Job: Hashable, Sendable {
     }
 
     private mutating func excuseRuns(until end: Int64) {
-        if let run = openRun.take() { log.append(JobRun(time: run.lastStart, status: .unfinished)) }
         guard let former = due, let dueTimes else { return postpone(by: max(0, end.subtractingSaturated(since))) }
         // The excused run may have been due just after the end, and early.
         let isEarly = former > end && dueTimes.earliestEnd(ofRunDueAt: former) <= end
@@ -316,25 +325,19 @@ package struct Job: Hashable, Sendable {
     private mutating func postpone(by time: Int64) {
         postponement = postponement.addingSaturated(time)
         margin = margin.addingSaturated(time)
-        if let deadline = openRun?.deadline { openRun?.deadline = deadline.addingSaturated(time) }
     }
 
-    /// When the awaited ping is most likely, and until when it would be no surprise; nil if that is unknown.
+    /// When the run that is due most likely ends, and until when that would be no surprise; nil if that is unknown.
     private var usualEnd: ClosedRange<Int64>? {
-        guard let start = openRun?.lastStart ?? due, let deadline else { return nil }
-        let usual = (openRun == nil ? lateness : durations).usual
-        let median = start.addingSaturated(usual?.lowerBound ?? 0)
+        guard let due else { return nil }
+        let usual = lateness.usual
+        let median = due.addingSaturated(usual?.lowerBound ?? 0)
         // While little is known, the margin says more than the few delays do.
-        let share = start.addingSaturated(deadline.subtractingSaturated(start) / 3)
-        return median...max(median, share, start.addingSaturated(usual?.upperBound ?? 0))
+        let share = due.addingSaturated(margin / 3)
+        return median...max(median, share, due.addingSaturated(usual?.upperBound ?? 0))
     }
 
-    private func mayHaveEnded(from start: Int64, to end: Int64) -> Bool {
-        if let run = openRun, durations.count == 0 {
-            // The run may end at any time. A short downtime is unlikely to hit that, and the retries of a ping bridge it.
-            let limit = run.deadline.subtractingSaturated(run.firstStart)
-            return end.subtractingSaturated(start) > max(Self.minute, limit / 10)
-        }
+    private func mayHaveRun(from start: Int64, to end: Int64) -> Bool {
         guard let usual = usualEnd else { return true }
         // Many jobs are punctual to the second, and so are restarts by cron.
         let near = min((nextGap ?? .max) / 10, Self.minute)
@@ -354,9 +357,7 @@ extension Job: BinaryCodable {
         for time in [since, margin, postponement] { writer.write(time) }
         writer.write(due)
         writer.write(period)
-        writer.write(openRun) { writer, run in
-            for time in [run.firstStart, run.lastStart, run.deadline] { writer.write(time) }
-        }
+        writer.write(open)
         writer.write(hasFailed)
         writer.write(hasSucceeded)
         writer.write(usedExcuses)
@@ -380,9 +381,7 @@ extension Job: BinaryCodable {
         postponement = try reader.integer()
         due = try reader.optional { reader throws(CorruptData) in try reader.integer() }
         period = try reader.optionalTime()
-        openRun = try reader.optional { reader throws(CorruptData) in
-            OpenRun(firstStart: try reader.integer(), lastStart: try reader.integer(), deadline: try reader.integer())
-        }
+        open = try reader.state()
         hasFailed = try reader.bool()
         hasSucceeded = try reader.bool()
         usedExcuses = try reader.integer()

@@ -34,7 +34,7 @@ struct JobKeeper {
 
     /// The model learns only usual gaps, for policies of the job's group or name.
     /// - Precondition: The ping is not recorded yet.
-    /// - Returns: A notice if the run has shown something about the job's schedule.
+    /// - Returns: Notices of what the run has shown.
     func succeed<Model>(
         _ slot: Int, _ details: PingDetails, isHeld: Bool, in nodes: inout NodeTable<Model>, clocks: SilenceClocks,
         at now: Instant
@@ -42,6 +42,7 @@ struct JobKeeper {
         let node = nodes[slot]
         let gap = max(0, (now - clocks.lastHeard(slot, in: nodes)).nanoseconds)
         let hadFailed = nodes.hasFailedJob(slot)
+        let isFirstSuccess = clocks[slot].restart != nil || nodes.coldStates[slot].job?.hasSucceeded == false
         var finding: JobFinding?
         let keepsModel = change(slot, in: &nodes, at: now) { job, time in
             finding = job.succeed(details, at: time, isDisturbed: node.isPaused || node.state.phase == .left)
@@ -56,15 +57,20 @@ struct JobKeeper {
         } else {
             learner.restartSchedule(slot, announcing: 0, in: &nodes)
         }
-        // Three runs can take months, and would confirm nothing.
-        if period != nil {
+        // Three runs can take months, and would confirm nothing. And only trust can end a suspicion in a vote.
+        if period != nil || node.state.isSuspectedAnywhere {
             nodes[slot].confirmations = max(node.confirmations, WatchedNode.requiredConfirmations - 1)
         }
-        guard let finding else { return [] }
+        // An alert may be open for a failure that this detector has lost with its state. Without a transition, only a notice ends it.
+        let staysLearning =
+            node.state.phase == .learning && nodes[slot].confirmations < WatchedNode.requiredConfirmations - 1
+        let needsNotice = isFirstSuccess && (node.state.isTrusted || staysLearning)
+        let success: [Event] = needsNotice ? [.notice(nodes.notice(.runSucceeded, slot, at: now))] : []
+        guard let finding else { return success }
         let code: Notice.Code = if case .intervalChanged = finding { .intervalChanged } else { .scheduleAdvised }
         var notice = nodes.notice(code, slot, at: now)
         notice.finding = finding
-        return [.notice(notice)]
+        return success + [.notice(notice)]
     }
 
     // MARK: Times in which no run counts

@@ -9,7 +9,7 @@ package struct JobStatus: Hashable, Sendable {
     package let margin: Int64
     /// Number of runs from which the margin is learned.
     package let samples: Int
-    /// When the run began that has not ended; nil if there is none.
+    /// When the oldest run began that has not ended; nil if there is none.
     package let started: Int64?
     /// How long a run may take; nil if the job has never reported a start.
     package let maxDuration: Int64?
@@ -28,8 +28,8 @@ package struct JobStatus: Hashable, Sendable {
         due = job.due
         margin = job.margin
         samples = job.lateness.count
-        started = job.openRun?.firstStart
-        maxDuration = job.openRun != nil || job.durations.count > 0 ? job.maxDuration : terms.maxDuration
+        started = job.open.firstToExpire?.firstStart
+        maxDuration = started != nil || job.durations.count > 0 ? job.maxDuration : terms.maxDuration
         runs = job.log.runs
         hasFailed = job.hasFailed
         rests = job.rests.recurrence

@@ -17,6 +17,9 @@ package struct JobTerms: Hashable, Sendable {
     /// Whether they say when runs are due.
     package var hasTiming: Bool { schedule != nil || every != nil }
 
+    /// Whether they say more about the deadline than an interval does, so that a plain timeout would contradict them.
+    var statesDeadline: Bool { schedule != nil || grace != nil }
+
     /// These terms, with the others for what they leave open. An interval also overrides a schedule of the others.
     package func overriding(_ others: JobTerms) -> JobTerms {
         var terms = JobTerms()

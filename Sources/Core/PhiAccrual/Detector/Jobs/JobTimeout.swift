@@ -1,7 +1,7 @@
 /// The timeout of a job at one level. A job has its own deadline by the wall clock, and this type derives each level's from it.
 ///
-/// A level's policy for the job's group or name applies to it. Policies for all nodes are made for lossy links and short intervals:
-/// they may only lengthen the job's own timeout, and at the first level only by a plain timeout.
+/// What is stated for a job wins over what is stated for its group or for all nodes, because those policies are usually made for
+/// servers. The manual has the cases, under "Levels and policies".
 struct JobTimeout {
     private enum Rule {
         case ofPolicy
@@ -22,7 +22,16 @@ struct JobTimeout {
             nodes.timeoutOfPolicy(slot, level)?.addingSaturated(job.postponement)
         }
         let policies = nodes.settings.plans.effectivePolicies[Int(nodes[slot].plan)]
-        switch Self.rule(of: job, level, under: policies, timeoutOfPolicy) {
+        let terms = job.terms
+        let hasOwnInterval = job.announced.terms.every != nil || terms.every != nodes.rules(slot).interval
+        let yieldsToGroup = !terms.statesDeadline && !hasOwnInterval
+        var rule = Self.rule(of: job, level, under: policies, yieldsToGroup: yieldsToGroup, timeoutOfPolicy)
+        // No policy lifts a stated limit of a run.
+        if case .ofPolicy = rule, level == 0, terms.maxDuration != nil, let run = job.open.firstToExpire {
+            let limit = run.deadline.subtractingSaturated(job.since)
+            if limit < timeoutOfPolicy(level) ?? .max { rule = .own(limit) }
+        }
+        switch rule {
         case .ofPolicy: time = timeoutOfPolicy(level)
         case .unknown: bound = .time(Allowance.withoutInterval(atLevel: level, isJob: true))
         case .own(let own):
@@ -40,22 +49,31 @@ struct JobTimeout {
     }
 
     private static func rule(
-        of job: Job, _ level: Int, under policies: [PolicyTable.EffectivePolicy], _ timeoutOfPolicy: (Int) -> Int64?
+        of job: Job, _ level: Int, under policies: [PolicyTable.EffectivePolicy], yieldsToGroup: Bool,
+        _ timeoutOfPolicy: (Int) -> Int64?
     ) -> Rule {
-        guard policies[level].origin.scope == .everyone else { return .ofPolicy }
+        func policyDecides(_ level: Int) -> Bool {
+            switch policies[level].origin.scope {
+            case .node: true
+            case .group: yieldsToGroup
+            case .everyone: false
+            }
+        }
+        if policyDecides(level) { return .ofPolicy }
         let isPlain = if case .timeout = policies[0].policy.rule { true } else { false }
         var own = isPlain ? Rule.ofPolicy : .unknown
         var limit = Allowance.withoutInterval(atLevel: level, isJob: true)
         if let deadline = job.deadline, level == 0 || job.period != nil {
             let escalation = Int64(saturating: Double(level) * Double(job.period ?? 0))
             limit = deadline.subtractingSaturated(job.since).addingSaturated(escalation)
-            if level > 0 || isPlain, timeoutOfPolicy(level) ?? 0 >= limit { return .ofPolicy }
+            let mayLengthen = level > 0 || isPlain && !job.terms.statesDeadline
+            if mayLengthen, timeoutOfPolicy(level) ?? 0 >= limit { return .ofPolicy }
             own = .own(limit)
         }
         // No level follows a later one.
-        for later in level + 1..<policies.count where policies[later].origin.scope != .everyone {
+        for later in level + 1..<policies.count where policyDecides(later) {
             guard let time = timeoutOfPolicy(later), time < limit else { continue }
-            if timeoutOfPolicy(level) ?? .max <= time, isPlain { return .ofPolicy }
+            if timeoutOfPolicy(level) ?? .max <= time, isPlain, !job.terms.statesDeadline { return .ofPolicy }
             own = .own(time)
             limit = time
         }

@@ -7,6 +7,8 @@ package struct PingDetails: Hashable, Sendable {
     package var reason = ""
     /// The end of the run's output.
     package var output = ""
+    /// The same in the start and the end of one run; nil if the ping has no identifier.
+    package var runID: UInt64?
 
     package init() {}
 }
@@ -23,10 +25,12 @@ extension PingDetails: BinaryCodable {
         writer.write(terms)
         writer.write(reason)
         writer.write(output)
+        writer.write(runID) { $0.write($1) }
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         terms = try reader.state()
         reason = try reader.text()
         output = try reader.text()
+        runID = try reader.runID()
     }
 }

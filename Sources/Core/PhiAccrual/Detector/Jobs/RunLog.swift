@@ -4,7 +4,7 @@ import BinaryCoding
 package struct JobRun: Hashable, Sendable {
     package enum Status: String, Hashable, Sendable {
         case succeeded, failed
-        /// It began, and the next one began before it reported an end.
+        /// It began, and never reported an end.
         case unfinished
     }
     /// In Unix nanoseconds: when it ended, or when an unfinished run began.

@@ -40,7 +40,7 @@ struct Allowance {
     private static func of(_ job: Job, timeout: Int64, hasRun: Bool) -> Allowance {
         let own = hasRun ? nil : job.deadline?.subtractingSaturated(job.since)
         let time = Duration.nanoseconds(own ?? timeout)
-        if job.openRun != nil { return Allowance(time: time, cause: .runTimeout) }
+        if job.awaitedRun != nil { return Allowance(time: time, cause: .runTimeout) }
         return Allowance(time: time, cause: hasRun ? .timeout : .joinTimeout)
     }
 

@@ -56,6 +56,37 @@ private let (minute, hour, day) = (60.0, RunningJob.hour, RunningJob.day)
         #expect(job.suspicions == [3 * hour])
     }
 
+    @Test(arguments: [(100.0, 140.0, false), (5, 6, true), (170, 171, true)])
+    func `is excused only by a downtime at its usual end`(stop: Double, start: Double, isFound: Bool) throws {
+        var job = try RunningJob(every: day)
+        job.details.terms.maxDuration = Int64(hour * 1e9)
+        job.start(at: 0)
+        job.ping(at: 120)
+        job.start(at: day)
+        job.restart(from: day + stop, to: day + start)
+        job.advance(to: 2 * day)
+        #expect(job.suspicions == (isFound ? [day + hour] : []))
+    }
+
+    @Test func `that hangs is found among any number of others, and under a policy for its job`() throws {
+        let policy = try Policy(parsing: "timeout=3d")
+        let name = try NodeIdentity(group: "jobs", name: "backup")
+        var job = try RunningJob(every: day) {
+            $0.policies.set(policy, level: 0, from: Origin(.file, for: .node(name)))
+        }
+        job.details.terms.maxDuration = Int64(hour * 1e9)
+        for id in 0..<100 as Range<UInt64> {
+            job.details.runID = id
+            job.start(at: Double(id))
+        }
+        for id in 1..<100 as Range<UInt64> {
+            job.details.runID = id
+            job.ping(at: Double(100 + id))
+        }
+        job.advance(to: day)
+        #expect(job.suspicions == [hour])
+    }
+
     @Test func `that failed stays suspected when a policy changes`() throws {
         var job = try RunningJob(every: day)
         job.ping(at: 0)

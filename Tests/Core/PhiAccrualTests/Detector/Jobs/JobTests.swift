@@ -178,9 +178,9 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
     @Test(arguments: [
         ("mistakes=1/30d,within=3s", false, 1.5 * day), ("timeout=5s", false, 1.5 * day),
         ("timeout=3d", false, 3 * day),
-        ("timeout=5s", true, 5), ("timeout=2x", true, 2 * day),
+        ("timeout=5s", true, 1.5 * day), ("timeout=2x", true, 2 * day),
     ])
-    func `follows a policy of its group, and of those for all nodes only a longer plain timeout`(
+    func `that states its interval follows only a longer plain timeout of its group or of all nodes`(
         policy: String, isForGroup: Bool, timeout: Double
     ) throws {
         let policy = try Policy(parsing: policy)
@@ -245,7 +245,8 @@ private let (hour, day) = (RunningJob.hour, RunningJob.day)
     @Test(arguments: [("timeout=7d", 1.5 * day), ("timeout=30h", 30 * hour)])
     func `keeps its first timeout beside its group's policy for a later level`(policy: String, timeout: Double) throws {
         let policy = try Policy(parsing: policy)
-        var job = try RunningJob(every: day) {
+        var job = try RunningJob {
+            $0.rules.all.interval = Int64(day * 1e9)
             $0.policies.set(policy, level: 1, from: Origin(.file, for: .group("jobs")))
         }
         job.ping(at: 0)
