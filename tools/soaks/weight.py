@@ -1,15 +1,17 @@
 """What a detector costs, as far as that can be counted without a clock, and whether its memory and its files level off."""
 import contextlib
+import functools
 import http.client
 import http.server
 import json
+import re
 import struct
 import sys
 import threading
 import time
 from collections.abc import Iterable
 from pathlib import Path
-from typing import NamedTuple
+from typing import ClassVar, NamedTuple
 
 import zmq
 
@@ -152,9 +154,12 @@ def system_calls(run: Run) -> None:
 
 class Webhook(http.server.BaseHTTPRequestHandler):
     calls = 0
+    paged_racks: ClassVar[set[str]] = set()
 
     def do_POST(self) -> None:
-        self.rfile.read(int(self.headers["Content-Length"]))
+        body = self.rfile.read(int(self.headers["Content-Length"])).decode()
+        if "opened" in json.loads(body)["type"]:
+            Webhook.paged_racks.update(re.findall(r"/node-(\d+)-", body))
         Webhook.calls += 1
         self.send_response(204)
         self.end_headers()
@@ -191,6 +196,8 @@ def churn(run: Run) -> None:
             jobs.request("POST", f"/beat/jobs/job-{run.random.randrange(100)}/{number // 9}?every=1d", "output " * 100)
             jobs.getresponse().read()
         until("the detector to keep up", lambda: detector.get("status")["nodes"] < 20_000, detector.program)
+        if dies:
+            until(f"a page for rack {rack}", functools.partial(Webhook.paged_racks.__contains__, str(rack)), detector.program)
         if rack % (racks // steps) == 0:
             disk = sum(file.stat().st_size for file in (run.folder / "state").iterdir()) / 1e6
             sizes.append((detector.program.megabytes("Anonymous"), disk))

@@ -15,7 +15,9 @@ struct AlertView: Sendable {
     let isWhole: Bool
 
     /// The view of a receiver that selects all nodes.
-    init(_ state: IncidentState) { self.init(state.incident, state.members, severity: state.severity, isWhole: true) }
+    init(_ state: IncidentState) {
+        self.init(state.incident, state.members, severity: state.severity(for: state.members), isWhole: true)
+    }
 
     private init(_ incident: Incident, _ members: [IncidentState.Member], severity: Int, isWhole: Bool) {
         let members = incident.kind == .group ? [] : members
@@ -44,7 +46,7 @@ struct AlertView: Sendable {
             incident.notePause(of: members, among: state.pauses)
             incident.summary += "; this alert is about \(counted(members.count, "node"))"
         }
-        self.init(incident, members, severity: state.severity, isWhole: isWhole)
+        self.init(incident, members, severity: state.severity(for: members), isWhole: isWhole)
     }
 
     /// The same for equal sets of nodes, in every run.

@@ -20,7 +20,7 @@ package struct FeedMirror: Sendable {
     private var levels: [String]?
     /// By level.
     private var verdicts: [String: [NodeIdentity: NodeVerdict]] = [:]
-    /// The notices of forgotten nodes that came with the state.
+    /// The notices of forgotten nodes and of runs that came with the state.
     private var amendments: [EventMessage] = []
     /// What detectors have answered before the state was complete. Only the state says which nodes they still watch.
     private var presentLabels: [NodeIdentity: [String: String]] = [:]
@@ -71,7 +71,7 @@ package struct FeedMirror: Sendable {
             }
         case .notice: break
         }
-        if !isTracking, message.isForgetting, amendments.count < IncidentTracker.maxDroppedNodes {
+        if !isTracking, message.isNeededBesideState, amendments.count < IncidentTracker.maxDroppedNodes {
             amendments.append(message)
         }
         return isTracking ? [.events([message])] : []
@@ -152,10 +152,10 @@ package struct FeedMirror: Sendable {
 }
 
 extension EventMessage {
-    fileprivate var isForgetting: Bool {
+    fileprivate var isNeededBesideState: Bool {
         switch self {
         case .transition(let transition): transition.to == .forgotten
-        case .notice(let notice): notice.code == NodeNotice.forgottenCode
+        case .notice: amendsVerdicts && amendment != .relabelled
         }
     }
 }

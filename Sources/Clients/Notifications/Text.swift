@@ -1,4 +1,5 @@
 import HeartbeatProtocol
+import Incidents
 import PhiAccrual
 
 /// A delivery in words for people, without markup.
@@ -9,11 +10,24 @@ struct Text: Hashable, Sendable {
         let nodes: Int
         /// Of a summary.
         let incidents: Int
+        /// What the summary and the runs of its jobs may take together.
+        let bytesWithRuns: Int
         let bytesPerLine: Int
 
         /// For a phone. It stays below 4,096 bytes without its link, beyond which ntfy takes a body for an attachment.
-        static let short = Size(nodes: 8, incidents: 10, bytesPerLine: 300)
-        static let long = Size(nodes: Incident.maxNamedNodes, incidents: 200, bytesPerLine: 20_000)
+        static let short = Size(nodes: 8, incidents: 10, bytesWithRuns: 2400, bytesPerLine: 300)
+        static let long = Size(
+            nodes: Incident.maxNamedNodes, incidents: 200, bytesWithRuns: 200_000, bytesPerLine: 20_000)
+
+        /// As many runs as fit beside the summaries.
+        fileprivate func lines(of runs: [String], beside summaries: [String]) -> [String] {
+            var bytes = summaries.reduce(0) { $0 + $1.utf8.count }
+            let fitting = runs.prefix { run in
+                bytes += run.utf8.count
+                return bytes <= bytesWithRuns
+            }
+            return fitting + (fitting.count < runs.count ? ["Further runs: see 'phi incidents'"] : [])
+        }
     }
 
     /// In ASCII, and without anything that a node has chosen.
@@ -62,7 +76,8 @@ struct Text: Hashable, Sendable {
                 .cut(toBytes: size.bytesPerLine)
         }
         let rest = messages.count - lines.count
-        return lines + (rest > 0 ? ["and \(rest) more: see 'phi incidents'"] : [])
+        let runs = size.lines(of: ordered.filter { $0.phase == .firing }.flatMap(\.incident.runs), beside: lines)
+        return lines + runs + (rest > 0 ? ["and \(rest) more: see 'phi incidents'"] : [])
     }
 }
 
@@ -82,7 +97,8 @@ extension Incident {
     /// What a person needs to know beside the summary, one fact in each line.
     func details(_ size: Text.Size) -> [String] {
         let lines = [cause.map { "Cause: \($0)" }, pauseLine, nodeLine(naming: size.nodes), labelLine, timeLine]
-        return lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
+        let ofJobs = ended == nil ? size.lines(of: runs, beside: [summary]) : []
+        return ofJobs + lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
     }
 
     private var pauseLine: String? {
@@ -107,11 +123,6 @@ extension Incident {
         let seconds = ended.unixNanoseconds.subtractingSaturated(began.unixNanoseconds).seconds
         return "Lasted \(max(0, seconds).spokenDuration), from \(began.forPeople) to \(ended.forPeople)"
     }
-}
-
-extension Timestamp {
-    /// Such as `2026-01-31 23:59:59 UTC`.
-    fileprivate var forPeople: String { String(description.prefix(19)).replacing("T", with: " ") + " UTC" }
 }
 
 extension String {

@@ -38,6 +38,13 @@ struct Subject: Hashable, Comparable, Sendable {
 
 /// What one kind of incident says about a subject at present. `IncidentBook` makes the life of an incident of it.
 enum Finding {
+    /// Why a subject whose incident is open needs a new one.
+    enum Renewal {
+        /// The cause has failed again while its incident was only waiting for the last nodes.
+        case relapse
+        /// Nodes have failed that had outlived the outage.
+        case laterFailure
+    }
     struct Trouble {
         var summary: String
         var began: Timestamp
@@ -54,8 +61,7 @@ enum Finding {
         var wasRepaired = false
         /// When a member was last heard again.
         var lastReturn: Instant?
-        /// Whether the cause has failed again while its incident was only waiting for the last nodes. That is a new incident.
-        var isRelapse = false
+        var renewal: Renewal?
         /// Whether it has taken nodes from another incident. Subscribers must learn that before the other one ends.
         var hasTakenOver = false
     }

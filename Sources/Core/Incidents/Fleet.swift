@@ -13,6 +13,7 @@ struct Fleet: Sendable {
         var failure: String?
         var timeout: Int64 = 0  // ns
         var labels: [String: String] = [:]
+        var isJob = false
         var isPaused = false
         /// Whether it came back during its present pause.
         var isBackInPause = false
@@ -64,6 +65,10 @@ struct Fleet: Sendable {
     private(set) var slots: [NodeIdentity: Slot] = [:]
     /// How often each node has failed recently. Nodes that never failed have no entry.
     var flapping: [Slot: Flapping] = [:]
+    /// Only nodes that are down have an entry.
+    var onsets: [Slot: Onset] = [:]
+    /// Only jobs that are down have an entry.
+    var failedRuns: [Slot: FailedRun] = [:]
     private var nodes: [Node] = []
     private var freeSlots: [Slot] = []
     /// By parent, the nodes that are down.
@@ -77,11 +82,21 @@ struct Fleet: Sendable {
 
     func parent(of slot: Slot) -> Slot? { self[slot].parent.flatMap { slots[$0] }.flatMap { $0 == slot ? nil : $0 } }
 
-    func downParent(of slot: Slot) -> Slot? { parent(of: slot).flatMap { self[$0].isDown ? $0 : nil } }
+    /// The parent of a node, if it is down, and the node has not outlived it.
+    func downParent(of slot: Slot) -> Slot? {
+        guard let parent = parent(of: slot), self[parent].isDown else { return nil }
+        return hasOutlived(slot, lastFailure(of: parent)) ? nil : parent
+    }
 
     func downChildren(of slot: Slot) -> [Slot] {
-        downChildren.isEmpty ? [] : downChildren[self[slot].identity]?.sorted() ?? []
+        guard !downChildren.isEmpty, let children = downChildren[self[slot].identity] else { return [] }
+        return children.filter { !hasOutlived($0, lastFailure(of: slot)) }.sorted()
     }
+
+    func lastFailure(of slot: Slot) -> Timestamp { onsets[slot]?.time ?? self[slot].since }
+
+    /// Whether a cause that began at this time is too old to explain the node's failure.
+    func hasOutlived(_ slot: Slot, _ cause: Timestamp) -> Bool { onsets[slot]?.isTooLate(for: cause) ?? false }
 
     func isFlapping(_ slot: Slot, at now: Instant) -> Bool { flapping[slot]?.isFlapping(at: now) ?? false }
 
@@ -106,7 +121,9 @@ struct Fleet: Sendable {
     mutating func change(_ slot: Slot, at now: Instant, _ edit: (inout Node) -> Void) {
         count(slot, sign: -1)
         let labels = self[slot].labels
+        let wasDown = self[slot].isDown
         edit(&nodes[Int(slot)])
+        if wasDown, !self[slot].isDown { forgetFailure(of: slot) }
         if self[slot].isSuspected, self[slot].key == nil { nodes[Int(slot)].key = NodeKey(of: self[slot].identity) }
         if self[slot].domains.isEmpty || self[slot].labels != labels {
             let former = assignDomains(to: slot)
@@ -134,8 +151,27 @@ struct Fleet: Sendable {
         if groups[identity.group]?.slots.isEmpty == true { groups[identity.group] = nil }
         slots[identity] = nil
         flapping[slot] = nil
+        forgetFailure(of: slot)
         nodes[Int(slot)] = Node(identity)
         freeSlots.append(slot)
+    }
+
+    /// Keeps what a suspicion says about the failure. Call it before the node or its flapping is changed.
+    mutating func noteFailure(of slot: Slot, _ suspicion: NodeVerdict) {
+        let node = self[slot]
+        if !node.isSuspected {
+            let hasFirstVerdict = node.isHeard && flapping[slot] == nil && node.cause != .restored
+            onsets[slot] = Onset(suspicion, start: hasFirstVerdict ? node.since : nil)
+        }
+        guard var run = FailedRun(suspicion) else { return }
+        // An incident of version 0.4 has only the text of the job's last failure.
+        if node.isSuspected, failedRuns[slot] == nil, let failure = node.failure { run.reason = failure }
+        failedRuns[slot, default: run].follow(run)
+    }
+
+    private mutating func forgetFailure(of slot: Slot) {
+        onsets[slot] = nil
+        failedRuns[slot] = nil
     }
 
     /// - Returns: The node's former domains, which the caller must release.

@@ -9,10 +9,13 @@ extension Incident {
     private static let maxLabelBytes = 4096
     private static let anyLabel: [String: [String]] = ["*": []]
 
-    /// Sets the count, the names, and the shared labels.
+    /// Sets the count, the names, the runs, and the shared labels.
     package mutating func name(_ members: [IncidentState.Member]) {
         count = members.count
         nodes = members.prefix(Self.maxNamedNodes).map(\.identity.description)
+        let jobs = members.filter { $0.failedRun != nil && !$0.isInSummary }
+        let newest = jobs.sorted { $0.failedRun?.time ?? .distantPast > $1.failedRun?.time ?? .distantPast }
+        runs = newest.prefix(Self.maxRuns).map { "\($0.identity): \($0.failedRun?.description ?? "")".escapingControls }
         labels = members.first?.labels ?? [:]
         for member in members where !labels.isEmpty {
             for (name, value) in labels where member.labels?[name] != value { labels[name] = nil }

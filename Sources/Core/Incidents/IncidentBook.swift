@@ -63,10 +63,10 @@ struct IncidentBook: Sendable {
 
     private mutating func record(_ trouble: Finding.Trouble, about subject: Subject, at moment: Moment) {
         var series = flapping[subject] ?? Flapping(at: moment.now)
-        if trouble.isRelapse, !series.isFlapping(at: moment.now) {
+        if trouble.renewal == .laterFailure || trouble.renewal == .relapse && !series.isFlapping(at: moment.now) {
             let summary = "\(subject.name) has failed again, and has a new incident"
             close(subject, Finding.End(reason: .merged, summary: summary, wasRepaired: true), at: moment)
-            series.recover(at: moment.now)
+            if trouble.renewal == .relapse { series.recover(at: moment.now) }
         }
         // A cause that is repaired has recovered, however long its incident waits for the last nodes.
         if trouble.wasRepaired {

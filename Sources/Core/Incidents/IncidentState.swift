@@ -9,6 +9,10 @@ package struct IncidentState: Sendable {
         /// Its present labels; nil if it was never heard, and so may have any.
         package var labels: [String: String]?
         package var isPaused = false
+        /// Nil unless it is a job that is down.
+        var failedRun: FailedRun?
+        /// Whether the summary of its incident says why it is down.
+        var isInSummary = false
 
         package init(_ identity: NodeIdentity, key: NodeKey, labels: [String: String]?) {
             self.identity = identity
@@ -30,6 +34,12 @@ package struct IncidentState: Sendable {
     package var wasRepaired = false
 
     package init(_ incident: Incident) { self.incident = incident }
+
+    /// The severity for a receiver of these members. It also rises when one of them, a job, fails for a new reason.
+    package func severity(for members: [Member]) -> Int {
+        let news = members.lazy.compactMap { $0.failedRun?.newsTime }.max()
+        return severity + Int(max(0, news?.unixNanoseconds ?? 0) / 1_000_000)
+    }
 
     /// Whether the end of the incident should repeat this version, and no longer the largest one so far.
     func replaces(largest: Incident?) -> Bool {

@@ -12,6 +12,15 @@ package enum IncidentTiming {
     /// A domain counts as still failing until none of its nodes has failed for this long.
     static let settling = Duration.seconds(3)
 
+    /// How long a cause may need to reach all its nodes. A node that is heard later than this has survived it.
+    static let spreading = Duration.seconds(65)
+
+    /// An outage of most of the fleet has stopped spreading when none of its nodes has failed for this long.
+    static let lull = Duration.seconds(30)
+
+    /// After a repair, an outage waits for the next run of a job only if the job's timeout is at most this long.
+    static let nextRun = Duration.seconds(300)
+
     /// For how long after its own incident opened a node can become part of a wider one. A node's long timeout extends
     /// this time, because its neighbours may be suspected that much later.
     static let together = Duration.seconds(20)...Duration.seconds(600)

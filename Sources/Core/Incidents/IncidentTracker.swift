@@ -14,7 +14,7 @@ package struct IncidentTracker: Sendable {
         case events([EventMessage])
         /// Replaces what is known of the nodes. It is needed at the start, after events were missed, and if `needsSnapshot`.
         case snapshot(VerdictSnapshot)
-        /// Events from before the last snapshot. They may tell why nodes were missing in it.
+        /// Events from before the last snapshot. They may tell why nodes were missing in it, or of runs that changed no verdict.
         case missedEvents([EventMessage])
         /// All pauses, and the present time. Apply it after the first snapshot, which says which nodes are still watched.
         case pauses([NodeIdentity: Incident.Pause], Timestamp)
@@ -186,7 +186,11 @@ package struct IncidentTracker: Sendable {
             for event in events { apply(event, at: now) }
             lastEventTime = events.last?.place.at ?? lastEventTime
         case .snapshot(let snapshot): apply(snapshot, at: now)
-        case .missedEvents(let events): for event in events { applyToDroppedNode(event, at: now) }
+        case .missedEvents(let events):
+            for event in events {
+                applyToDroppedNode(event, at: now)
+                applyRun(event, at: now)
+            }
         case .pauses(let all, let time): troubles.replacePauses(all, at: Moment(now: now, time: time))
         case .droppedNodes(let nodes, let time): for node in nodes { apply(node, at: Moment(now: now, time: time)) }
         case .labels(let all): for (node, labels) in all { troubles.relabel(node, labels, at: now) }
@@ -254,6 +258,7 @@ package struct IncidentTracker: Sendable {
             let followsFirstLevel =
                 level != firstLevel && (verdict.isJob || troubles[verdict.node]?.followsFirstLevel == true)
             guard transition.level == (followsFirstLevel ? firstLevel : level) else { return }
+            if verdict.followsSuccess { troubles.noteSuccess(of: verdict.node, time: nil, at: now) }
             troubles.set(verdict, followsFirstLevel: followsFirstLevel && verdict.verdict == .suspected, at: now)
         case .notice(let notice):
             guard let node = event.node else { return blindSpots.apply(notice, at: now) }
@@ -271,9 +276,18 @@ package struct IncidentTracker: Sendable {
         case Notice.Code.restarted.rawValue: troubles.noteRestart(of: node, labels: notice.labels, at: now)
         case Notice.Code.flapping.rawValue: troubles.noteDamping(of: node, at: now)
         case NodeNotice.relabelledCode: troubles.relabel(node, notice.labels, at: now)
-        case NodeNotice.runFailedCode: if let reason = notice.reason { troubles.noteFailure(reason, of: node, at: now) }
+        case NodeNotice.runFailedCode, Notice.Code.runSucceeded.rawValue: applyRun(.notice(notice), at: now)
         case NodeNotice.forgottenCode:
             if troubles[node]?.isDown == true || troubles.dropped[node] != nil { troubles.forget(node, at: now) }
+        default: break
+        }
+    }
+
+    private mutating func applyRun(_ event: EventMessage, at now: Instant) {
+        guard let node = event.node else { return }
+        switch event.amendment {
+        case .runFailed(let reason): troubles.noteFailure(reason, of: node, at: Moment(now: now, time: event.place.at))
+        case .runSucceeded: troubles.noteSuccess(of: node, time: event.place.at, at: now)
         default: break
         }
     }
@@ -326,7 +340,7 @@ package struct IncidentTracker: Sendable {
         switch incident.kind {
         case .node, .domain:
             guard let cause = Outage.Cause(Subject(of: incident)) else { return false }
-            var outage = Outage(cause, at: moment.now)
+            var outage = Outage(cause, since: open.onset ?? incident.began, at: moment.now)
             outage.members = Set(open.nodes.map { troubles.restore($0, isDown: true, at: moment) })
             outage.losses = open.losses
             outage.hasLostCause = open.hasLostCause

@@ -10,6 +10,8 @@ struct NodeTroubles: Sendable {
 
     /// Beyond so many dropped nodes, the one that was dropped first is forgotten.
     static let maxDropped = 10_000
+    /// No time ends the trouble of a job.
+    private static let afterNextSuccess = Instant(nanoseconds: .max)
 
     var fleet: Fleet
     var outages: Outages
@@ -26,9 +28,9 @@ struct NodeTroubles: Sendable {
     private var rejoinTimers = Timers<NodeIdentity>()
     /// When nodes that flap will be steady.
     private var steadyTimers = Timers<Slot>()
-    /// Trust that a new level only assumes, and when each of those nodes would have been suspected if it were dead.
-    private var assumed: [NodeIdentity: NodeVerdict] = [:]
-    private var assumptionTimers = Timers<NodeIdentity>()
+    /// Trust in suspected nodes that does not count yet, and when it will. Trust without a timer waits for a successful run.
+    private var deferredTrust: [NodeIdentity: NodeVerdict] = [:]
+    private var trustTimers = Timers<NodeIdentity>()
 
     init(_ settings: IncidentSettings) {
         fleet = Fleet(domainNames: settings.domains)
@@ -39,7 +41,7 @@ struct NodeTroubles: Sendable {
 
     var nextDeadline: Instant? {
         earliest(
-            pauses.nextEnd, steadyTimers.next, assumptionTimers.next, rejoinTimers.next, outages.nextDeadline,
+            pauses.nextEnd, steadyTimers.next, trustTimers.next, rejoinTimers.next, outages.nextDeadline,
             unstable.nextDeadline,
             shortages.nextDeadline)
     }
@@ -67,11 +69,7 @@ struct NodeTroubles: Sendable {
             setDropped(NodeVerdict(identity, .suspected, since: moment.time, cause: cause, labels: labels), at: now)
         }
         while let node = pauses.popEnded(at: now) { resume(node, at: now) }
-        while let node = assumptionTimers.popDue(at: now) {
-            guard var verdict = assumed[node] else { continue }
-            verdict.cause = nil
-            set(verdict, followsFirstLevel: false, endReason: .reconfigured, at: now)
-        }
+        while let node = trustTimers.popDue(at: now) { applyDeferredTrust(in: node, at: now) }
         while let slot = steadyTimers.popDue(at: now) { noteSteadiness(of: slot, at: now) }
         for slot in outages.advance(to: now, in: fleet) { unstable.remove(slot, .merged, in: fleet) }
         unstable.advance(to: now, in: fleet)
@@ -84,8 +82,20 @@ struct NodeTroubles: Sendable {
     mutating func set(
         _ verdict: NodeVerdict, followsFirstLevel: Bool, endReason: Incident.EndReason = .recovered, at now: Instant
     ) {
+        guard verdict.verdict != .new else { return }
+        if let due = timeToCount(verdict, at: now) {
+            noteWatched(verdict.node)
+            deferredTrust[verdict.node] = verdict
+            trustTimers[verdict.node] = due == Self.afterNextSuccess ? nil : due
+        } else {
+            apply(verdict, followsFirstLevel: followsFirstLevel, endReason: endReason, at: now)
+        }
+    }
+
+    private mutating func apply(
+        _ verdict: NodeVerdict, followsFirstLevel: Bool, endReason: Incident.EndReason, at now: Instant
+    ) {
         let identity = verdict.node
-        guard verdict.verdict != .new, !deferAssumption(verdict, at: now) else { return }
         guard verdict.verdict != .forgotten else {
             // Only an operator forgets a node without a cause.
             return verdict.cause == nil ? forget(identity, at: now) : drop(identity, at: now)
@@ -95,6 +105,7 @@ struct NodeTroubles: Sendable {
         let before = fleet[slot]
         let isSuspected = verdict.verdict == .suspected
         let isPaused = pauses[identity] != nil
+        if isSuspected { fleet.noteFailure(of: slot, verdict) }
         if isSuspected, !before.isSuspected, !isPaused {
             fleet.flapping[slot, default: Flapping(at: now)].fail(at: now)
         }
@@ -126,29 +137,38 @@ struct NodeTroubles: Sendable {
         noteChange(of: slot)
     }
 
-    /// A new level begins by trusting a restored node that the old level suspected. That is no sign of life, and the level will
-    /// say nothing if the node is heard. So the trust counts only when the level would have suspected a dead node long ago.
-    ///
-    /// - Returns: Whether the verdict is such an assumption.
-    private mutating func deferAssumption(_ verdict: NodeVerdict, at now: Instant) -> Bool {
-        let isTrust = verdict.verdict == .trusted || verdict.verdict == .learning
-        guard isTrust, verdict.cause == Evidence.Cause.restored.rawValue, self[verdict.node]?.isSuspected == true else {
-            return false
+    /// When trust in a suspected node ends its trouble; nil if the verdict counts at once.
+    private func timeToCount(_ verdict: NodeVerdict, at now: Instant) -> Instant? {
+        guard verdict.isTrust, let slot = fleet.slots[verdict.node], fleet[slot].isSuspected else { return nil }
+        if let run = verdict.run, let failed = fleet.failedRuns[slot] {
+            // A detector that was restored from a backup trusts a job without knowing of its failure.
+            guard failed.isEnded(by: run) else { return Self.afterNextSuccess }
+            // A hung run often reaches its limit seconds before the next run succeeds. Its alert must still go out.
+            let hasOwnAlert = outages.table.causes[slot] == .node(verdict.node)
+            guard run.followsUnfinished, fleet[slot].cause == .runTimeout, !hasOwnAlert else { return nil }
+            let suspectedAt = fleet.flapping[slot]?.lastChange ?? now
+            let told = suspectedAt + after + IncidentTiming.grace + IncidentTiming.changeDelay
+            return told > now ? told : nil
         }
-        let due = assumptionTimers[verdict.node] ?? now + verdict.timeout + IncidentTiming.together.upperBound
-        noteWatched(verdict.node)
-        assumed[verdict.node] = verdict
-        assumptionTimers[verdict.node] = due
-        return true
+        // A new level begins by trusting a restored node that the old level suspected. That is no sign of life, and the level will
+        // say nothing if the node is heard. So the trust counts only when the level would have suspected a dead node long ago.
+        guard verdict.cause == Evidence.Cause.restored.rawValue else { return nil }
+        return trustTimers[verdict.node] ?? now + verdict.timeout + IncidentTiming.together.upperBound
+    }
+
+    private mutating func applyDeferredTrust(in node: NodeIdentity, at now: Instant) {
+        guard var trust = deferredTrust[node] else { return }
+        trust.cause = nil
+        apply(trust, followsFirstLevel: false, endReason: trust.isJob ? .recovered : .reconfigured, at: now)
     }
 
     private mutating func noteWatched(_ identity: NodeIdentity) {
-        guard dropped.count > 0 || !assumed.isEmpty || rejoinTimers.count > 0 else { return }
+        guard dropped.count > 0 || !deferredTrust.isEmpty || rejoinTimers.count > 0 else { return }
         rejoinTimers[identity] = nil
         if dropped[identity] != nil { droppedRevision += 1 }
         dropped[identity] = nil
-        assumed[identity] = nil
-        assumptionTimers[identity] = nil
+        deferredTrust[identity] = nil
+        trustTimers[identity] = nil
     }
 
     private mutating func noteChange(of slot: Slot) {
@@ -194,11 +214,23 @@ struct NodeTroubles: Sendable {
         fleet.remove(slot)
     }
 
-    /// A job that is suspected already has said why its run failed.
-    mutating func noteFailure(_ reason: String, of identity: NodeIdentity, at now: Instant) {
+    // MARK: Runs without a verdict
+
+    /// A node that is suspected already has said why its run failed.
+    mutating func noteFailure(_ reason: String, of identity: NodeIdentity, at moment: Moment) {
         guard let slot = fleet.slots[identity], fleet[slot].isSuspected else { return }
-        fleet.change(slot, at: now) { $0.failure = reason }
+        fleet.change(slot, at: moment.now) { $0.failure = reason }
+        fleet.failedRuns[slot]?.noteFailure(reason, at: moment.time)
         noteChange(of: slot)
+    }
+
+    /// Ends the trouble of a job that is trusted already, or lets its next trust end it.
+    /// - Parameter time: Nil if the run has just succeeded, whatever the clocks say.
+    mutating func noteSuccess(of identity: NodeIdentity, time: Timestamp?, at now: Instant) {
+        guard let slot = fleet.slots[identity], var failed = fleet.failedRuns[slot] else { return }
+        failed.noteSuccess(at: time ?? failed.time)
+        fleet.failedRuns[slot] = failed
+        if failed.isFollowedBySuccess, trustTimers[identity] == nil { applyDeferredTrust(in: identity, at: now) }
     }
 
     // MARK: Flapping
@@ -206,7 +238,7 @@ struct NodeTroubles: Sendable {
     /// A node that is back before its timeout has failed too, unless its restart was planned.
     mutating func noteRestart(of identity: NodeIdentity, labels: [String: String], at now: Instant) {
         guard let slot = fleet.slots[identity] else { return }
-        if let trust = assumed[identity] {
+        if let trust = deferredTrust[identity] {
             set(
                 NodeVerdict(identity, trust.verdict, since: trust.since, labels: labels), followsFirstLevel: false,
                 at: now)
@@ -293,6 +325,10 @@ struct NodeTroubles: Sendable {
         var verdict = saved.verdict
         verdict.verdict = isDown ? .suspected : .learning
         fleet.change(slot, at: moment.now) { $0.adopt(verdict, awaitsSteadiness: false) }
+        if isDown {
+            fleet.onsets[slot] = saved.onset
+            fleet.failedRuns[slot] = saved.failedRun
+        }
         fleet.flapping[slot] = Flapping(
             failures: saved.failures, longestPhase: saved.longestPhase, isFailing: isDown, at: moment.now)
         steadyTimers[slot] = fleet.flapping[slot]?.steadyAt
@@ -315,6 +351,7 @@ extension Fleet.Node {
         if !hasOlderLabels, !lacksLabels { labels = new.labels }
         if new.timeout > .zero { timeout = new.timeout.nanoseconds }
         verdict = new.verdict
+        isJob = new.isJob
         isAwaitingSteadiness = awaitsSteadiness
     }
 }

@@ -17,8 +17,19 @@ package struct NodeVerdict: Hashable, Sendable {
     package var interval = Duration.zero
     /// Zero if it is unknown.
     package var timeout = Duration.zero
-    package var isJob = false
+    /// Nil unless the node is a job.
+    package var run: TransitionMessage.Run?
+    /// When the node was last known to be alive; nil if that is unknown.
+    package var lastHeard: Timestamp?
     package var labels: [String: String]
+
+    var isJob: Bool { run != nil }
+    var isTrust: Bool { verdict == .trusted || verdict == .learning }
+
+    /// Whether a job's success has caused the verdict. A restore or a late vote may instead repeat an old one.
+    var followsSuccess: Bool {
+        isTrust && cause == nil && run?.lastSuccess ?? .distantPast > since.earlier(by: .seconds(1))
+    }
 
     package init(
         _ node: NodeIdentity, _ verdict: Verdict, since: Timestamp, cause: String? = nil, labels: [String: String] = [:]
@@ -42,7 +53,20 @@ package struct NodeVerdict: Hashable, Sendable {
         silence = Duration(bounding: transition.silenceSeconds)
         interval = Duration(bounding: transition.expectedSeconds)
         timeout = Duration(bounding: transition.threshold.seconds)
-        isJob = transition.isJob
+        lastHeard = transition.place.at.earlier(by: silence)
+        guard transition.isJob || transition.run != nil else { return }
+        run = transition.run ?? runOfEarlierVersion(at: transition.place.at)
+        // A start and a reported failure show that the job's machine was up.
+        let report = cause == Evidence.Cause.failureReported.rawValue ? run?.failed : run?.started
+        lastHeard = report ?? lastHeard
+    }
+
+    /// What an event of version 0.3 or 0.4 shows of a job's runs.
+    private func runOfEarlierVersion(at time: Timestamp) -> TransitionMessage.Run {
+        var run = TransitionMessage.Run()
+        if verdict == .suspected { run.failed = time }
+        if isTrust, cause == nil { run.lastSuccess = time }
+        return run
     }
 }
 
@@ -57,6 +81,17 @@ package struct VerdictSnapshot: Sendable {
         self.firstLevel = firstLevel
         self.verdicts = verdicts
     }
+}
+
+extension Timestamp {
+    static let distantPast = Timestamp(unixNanoseconds: .min)
+
+    func earlier(by time: Duration) -> Timestamp {
+        Timestamp(unixNanoseconds: unixNanoseconds.subtractingSaturated(time.nanoseconds))
+    }
+
+    /// Such as `2026-01-31 23:59:59 UTC`.
+    package var forPeople: String { String(description.prefix(19)).replacing("T", with: " ") + " UTC" }
 }
 
 extension Duration {

@@ -1,9 +1,9 @@
 import BinaryCoding
 import PhiAccrual
 
-/// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 and 2, and writes version 2.
+/// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 3, and writes version 3.
 struct SavedIncidents {
-    private static let version: UInt8 = 2
+    private static let version: UInt8 = 3
 
     /// A node of an open incident.
     struct Node {
@@ -12,6 +12,8 @@ struct SavedIncidents {
         /// Its series of failures, as `Flapping` counts them.
         var failures = 0
         var longestPhase = Duration.zero
+        var onset: Onset?
+        var failedRun: FailedRun?
     }
     struct Open {
         var incident: Incident
@@ -24,6 +26,7 @@ struct SavedIncidents {
         /// As in `Outage`.
         var losses: [Incident.EndReason: Int] = [:]
         var hasLostCause = false
+        var onset: Timestamp?
     }
 
     /// The level whose verdicts counted.
@@ -46,6 +49,7 @@ struct SavedIncidents {
             writer.write(open.failures)
             writer.write(open.longestPhase.nanoseconds)
             writer.write(open.largest) { $0.write(incident: $1) }
+            writer.write(open.onset?.unixNanoseconds)
         }
         return writer.bytes
     }
@@ -72,7 +76,7 @@ extension SavedIncidents {
         for _ in 0..<(try reader.count(ofBytes: 8)) {
             var entry = Open(incident: try reader.incident())
             for _ in 0..<(try reader.count(ofBytes: 8)) {
-                entry.nodes.append(version == 1 ? try reader.nodeOfVersion1(at: time) : try reader.node())
+                entry.nodes.append(version == 1 ? try reader.nodeOfVersion1(at: time) : try reader.node(of: version))
             }
             for reason in Self.savedLosses(in: version) {
                 let count = try reader.tally()
@@ -84,6 +88,7 @@ extension SavedIncidents {
                 entry.longestPhase = try reader.duration()
                 if try reader.bool() { entry.largest = try reader.incident() }
             }
+            if version > 2 { entry.onset = try reader.optionalTime() }
             open.append(entry)
         }
         guard reader.isAtEnd else { throw CorruptData("it has bytes after its end") }
@@ -103,6 +108,7 @@ extension SavedIncidents.Open {
         let outage = Outage.Cause(subject).flatMap { troubles.outages.table.outages[$0] }
         losses = outage?.losses ?? [:]
         hasLostCause = outage?.hasLostCause ?? false
+        onset = outage?.onset
         nodes = (outage?.members.sorted() ?? troubles.unstable.members(of: subject)).map { slot in
             let node = troubles.fleet[slot]
             var verdict = NodeVerdict(
@@ -112,7 +118,8 @@ extension SavedIncidents.Open {
             let series = troubles.fleet.flapping[slot]
             return SavedIncidents.Node(
                 verdict: verdict, pause: node.isPaused ? troubles.pauses.present(of: node.identity, at: moment) : nil,
-                failures: series?.failures ?? 0, longestPhase: series?.longestPhase ?? .zero)
+                failures: series?.failures ?? 0, longestPhase: series?.longestPhase ?? .zero,
+                onset: troubles.fleet.onsets[slot], failedRun: troubles.fleet.failedRuns[slot])
         }
     }
 }
@@ -143,6 +150,8 @@ extension BinaryWriter {
         }
         write(node.failures)
         write(node.longestPhase.nanoseconds)
+        write(node.onset) { $0.write($1) }
+        write(node.failedRun) { $0.write($1) }
     }
 }
 
@@ -163,7 +172,7 @@ extension BinaryReader {
         .nanoseconds(try integer(Int64.self, in: 0 ... .max / 4))
     }
 
-    /// The part of a node that both versions have.
+    /// The part of a node that all versions have.
     private mutating func verdict() throws(CorruptData) -> NodeVerdict {
         let group = try text()
         let name = try text()
@@ -179,13 +188,16 @@ extension BinaryReader {
         return verdict
     }
 
-    fileprivate mutating func node() throws(CorruptData) -> SavedIncidents.Node {
+    fileprivate mutating func node(of version: UInt8) throws(CorruptData) -> SavedIncidents.Node {
         var node = SavedIncidents.Node(verdict: try verdict())
         if try bool() { node.verdict.failure = try text() }
         node.verdict.timeout = try duration()
         if let end = try optionalTime() { node.pause = Incident.Pause(until: end, reason: try text()) }
         node.failures = try tally()
         node.longestPhase = try duration()
+        guard version > 2 else { return node }
+        if try bool() { node.onset = try Onset(from: &self) }
+        if try bool() { node.failedRun = try FailedRun(from: &self) }
         return node
     }
 

@@ -72,8 +72,10 @@ struct Shortages: Sendable {
         }
         let missing = fleet.chronological(group.slots.filter { !fleet[$0].isHeard }).reversed()
         let began = moment.time(of: since)
+        let jobs = group.slots.count { fleet[$0].isJob }
+        let remark = jobs == 0 ? "" : " (min_trusted also counts the group's \(counted(jobs, "job")))"
         var trouble = Finding.Trouble(
-            summary: "\(name) has \(living) of \(counted(minimum, "node"))", began: began,
+            summary: "\(name) has \(living) of \(counted(minimum, "node"))\(remark)", began: began,
             origin: (name, missing.first.map { fleet[$0].since } ?? began))
         trouble.members = missing.map { fleet[$0].member }
         trouble.labelsOfOthers = group.slots.filter { fleet[$0].isHeard }.map { fleet[$0].labels }

@@ -22,18 +22,26 @@ private func racks() -> Watch {
 
     @Test mutating func `get a node that fails later after its own wait`() {
         watch.set(Array(rack[..<5]), .suspected, at: 0)
-        watch.set([rack[5]], .suspected, at: 100)
-        watch.run(to: 109)
+        watch.set([rack[5]], .suspected, at: 60)
+        watch.run(to: 69)
         #expect(watch.incident(of: rack[5]) == nil)
-        watch.run(to: 111)
+        watch.run(to: 71)
         #expect(watch.incident(of: rack[5])?.subject == "rack=1")
+    }
+
+    @Test mutating func `get a new page for a node that outlived most of the fleet`() {
+        let most = watch.nodes(with: "rack", "2")
+        watch.set(Array(most[1...]), .suspected, at: 0)
+        watch.set([most[0]], .suspected, at: 40)
+        watch.run(to: 51)
+        #expect(watch.opened.map(\.subject) == ["rack=2", most[0]])
     }
 
     @Test mutating func `get a notice of changes at most every 30 seconds`() {
         watch.set(rack, .suspected, at: 0)
         for index in 0..<60 {
             watch.labels["g0/late\(index)"] = ["rack": "1", "own\(index)": "x"]
-            watch.set(["g0/late\(index)"], .suspected, at: 20.5 + Double(index))
+            watch.set(["g0/late\(index)"], .suspected, at: 20.5 + Double(index)) { $0.silenceSeconds = 20 }
         }
         watch.run(to: 999)
         #expect(watch.messages.map(\.at) == [10, 60.5, 91.5])

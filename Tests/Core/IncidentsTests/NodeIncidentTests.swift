@@ -87,7 +87,7 @@ import Testing
         watch.run(to: 999)
         #expect(
             watch.lines == [
-                "10 opened: db/db-1 is down: its failure was reported", "100 closed: db/db-1 is back after 2 min",
+                "10 opened: db/db-1 is down: a run has failed", "100 closed: db/db-1 is back after 2 min",
             ])
     }
 

@@ -42,14 +42,15 @@ import Testing
         #expect(watch.tracker.open.dropLast() == open && watch.tracker.open.last?.subject == "source/a")
     }
 
-    @Test mutating func `of version 1 go on with their ids, and end`() throws {
-        let path = GoldenBytes("incidents-version-1.txt").path
-        try watch.restore(try #require(GoldenEntry.present(at: path)["saved, version 1"]))
+    @Test(arguments: [1, 2]) mutating func `of an earlier version go on with their ids, and end`(version: Int) throws {
+        let path = GoldenBytes("incidents-version-\(version).txt").path
+        try watch.restore(try #require(GoldenEntry.present(at: path)["saved, version \(version)"]))
         let open = watch.tracker.open
         #expect(Set(open.map(\.kind)) == Set(Incident.Kind.allCases) && watch.tracker.recentlyClosed.count == 1)
         watch.messages = []
         watch.apply(snapshot: watch.snapshot)
-        watch.run(to: 200)
+        // The unstable node of version 2 is steady after a minute.
+        watch.run(to: version == 1 ? 200 : 90)
         #expect(watch.opened.isEmpty && watch.tracker.open.map(\.id) == open.filter { $0.kind != .blind }.map(\.id))
         #expect(watch.tracker.open.filter(\.isSilenced).map(\.subject) == ["web/web-1"])
         watch.set(watch.labels.keys.sorted(), .trusted, at: 200)
@@ -59,7 +60,7 @@ import Testing
 
     @Test func `keep their bytes and their JSON`() throws {
         var golden = GoldenBytes("incidents.txt")
-        golden.add("saved, version 2", watch.saved)
+        golden.add("saved, version 3", watch.saved)
         let place = EventPosition(epoch: 1, sequence: 2, previous: 0, at: watch.time)
         golden.add(
             "notice", String(decoding: EventMessage(watch.messages[0].change) { _ in place }.json, as: UTF8.self))

@@ -10,6 +10,8 @@ struct Outage: Sendable {
         case rest(of: String?)
     }
     let cause: Cause
+    /// When the cause last struck. Members that it has taken over may have failed earlier.
+    var onset: Timestamp
     var members: Set<Fleet.Slot> = []
     /// How many members it has lost for each reason.
     var losses: [Incident.EndReason: Int] = [:]
@@ -21,14 +23,17 @@ struct Outage: Sendable {
     var lastProgress: Instant
     /// Whether a member came from another incident since the last finding.
     var hasTakenOver = false
-    /// Whether its cause has failed again since the last finding.
-    var isRelapse = false
-    /// How many members were left from the earlier failure at that relapse.
-    var leftOver = 0
+    /// Why it has begun anew since the last finding; nil if it has not.
+    var renewal: Finding.Renewal?
+    /// When its newest member failed.
+    var lastFailure = Timestamp.distantPast
+    /// Whether a member that is no job has come back.
+    var hasRecoveredServer = false
     /// Whether its cause was gone at some time.
     var hasLostCause = false
 
-    init(_ cause: Cause, at now: Instant) {
+    init(_ cause: Cause, since onset: Timestamp, at now: Instant) {
+        self.onset = onset
         self.cause = cause
         lastProgress = now
     }
@@ -38,6 +43,16 @@ struct Outage: Sendable {
         if hasLostCause { return true }
         guard case .domain = cause else { return false }
         return losses[.recovered] ?? 0 >= DomainSearch.minNodes
+    }
+
+    /// Whether it is too old to explain the failure of a node.
+    func isOutlived(by slot: Fleet.Slot, in fleet: Fleet) -> Bool {
+        if fleet.hasOutlived(slot, onset) { return true }
+        // To be in a domain with most of the fleet says little about a node. So such an outage grows only while failures keep coming.
+        guard let id = domain(in: fleet), 2 * fleet.domains[id].watched > fleet.domains[Domains.fleet].watched else {
+            return false
+        }
+        return fleet.onsets[slot]?.wasHeard(IncidentTiming.lull, after: max(onset, lastFailure)) ?? false
     }
 
     /// The node that it is about, if that is a member.

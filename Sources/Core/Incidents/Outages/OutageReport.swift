@@ -8,7 +8,10 @@ struct OutageReport {
 
     /// - Precondition: The outage has members.
     var trouble: Finding.Trouble {
-        let ordered = fleet.chronological(outage.members)
+        // A message names only the first nodes, so those that were left from earlier failures come last.
+        let chronological = fleet.chronological(outage.members)
+        let leftOver = chronological.prefix { fleet[$0].since < outage.onset.earlier(by: IncidentTiming.settling) }
+        let ordered = Array(chronological.dropFirst(leftOver.count) + leftOver)
         let root = outage.root(in: fleet)
         let domain = outage.domain(in: fleet)
         func isOfCause(_ slot: Fleet.Slot) -> Bool {
@@ -23,19 +26,24 @@ struct OutageReport {
             summary += "; \(counted(dependents.count, "dependent node")) \(isOrAre(dependents.count)) down"
         }
         // The earliest node, and of equals the first by name, is the same for all observers.
-        let failed = ordered.dropFirst(outage.isRelapse ? min(outage.leftOver, ordered.count - 1) : 0)
-        let began = fleet[failed[failed.startIndex]].since
+        let failed = outage.renewal == nil ? chronological : ordered
+        let began = fleet[failed[0]].since
         let firstName = failed.prefix { fleet[$0].since == began }.map { fleet[$0].identity.description }.min() ?? ""
         // If that node was in another incident, the same origin would give the same id again.
-        let origin = (firstName, outage.hasTakenOver || outage.isRelapse ? moment.time : began)
+        let origin = (firstName, outage.hasTakenOver || outage.renewal != nil ? moment.time : began)
         var trouble = Finding.Trouble(summary: summary, began: began, origin: origin)
-        trouble.members = (core + dependents).map { fleet[$0].member }
+        trouble.members = (core + dependents).map { slot in
+            var member = fleet[slot].member
+            member.failedRun = fleet.failedRuns[slot]
+            member.isInSummary = slot == root
+            return member
+        }
         trouble.isSilenced = trouble.members.allSatisfy(\.isPaused)
         trouble.severity = isFlapping || core.isEmpty ? 0 : 1
         trouble.hasFlappingNodes = isFlapping
         trouble.wasRepaired = outage.wasRepaired
         trouble.lastReturn = outage.lastReturn
-        trouble.isRelapse = outage.isRelapse
+        trouble.renewal = outage.renewal
         trouble.hasTakenOver = outage.hasTakenOver
         return trouble
     }
@@ -44,8 +52,9 @@ struct OutageReport {
         switch outage.cause {
         case .node(let identity):
             guard let root = core.first else { return "\(identity) is no longer down" }
-            if isFlapping { return "\(identity) is flapping: it keeps failing and coming back" }
-            return "\(identity) is down: \(fleet[root].failure ?? Self.explanation(of: fleet[root].cause))"
+            let run = fleet.failedRuns[root]?.description
+            if isFlapping { return "\(identity) is flapping: \(run ?? "it keeps failing and coming back")" }
+            return "\(identity) is down: \(run ?? fleet[root].failure ?? Self.explanation(of: fleet[root].cause))"
         case .domain(let key):
             let state = isFlapping ? "flapping" : "down"
             guard let id = outage.domain(in: fleet) else {

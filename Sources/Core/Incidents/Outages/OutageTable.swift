@@ -14,14 +14,17 @@ struct OutageTable: Sendable {
     /// Why nodes have left their outages since this was last emptied.
     var departures: [NodeKey: Incident.EndReason] = [:]
 
-    /// Adds an outage, unless the cause has one. A cause that had been repaired begins anew, with the members that were left.
-    mutating func begin(_ cause: Cause, at now: Instant) {
-        let earlier = outages[cause]
-        guard earlier?.wasRepaired ?? true else { return }
-        var outage = Outage(cause, at: now)
-        outage.members = earlier?.members ?? []
-        outage.isRelapse = earlier != nil
-        outage.leftOver = outage.members.count
+    /// Adds an outage for these nodes, unless the cause has one that explains them. Otherwise the cause begins anew, with the members
+    /// that were left.
+    mutating func begin(_ cause: Cause, for nodes: [Slot], in fleet: Fleet, at now: Instant) {
+        var outage = Outage(cause, since: nodes.map(fleet.lastFailure).min() ?? .distantPast, at: now)
+        if let earlier = outages[cause] {
+            guard earlier.wasRepaired || nodes.contains(where: { earlier.isOutlived(by: $0, in: fleet) }) else {
+                return
+            }
+            outage.members = earlier.members
+            outage.renewal = earlier.wasRepaired ? .relapse : .laterFailure
+        }
         outages[cause] = outage
     }
 
@@ -37,6 +40,7 @@ struct OutageTable: Sendable {
             if causes[slot] != nil { outage.hasTakenOver = true }
             remove(slot, .merged, in: fleet, at: now)
             causes[slot] = cause
+            outage.lastFailure = max(outage.lastFailure, fleet.lastFailure(of: slot))
             moved.append(slot)
             // A child that failed much earlier than its parent has another cause.
             let limit = fleet[slot].since.unixNanoseconds.subtractingSaturated(
@@ -78,6 +82,7 @@ struct OutageTable: Sendable {
         outage.losses[reason, default: 0] += 1
         if reason != .merged { outage.lastProgress = now }
         if reason == .recovered { outage.lastReturn = max(outage.lastReturn ?? heardAt ?? now, heardAt ?? now) }
+        if reason == .recovered, !fleet[slot].isJob { outage.hasRecoveredServer = true }
         if cause == .node(fleet[slot].identity) {
             outage.endOfNode = reason
             if reason != .merged { outage.hasLostCause = true }
@@ -95,11 +100,14 @@ struct OutageTable: Sendable {
 
     mutating func noteTakeover(by cause: Cause) { outages[cause]?.hasTakenOver = true }
 
+    /// A cause that flaps strikes again and again, so it also explains nodes that were heard in between.
+    mutating func noteFlapping(of cause: Cause, at time: Timestamp) { outages[cause]?.onset = time }
+
     /// Returns an outage for its finding. An outage without members is over then.
     mutating func report(_ cause: Cause) -> Outage? {
         guard let outage = outages[cause] else { return nil }
         outages[cause]?.hasTakenOver = false
-        outages[cause]?.isRelapse = false
+        outages[cause]?.renewal = nil
         if outage.members.isEmpty { outages[cause] = nil }
         return outage
     }

@@ -9,11 +9,12 @@ import PhiAccrual
 /// The rules:
 ///
 /// 1. A suspected node waits for `incidents.after`. Most false suspicions end in that time, and the node's neighbours fail too.
-/// 2. Then the node joins an open outage that explains it: that of its parent, or of a domain that is mostly down.
+/// 2. Then the node joins an open outage that explains it: that of its parent, or of a domain that is mostly down. An outage
+///    explains no node that has outlived it, so that an old incident cannot hide a new failure.
 /// 3. Otherwise `DomainSearch` looks for a domain among all nodes that failed recently. While a domain is still failing, its nodes
 ///    wait a little longer. A node that nothing explains gets its own outage.
 /// 4. Silence is no evidence against a node while its cause is down. So after a repair each node gets its own timeout again.
-///    Only then does it need a cause of its own, by the rules 2 and 3.
+///    Only then does it need a cause of its own, by the rules 2 and 3. But cron does not repeat a run, so no repair excuses a job.
 /// 5. A cause that fails again after its repair is a new incident, even if the old one still waits for its last nodes.
 ///
 /// The alternative, to regroup all nodes that are down at each change, needs less state. But then an incident would change its
@@ -57,7 +58,7 @@ struct Outages: Sendable {
     /// - Parameter minDelay: The least time before the node needs an outage, if that is more than `incidents.after`.
     mutating func suspect(_ slot: Slot, _ verdict: NodeVerdict, minDelay: Duration, at now: Instant) {
         let cause = verdict.cause.flatMap(Evidence.Cause.init)
-        let isSilence = cause != .failureReported && cause != .runTimeout
+        let isSilence = cause != .failureReported && !verdict.isJob
         let together = min(max(verdict.silence, IncidentTiming.together.lowerBound), IncidentTiming.together.upperBound)
         let due = now + max(after, minDelay)
         recent[slot] = Recent(
@@ -132,7 +133,10 @@ struct Outages: Sendable {
         scheduleRelease(of: cause, in: fleet, at: moment.now)
         guard let outage = table.report(cause) else { return nil }
         let report = OutageReport(outage: outage, fleet: fleet, moment: moment)
-        return outage.members.isEmpty ? .end(report.end(since: began ?? moment.time)) : .trouble(report.trouble)
+        guard !outage.members.isEmpty else { return .end(report.end(since: began ?? moment.time)) }
+        let trouble = report.trouble
+        if trouble.hasFlappingNodes { table.noteFlapping(of: cause, at: moment.time) }
+        return .trouble(trouble)
     }
 
     // MARK: Finding causes
@@ -217,7 +221,7 @@ struct Outages: Sendable {
     private mutating func open(_ wanted: Cause, with nodes: [Slot], in fleet: Fleet, at now: Instant) {
         let isFull = table.outages.count >= IncidentBook.maxOpen && table.outages[wanted] == nil
         let cause = isFull ? .rest(of: nil) : wanted
-        table.begin(cause, at: now)
+        table.begin(cause, for: nodes, in: fleet, at: now)
         add(nodes, to: cause, in: fleet, at: now)
     }
 
@@ -242,7 +246,9 @@ struct Outages: Sendable {
     private func explanation(of slot: Slot, among failing: [Domains.ID: Cause], in fleet: Fleet) -> Cause? {
         if let parent = fleet.downParent(of: slot), let cause = table.causes[parent] { return cause }
         guard !failing.isEmpty else { return nil }
-        let domains = fleet[slot].domains.filter { failing[$0] != nil }
+        let domains = fleet[slot].domains.filter { id in
+            failing[id].flatMap { table.outages[$0] }?.isOutlived(by: slot, in: fleet) == false
+        }
         return domains.min { fleet.domains[$0].watched < fleet.domains[$1].watched }.flatMap { failing[$0] }
     }
 
@@ -266,7 +272,13 @@ struct Outages: Sendable {
 
     /// How long a node may stay silent after the repair of its cause.
     private func timeToReturn(of slot: Slot, in fleet: Fleet) -> Duration {
-        .nanoseconds(fleet[slot].timeout) + max(after, IncidentTiming.grace)
+        let timeout = Duration.nanoseconds(fleet[slot].timeout)
+        let wait = max(after, IncidentTiming.grace)
+        guard fleet[slot].isJob, let cause = table.causes[slot], table.outages[cause]?.hasRecoveredServer == true else {
+            return timeout + wait
+        }
+        // A job must not keep the alert of repaired machines open, unless it has only missed a run, and the next one is near.
+        return fleet[slot].cause == .timeout && timeout <= IncidentTiming.nextRun ? timeout + wait : wait
     }
 
     private mutating func scheduleRelease(of cause: Cause, in fleet: Fleet, at now: Instant) {

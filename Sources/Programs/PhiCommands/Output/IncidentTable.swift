@@ -31,7 +31,8 @@ struct IncidentTable {
             let remarks = [
                 nodes(of: incident), pause(of: incident), incident.cause.map { _ in "ended: \(incident.summary)" },
             ]
-            return [row] + remarks.compactMap(\.self).map { ["", "", "", "", $0] }
+            let details = remarks.compactMap(\.self) + incident.runs
+            return [row] + details.map { ["", "", "", "", $0] }
         }
         let table = aligned(
             [["STATE", "BEGAN", "DURATION", "ID", "SUMMARY"]] + rows.map { $0.map(\.escapingControls) })

@@ -19,6 +19,7 @@ import { eventRow, fold, literally } from './events.js';
  * @property {?string} group
  * @property {number} count
  * @property {string[]} nodes
+ * @property {string[]} [runs]
  * @property {string[]} groups
  * @property {Record<string, string>} labels
  * @property {boolean} silenced
@@ -143,6 +144,14 @@ function when({ began, ended }) {
 }
 
 /**
+ * What went wrong with its newest jobs.
+ * @param {Incident} incident
+ */
+function runs(incident) {
+  return (incident.runs ?? []).slice(0, FEW).map((run) => element('span', { class: 'remark pale' }, marked(run)));
+}
+
+/**
  * How it ended, or why it is silenced.
  * @param {Incident} incident
  */
@@ -164,7 +173,7 @@ export function showList(list, incidents) {
     incidentOf.set(details, incident);
     item.className = `incident ${look(incident)}`;
     update(details.firstElementChild, sign(look(incident)),
-      element('span', { class: 'cause' }, marked(incident.cause ?? incident.summary), ...remark(incident)),
+      element('span', { class: 'cause' }, marked(incident.cause ?? incident.summary), ...runs(incident), ...remark(incident)),
       element('span', { class: 'when' }, ...when(incident)));
     if (isRevised && details.open) showBody(details);
   });

@@ -1,6 +1,7 @@
 import HeartbeatProtocol
 import Incidents
 import PhiAccrual
+import Platform
 
 extension VerdictSnapshot {
     /// The last transition of each node and level, as the event log has them now.
@@ -15,16 +16,22 @@ extension VerdictSnapshot {
         }
     }
 
-    /// Only a suspicion needs its evidence.
+    /// Only a suspicion and a job need their evidence.
     private static func verdict(in event: StoredEvent, _ labels: NodeLabels) -> NodeVerdict? {
         let names = event.topic.names
         guard let verdict = event.verdict, let group = names.group, let name = names.node,
             let node = try? NodeIdentity(group: group, name: name)
         else { return nil }
-        guard verdict == .suspected, case .transition(var suspicion)? = try? EventMessage(event) else {
+        guard verdict == .suspected || isAboutJob(event), case .transition(var transition)? = try? EventMessage(event)
+        else {
             return NodeVerdict(node, verdict, since: Timestamp(unixNanoseconds: event.at), labels: labels[node])
         }
-        suspicion.labels = labels[node]
-        return NodeVerdict(suspicion)
+        transition.labels = labels[node]
+        return NodeVerdict(transition)
+    }
+
+    /// To search the bytes is much faster than to parse them.
+    private static func isAboutJob(_ event: StoredEvent) -> Bool {
+        String(decoding: event.json, as: UTF8.self).withCString { strstr($0, #""job":true"#) != nil }
     }
 }

@@ -92,7 +92,9 @@ struct AlertJudge {
                     lastShortage + Self.calm >= lastCaughtUp, .quiet, "the group api has enough nodes, and pages",
                     at: now)
             case .opened(let alert):
-                if alert.kind == .unstable { unstablePages += 1 } else { pages += 1 }
+                // Cron does not repeat a run, so a run that is missed around a repair may have its own page.
+                let isAboutRuns = alert.nodes.compactMap(fleet.index).allSatisfy { fleet[$0].isJob }
+                if alert.kind == .unstable { unstablePages += 1 } else if !isAboutRuns { pages += 1 }
                 judgeMention(of: alert.nodes, in: fleet, at: now)
             case .added(let nodes): judgeMention(of: nodes, in: fleet, at: now)
             case .ended(let alert): if alert.kind != .group { judgeEnd(of: alert, in: fleet, at: now) }
@@ -138,8 +140,9 @@ struct AlertJudge {
         record.lastOwed = now
         // A job's timeout has a margin that is learned, and is at most an interval.
         let intervals = node.isJob ? Self.firstTimeoutIntervals + 1 : circumstances.timeoutIntervals
-        // After the repair of its rack or its parent, a node gets its timeout once more.
-        let bound = (record.beganWithFailure ? 0 : 2 * node.interval * intervals) + Self.delay
+        // After the repair of its rack or its parent, a node gets its timeout once more. A job does only if the detectors have lost it.
+        let timeouts = node.isJob && !node.isKnownToSubscriber ? 1 : 2
+        let bound = (record.beganWithFailure ? 0 : timeouts * node.interval * intervals) + Self.delay
         guard node.timesHeard >= 4 || node.isKnownToSubscriber,
             now - max(since, circumstances.workingSince ?? now) > bound,
             now - model.failsUntil > Self.catchingUp

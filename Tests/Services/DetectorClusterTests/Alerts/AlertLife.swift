@@ -136,12 +136,7 @@ final class AlertLife {
             if installation.hears(heartbeat.key) { fleet.noteArrival(from: index, at: now) }
         }
         try installation.passSecond()
-        for sender in installation.senders {
-            try sender.send(at: installation.now) { delivery, time in
-                let model = judges.first { $0.model.receiver.target == delivery.receiver.target }?.model
-                return try model?.receive(delivery, second: now, time: time) ?? .gone
-            }
-        }
+        try installation.deliver(to: judges.map(\.model), second: now)
         workingSince = installation.isComplete ? workingSince ?? now : nil
         let circumstances = AlertJudge.Circumstances(
             now: now, workingSince: workingSince,

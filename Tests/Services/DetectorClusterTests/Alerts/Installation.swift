@@ -32,13 +32,18 @@ final class Installation {
     static let levels = ["suspect", "evict"]
     static let timeoutIntervals = ["suspect": AlertJudge.firstTimeoutIntervals, "evict": 6]
 
-    init(_ layout: Layout, holds: Bool, settings: IncidentSettings, receivers: [Receiver]) throws {
+    init(
+        _ layout: Layout, holds: Bool, settings: IncidentSettings, receivers: [Receiver],
+        configure: (inout Detector<AdaptiveModel>.Configuration) -> Void = { _ in }
+    ) throws {
         let levels = try Self.levels.map {
             try Level(name: $0, policy: Policy(parsing: "timeout=\(Self.timeoutIntervals[$0] ?? 0).2x"))
         }
         var configuration = Detector<AdaptiveModel>.Configuration(
             levels: levels, model: .init(), retention: Int64(Self.retention) * 1_000_000_000, seed: 1)
         configuration.rules.all.hold = holds ? HoldRule() : nil
+        configuration.wallOffset = Timestamp(virtual: Instant(nanoseconds: 0)).unixNanoseconds
+        configure(&configuration)
         self.configuration = configuration
         self.layout = layout
         runs = Array(repeating: nil, count: layout.detectorCount)
@@ -87,6 +92,22 @@ final class Installation {
         try senders[index].start(beside: run, at: now)
     }
 
+    /// A backup has no event log.
+    func backUp() -> [DetectorRun.State] {
+        runs.compactMap { run in
+            guard var state = run?.state(isLearned: true, at: now) else { return nil }
+            state.verdicts = state.verdicts.mapValues { _ in [nil, nil] }
+            return state
+        }
+    }
+
+    /// Restores all detectors. The incidents and the alerts stay, as they do in a state directory.
+    func restore(_ backup: [DetectorRun.State]) throws {
+        for index in runs.indices { stopDetector(index, keepingState: false) }
+        folders = backup.map { .init(run: $0) }
+        for index in runs.indices { try startDetector(index) }
+    }
+
     func stopSubscriber() {
         senders[0].stop(at: now)
         tally = nil
@@ -123,6 +144,21 @@ final class Installation {
         }
     }
 
+    /// - Parameter report: Nil for a start.
+    func receive(_ report: Heartbeat.Report?, _ details: PingDetails, from job: TrueFleet.Node) {
+        for index in detectors(of: job.key) where members[index]?.shards.contains(job.key.firstByte) ?? true {
+            runs[index]?.receive(report, details, of: job.identity, labels: job.labels, at: now)
+        }
+    }
+
+    func tune(_ policy: Policy, level: Int, group: String) {
+        for case let run? in runs {
+            var policies = run.detector.policies
+            policies.set(policy, level: level, from: PhiAccrual.Origin(.tune, for: .group(group)))
+            run.apply(.policies(policies, at: now))
+        }
+    }
+
     func pause(_ node: TrueFleet.Node, for seconds: Int) {
         for run in runs { run?.apply(.pause(node.key, until: now + .seconds(seconds), reason: "", at: now)) }
     }
@@ -137,6 +173,21 @@ final class Installation {
     }
 
     // MARK: Time
+
+    /// Lets a long time pass in which nothing changes. The detectors need no heartbeats for it.
+    func skip(_ time: Duration) {
+        for run in runs { run?.apply(.ignoredSilence(from: now, to: now + time)) }
+        server.now = now + time
+    }
+
+    func deliver(to models: [ModelReceiver], second: Int) throws {
+        for sender in senders {
+            try sender.send(at: now) { delivery, time in
+                let model = models.first { $0.receiver.target == delivery.receiver.target }
+                return try model?.receive(delivery, second: second, time: time) ?? .gone
+            }
+        }
+    }
 
     /// Lets a second pass, and gives each sender the verdicts of that second.
     func passSecond() throws {

@@ -32,9 +32,18 @@ final class ModelReceiver {
     private(set) var reusedIDs: [String] = []
     private var bodies: [String: [UInt8]?] = [:]
     private(set) var alerts: [String: Alert] = [:]
+    /// What a chat has shown.
+    private(set) var lines: [(second: Int, text: Substring)] = []
     private var effects: [Effect] = []
 
     init(_ receiver: Receiver) { self.receiver = receiver }
+
+    /// A receiver without a filter.
+    convenience init(_ kind: Receiver.Kind) {
+        var receiver = Receiver(kind, "http://\(kind).invalid")
+        receiver.secret = kind == .pagerduty ? Array("key".utf8) : nil
+        self.init(receiver)
+    }
 
     func dequeueEffects() -> [Effect] { exchange(&effects, with: []) }
 
@@ -47,6 +56,7 @@ final class ModelReceiver {
                 ? .unavailable("it is away") : .rejected("it answered with status 500")
         }
         if receiver.kind == .webhook { noteID(of: delivery.request(at: time)) }
+        if receiver.kind == .slack { lines += Text(delivery).body.split(separator: "\n").map { (second, $0) } }
         let incidents = delivery.messages.map(\.incident)
         switch receiver.kind {
         case .pagerduty: try receiveAsPagerDuty(delivery.request(at: time), about: incidents[0])

@@ -72,6 +72,26 @@ final class DetectorRun {
         addNotice(.relabelled, about: node, at: now)
     }
 
+    /// A ping of a job.
+    /// - Parameter report: Nil for a start.
+    func receive(
+        _ report: Heartbeat.Report?, _ details: PingDetails, of node: NodeIdentity, labels: [String: String],
+        at now: Instant
+    ) {
+        let key = NodeKey(of: node)
+        if !detector.knows(key) { apply(.announcement(node, key, at: now)) }
+        self.labels[node] = labels
+        guard let report else { return apply(.runStart(details, of: key, at: now)) }
+        if report == .failed, detector.status(of: key, at: now)?.levels[0].verdict == .suspected {
+            addNotice(.runFailed(reason: details.reason), about: node, at: now)
+        }
+        var ping = Heartbeat(key: key, sequence: 0)
+        ping.isPing = true
+        ping.report = report
+        apply(.pingDetails(details, of: key, at: now))
+        apply(.heartbeats([ping], at: now))
+    }
+
     /// As `phi forget`.
     func forget(_ node: NodeIdentity, at now: Instant) {
         guard detector.knows(NodeKey(of: node)) else { return addNotice(.forgotten, about: node, at: now) }
@@ -88,6 +108,12 @@ final class DetectorRun {
             var message = EventMessage(event, levels: detector.levels) { _, _ in EventPosition(virtual: now) }
             let node = message.node
             message.labels = node.flatMap { labels[$0] } ?? [:]
+            if case .transition(var change) = message, change.to == .suspected, change.isJob, let node,
+                let failure = detector.status(of: NodeKey(of: node), at: now)?.job?.failure
+            {
+                change.quote(failure: failure)
+                message = .transition(change)
+            }
             note(message, about: node)
             return message
         }

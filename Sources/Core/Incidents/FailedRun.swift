@@ -1,0 +1,98 @@
+import BinaryCoding
+import PhiAccrual
+
+/// The failed, missed, or hung run because of which a job is down.
+///
+/// A restored detector may repeat an older verdict. So the time of a run decides whether it is news, and not the order of events.
+struct FailedRun: Sendable {
+    /// When the run failed, or its deadline passed.
+    private(set) var time: Timestamp
+    /// What went wrong, such as `exit status 3: disk full`.
+    var reason: String
+    /// When the run was due, the last success, and what ends the alert.
+    private var circumstances: String
+    /// When the reason last changed in a way that receivers must be told; nil if it never did.
+    private(set) var newsTime: Timestamp?
+    private var newsCount = 0
+    /// Whether a detector has reported a later success, without a verdict.
+    private(set) var isFollowedBySuccess = false
+
+    /// Output often differs from run to run. After so many new reasons, further ones are news only after `newsInterval`.
+    private static let maxNewsCount = 5
+    private static let newsInterval = Duration.seconds(12 * 3600)
+
+    /// Nil unless the verdict suspects a job.
+    init?(_ verdict: NodeVerdict) {
+        guard verdict.verdict == .suspected, let run = verdict.run, verdict.cause != Evidence.Cause.notBack.rawValue
+        else { return nil }
+        time = run.failed ?? verdict.since
+        reason = verdict.failure ?? Self.reason(for: verdict.cause.flatMap(Evidence.Cause.init), run)
+        var facts: [String] = []
+        if let started = run.started { facts.append("began \(started.forPeople)") }
+        // A run by hand may fail long before the next one is due.
+        if let due = run.due { facts.append("\(due <= time ? "due" : "next run due") \(due.forPeople)") }
+        if let success = run.lastSuccess {
+            facts.append("last success \(success.forPeople)")
+        } else if !facts.isEmpty {
+            facts.append("no success yet")
+        }
+        if run.successesNeeded > 1 { facts.append("trust_again_after needs \(run.successesNeeded) successes in a row") }
+        circumstances = facts.joined(separator: "; ")
+    }
+
+    private static func reason(for cause: Evidence.Cause?, _ run: TransitionMessage.Run) -> String {
+        if cause == .failureReported { return "a run has failed" }
+        if cause == .runTimeout || run.started != nil { return "a run began, and has not ended" }
+        return run.due == nil ? "no run has succeeded in time" : "it missed a run"
+    }
+
+    /// Follows the name of the job and a colon.
+    var description: String { circumstances.isEmpty ? reason : "\(reason) (\(circumstances))" }
+
+    /// Takes over a later run of the same job.
+    mutating func follow(_ later: FailedRun) {
+        guard later.time > time else { return }
+        circumstances = later.circumstances
+        noteFailure(later.reason, at: later.time)
+    }
+
+    mutating func noteFailure(_ newReason: String, at newTime: Timestamp) {
+        guard newTime >= time else { return }
+        let isAllowed =
+            newsCount < Self.maxNewsCount || newsTime ?? .distantPast < newTime.earlier(by: Self.newsInterval)
+        if newReason != reason, isAllowed {
+            newsTime = newTime
+            newsCount = min(newsCount + 1, Self.maxNewsCount)
+        }
+        reason = newReason
+        time = newTime
+        isFollowedBySuccess = false
+    }
+
+    mutating func noteSuccess(at success: Timestamp) { if success >= time { isFollowedBySuccess = true } }
+
+    /// Whether trust in the job rests on a success after this run.
+    func isEnded(by trust: TransitionMessage.Run) -> Bool {
+        isFollowedBySuccess || trust.lastSuccess ?? .distantPast >= time
+    }
+}
+
+extension FailedRun: BinaryCodable {
+    func write(to writer: inout BinaryWriter) {
+        writer.write(time.unixNanoseconds)
+        writer.write(reason)
+        writer.write(circumstances)
+        writer.write(newsTime?.unixNanoseconds)
+        writer.write(newsCount)
+        writer.write(isFollowedBySuccess)
+    }
+
+    init(from reader: inout BinaryReader) throws(CorruptData) {
+        time = Timestamp(unixNanoseconds: try reader.integer())
+        reason = try reader.text()
+        circumstances = try reader.text()
+        if try reader.bool() { newsTime = Timestamp(unixNanoseconds: try reader.integer()) }
+        newsCount = try reader.tally()
+        isFollowedBySuccess = try reader.bool()
+    }
+}
