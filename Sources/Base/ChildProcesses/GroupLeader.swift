@@ -5,10 +5,11 @@ import PlatformFoundation
 /// - Parameters:
 ///   - environment: Variables in addition to our own environment.
 ///   - input: Its standard input; nil: the same as for this process, and so for `output`.
+///   - errors: Its standard error, if that is not `output`.
 ///   - inheritsFiles: Whether it gets the other open files that this process has inherited.
 func startGroupLeader(
     _ arguments: [String], adding environment: [String: String] = [:], hiding hidden: Set<String> = [],
-    input: Int32? = nil, output: Int32? = nil,
+    input: Int32? = nil, output: Int32? = nil, errors: Int32? = nil,
     inheritsFiles: Bool = false
 ) throws(CannotRun) -> pid_t {
     var process = pid_t()
@@ -17,7 +18,7 @@ func startGroupLeader(
     func spawn(_ arguments: borrowing CStrings, _ variables: borrowing CStrings) -> Int32 {
         spawnGroupLeader(
             &process, program, arguments: arguments.pointers, environment: variables.pointers, input: input,
-            output: output, inheritsFiles: inheritsFiles)
+            output: output, errors: errors ?? output, inheritsFiles: inheritsFiles)
     }
     let inherited = ProcessInfo.processInfo.environment.filter { !hidden.contains($0.key) }
     let variables = inherited.merging(environment) { $1 }.map { "\($0)=\($1)" }

@@ -34,7 +34,9 @@ package struct Supervisor: Sendable {
 
     /// Starts the program. Call it once.
     /// - Parameter stopTimeout: Time from a requested stop, or from the program's end, to SIGKILL; nil: no limit.
-    package func start(_ program: Program, stopTimeout: Duration?) throws(CannotRun) -> AsyncStream<Event> {
+    package func start(_ program: Program, stopTimeout: Duration?, output: OutputTail? = nil) throws(CannotRun)
+        -> AsyncStream<Event>
+    {
         // The kernel ends all other processes together with process 1.
         let groupGuard = InitProcess.isCurrent ? nil : try GroupGuard(stopTimeout: stopTimeout)
         // A group is not empty while it has a zombie, and process 1 of a container may never reap one.
@@ -42,7 +44,9 @@ package struct Supervisor: Sendable {
         ChildTable.reapOrphans()
         let group: ProcessGroup
         do {
-            group = ProcessGroup(leader: try startGroupLeader(program.arguments, inheritsFiles: true))
+            group = ProcessGroup(
+                leader: try startGroupLeader(
+                    program.arguments, output: output?.output, errors: output?.errors, inheritsFiles: true))
         } catch {
             groupGuard?.dismiss()
             throw error

@@ -25,6 +25,38 @@ extension CivilZone {
         }
     }
 
+    /// The zone of a job's schedule.
+    ///
+    /// - Parameter rule: What the name means on the job's machine. It decides if this machine lacks the name, or means another zone by it.
+    package init(ofJob name: String, rule: String?) throws(InvalidTimeOption) {
+        // Only a rule with dates can stand for a name. Otherwise a slip such as `Berlin1` would be a valid rule.
+        let text = rule ?? (name.contains(",") ? name : "")
+        let file = ZoneDirectory.file(named: name)
+        let parsed = ZoneRule(Array(text.utf8)[...])
+        guard let parsed, parsed.isWithinDay else {
+            self = try Self.known(as: name)
+            return
+        }
+        if let file, ZoneDirectory.rule(inFile: file.path) == text, let known = ZoneDatabase.zone(named: name) {
+            self = known
+        } else {
+            let isNameFree = file == nil && Self.offset(named: name) == nil
+            self.init(name: isNameFree ? name : parsed.fixedOffset ?? text) { parsed.offset(at: $0) }
+        }
+    }
+
+    /// The database has these zones without the summer time that people mean by them.
+    private static let ambiguousNames: Set = ["EST", "MST"]
+
+    private static func known(as name: String) throws(InvalidTimeOption) -> CivilZone {
+        do { return try CivilZone(named: name) } catch {
+            guard !ambiguousNames.contains(name.uppercased()), let zone = ZoneDatabase.zone(named: name) else {
+                throw error
+            }
+            return zone
+        }
+    }
+
     private static func offset(named name: String) -> Int64? {
         var name = name
         return name.withUTF8 { bytes in

@@ -41,6 +41,12 @@ struct ZoneRule: Sendable {
         summer = Summer(offset: summerOffset, start: start, end: end)
     }
 
+    /// Whether its clocks are less than a day from UTC, as those of all real zones are.
+    var isWithinDay: Bool { abs(standardOffset) < 86_400 && abs(summer?.offset ?? 0) < 86_400 }
+
+    /// Such as `+09:00`; nil if it has a summer time.
+    var fixedOffset: String? { summer == nil ? CivilZone.name(ofOffset: standardOffset) : nil }
+
     /// Seconds ahead of UTC at a Unix time in seconds.
     func offset(at time: Int64) -> Int64 {
         guard let summer else { return standardOffset }

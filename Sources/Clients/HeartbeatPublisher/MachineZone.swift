@@ -1,11 +1,37 @@
+import Basics
 import Platform
 
-/// The time zone of this machine, in which its cron reads a schedule.
-package enum MachineZone {
-    /// A name such as `Europe/Berlin`, from `TZ` or `/etc/localtime`. If neither has one, the present offset, such as `+01:00`.
-    package static var name: String {
-        region(in: getenv("TZ").map { String(cString: $0) } ?? linkedZone) ?? presentOffset
+/// A time zone as this machine understands it, and so as its cron reads a schedule.
+///
+/// A name is not enough. The detector may lack it, and in a container, the host's zone is often mounted over the file of another name.
+package struct MachineZone {
+    /// Such as `Europe/Berlin`, or else an offset such as `+01:00`.
+    package let name: String
+    /// In the notation of POSIX; nil if the name is all that is known.
+    package let rule: String?
+
+    /// The zone that the C library uses. Source: tzset(3).
+    package static var current: MachineZone {
+        let setting = getenv("TZ").map { String(String(cString: $0).trimmingPrefix(":")) } ?? localFile
+        let path = setting.hasPrefix("/") ? setting : "\(environmentValue("TZDIR") ?? "/usr/share/zoneinfo")/\(setting)"
+        guard let rule = ZoneDirectory.rule(inFile: path) else {
+            return MachineZone(name: presentOffset, rule: setting.contains(",") ? setting : nil)
+        }
+        return MachineZone(name: region(in: setting == localFile ? linkedZone : setting) ?? presentOffset, rule: rule)
     }
+
+    /// Nil if this machine knows that there is no such zone.
+    package static func named(_ name: String) -> MachineZone? {
+        if name.lowercased() == "local" { return current }
+        if isOffset(name) { return MachineZone(name: name, rule: nil) }
+        if let file = ZoneDirectory.file(named: name) {
+            return MachineZone(name: file.name, rule: ZoneDirectory.rule(inFile: file.path))
+        }
+        // Without a database, only the detector can tell.
+        return ZoneDirectory.path == nil && name.contains("/") ? MachineZone(name: name, rule: nil) : nil
+    }
+
+    private static let localFile = "/etc/localtime"
 
     /// The region that a value of `TZ` or the path of a zone's file names; nil if the C library would not find it.
     static func region(in setting: String) -> String? {
@@ -14,15 +40,14 @@ package enum MachineZone {
         return name.contains("/") && ZoneDirectory.file(named: name)?.name == name ? name : nil
     }
 
-    /// Whether this looks like the name of a region, and the machine's time zone database lacks it.
-    package static func isUnknownRegion(_ name: String) -> Bool {
-        name.contains("/") && ZoneDirectory.path != nil && ZoneDirectory.file(named: name) == nil
+    private static func isOffset(_ name: String) -> Bool {
+        name.uppercased().wholeMatch(of: /Z|UTC|GMT|(UTC|GMT)?[+-](0?[0-9]|1[0-4])(:?[0-5][0-9])?/) != nil
     }
 
     private static var linkedZone: String {
         var path = [UInt8](repeating: 0, count: 1024)
         let length = path.withUnsafeMutableBytes { bytes in
-            bytes.baseAddress.map { readlink("/etc/localtime", $0.assumingMemoryBound(to: CChar.self), bytes.count) }
+            bytes.baseAddress.map { readlink(localFile, $0.assumingMemoryBound(to: CChar.self), bytes.count) }
         }
         return String(decoding: path.prefix(max(0, length ?? 0)), as: UTF8.self)
     }
@@ -31,8 +56,6 @@ package enum MachineZone {
         var now = time(nil)
         var parts = tm()
         localtime_r(&now, &parts)
-        let minutes = abs(parts.tm_gmtoff) / 60
-        func twoDigits(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
-        return "\(parts.tm_gmtoff < 0 ? "-" : "+")\(twoDigits(minutes / 60)):\(twoDigits(minutes % 60))"
+        return CivilZone.name(ofOffset: Int64(parts.tm_gmtoff))
     }
 }

@@ -17,7 +17,8 @@ package struct FailureReason: Hashable, Sendable {
 
     /// One line that fits into a reason: the heading, and the end of a program's output, where its error is. Nil if both are empty.
     package static func summary(_ heading: String?, output: String) -> String? {
-        let line = output.split(whereSeparator: \.isWhitespace).joined(separator: " ").escapingControls
+        let line = output.withoutTerminalCodes.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            .escapingControls
         guard !line.isEmpty else { return heading }
         let start = heading.map { $0 + ": " } ?? ""
         return start + line.end(bytes: maxBytes - start.utf8.count)

@@ -25,10 +25,12 @@ package struct Ping: Hashable, Sendable {
     ) {
         (self.report, self.node, self.interval) = (report, node, interval)
         self.reason = reason.flatMap { text in
-            let line = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            let line = text.withoutTerminalCodes.split(whereSeparator: \.isWhitespace).joined(separator: " ")
             return report == .failed && !line.isEmpty ? FailureReason(line, of: node.identity) : nil
         }
-        let lines = output.split(whereSeparator: \.isNewline).map { String($0).replacingTabs.escapingControls }
+        let lines = output.withoutTerminalCodes.split(whereSeparator: \.isNewline).map {
+            String($0).replacingTabs.escapingControls
+        }
         self.output = lines.joined(separator: "\n").end(bytes: Self.maxOutputBytes)
     }
 

@@ -24,7 +24,8 @@ package struct BeatCommand: AsyncParsableCommand {
 
             With --once, the node is a job, as with a URL: the command reports the start of the program, if there is one, and then \
             its success, or its failure with the exit status. If no detector subscribes within ten seconds, it exits with status 2, \
-            unless the program has failed.
+            unless the program has failed. If a schedule, a time of the job, or a label is invalid, the command says so, runs \
+            and reports the program without that option, and exits with status 64 in place of 0.
 
             With --lines, each line of standard input is a heartbeat of the node that it names. When the input ends, \
             there is no goodbye, because the nodes may still run.
@@ -63,15 +64,18 @@ package struct BeatCommand: AsyncParsableCommand {
             valueName: "regex"))
     var pattern: String?
     @Option(
+        name: .customLong("every"),
         help: ArgumentHelp(
             "Time between heartbeats (default 1s). With --lines or --once: how often lines or runs usually come, if that is known.",
-            valueName: "duration"), transform: Parsing.duration)
-    var every: Duration?
+            valueName: "duration"))
+    var everyText: String?
+    var every: Duration? { try? everyText.map(Parsing.duration) }
     @Option(
+        name: .customLong("label"),
         help: ArgumentHelp(
-            "NAME=VALUE: a label that describes the node, such as zone=eu-1 (repeatable).", valueName: "name=value"),
-        transform: Parsing.label)
-    var label: [Label] = []
+            "NAME=VALUE: a label that describes the node, such as zone=eu-1 (repeatable).", valueName: "name=value"))
+    var labelTexts: [String] = []
+    var label: [Label] { labelTexts.compactMap { try? Parsing.label($0) } }
     @Option(
         name: .customLong("while"),
         help: ArgumentHelp("Run this shell command as the program.", valueName: "command"))
@@ -106,8 +110,23 @@ package struct BeatCommand: AsyncParsableCommand {
         guard lines || pattern == nil else { throw ValidationError("--pattern needs --lines") }
         _ = try Parsing.explained {
             _ = try LinePattern(pattern)
-            return try announcement
+            return try identity
         }
+        if !once, let problem = descriptionProblems.first { throw ValidationError(problem) }
+    }
+
+    /// What is wrong with the interval and the labels. For a job, that must not cost the run.
+    private var descriptionProblems: [String] {
+        var problems: [String] = []
+        func check<Value>(_ text: String, of option: String, _ parse: (String) throws -> Value) {
+            do { _ = try parse(text) } catch {
+                problems.append("The value '\(text)' is invalid for '\(option)': \(error)")
+            }
+        }
+        if let everyText { check(everyText, of: "--every <duration>", Parsing.duration) }
+        for text in labelTexts { check(text, of: "--label <name=value>", Parsing.label) }
+        do { _ = try announcement } catch { problems.append("\(error)") }
+        return problems
     }
     private func validateProgram() throws {
         // An empty variable in a script must not give a node that is healthy without its program.
@@ -118,6 +137,9 @@ package struct BeatCommand: AsyncParsableCommand {
             throw ValidationError(
                 "a program after -- cannot be combined with \(lines ? "--lines" : "--while"): leave one of them out")
         }
+        if job.sendOutput, program == nil {
+            throw ValidationError("--send-output needs a program: name it after --, or use --while")
+        }
         if stopTimeout != nil, program == nil {
             throw ValidationError("--stop-timeout needs a program: name it after --, or use --while")
         }
@@ -125,10 +147,11 @@ package struct BeatCommand: AsyncParsableCommand {
     private var program: Program? {
         arguments.isEmpty ? command.map(Program.init(shell:)) : Program(arguments: arguments)
     }
+    private var identity: NodeIdentity { get throws { try NodeIdentity(group: group, name: node ?? "n") } }
     private var announcement: NodeAnnouncement {
         get throws {
             try NodeAnnouncement(
-                identity: NodeIdentity(group: group, name: node ?? "n"),
+                identity: identity,
                 labels: Dictionary(label.map { ($0.name, $0.value) }) { _, last in last })
         }
     }
@@ -163,8 +186,14 @@ package struct BeatCommand: AsyncParsableCommand {
 
     /// A run that was stopped has not done its work.
     private func runOnce() async throws {
-        let (node, (connect, bind)) = (try announcement, try keys.secured(connect: detectors, bind: bind))
-        let options = try job.options
+        let node = try (try? announcement) ?? NodeAnnouncement(identity: identity)
+        let (connect, bind) = try keys.secured(connect: detectors, bind: bind)
+        var problems = descriptionProblems
+        var options = job.options(problems: &problems)
+        for problem in problems { Console.error("\(problem) (the run counts without this option)") }
+        if program != nil { options.runID = String(UInt64.random(in: 0 ... .max), radix: 16) }
+        let output = job.sendOutput ? try OutputTail() : nil
+        defer { output?.waitUntilPassedOn() }
         func ping(_ report: Ping.Report, reason: String? = nil) -> Ping {
             var ping = Ping(report, of: node, interval: every?.nanoseconds ?? 0, reason: reason)
             ping.options = options
@@ -177,28 +206,35 @@ package struct BeatCommand: AsyncParsableCommand {
             let start = Task.detached { [start = ping(.started)] in
                 _ = try? start.deliver(to: connect, binding: bind, within: .seconds(2))
             }
-            status = await run(program, under: supervisor) { if $0 == .interrupted { isInterrupted = true } }
+            status = await run(program, under: supervisor, output: output) {
+                if $0 == .interrupted { isInterrupted = true }
+            }
             await start.value
         }
         if isInterrupted, status == 0 { status = 128 + SIGTERM }
+        let ending = isInterrupted ? "stopped before its end" : "exit status \(status)"
         let end = ping(
-            status == 0 ? .alive : .failed, reason: isInterrupted ? "stopped before its end" : "exit status \(status)")
+            status == 0 ? .alive : .failed, reason: FailureReason.summary(ending, output: output?.finish() ?? ""))
         try connect.reportSecurityProblems(as: .publish)
         if try !end.deliver(to: connect, binding: bind, within: .seconds(10)) {
             Console.error(Self.noDetector(at: connect + bind))
             if status == 0 { status = 2 }
         }
+        if status == 0, !problems.isEmpty { throw ExitCode.validationFailure }
         if status != 0 { throw ExitCode(status) }
     }
 
     /// - Parameter onEnding: Gets `interrupted`, `finished`, and `failed`.
     /// - Returns: The exit status.
-    private func run(_ program: Program, under supervisor: Supervisor, onEnding: (Supervisor.Event) async -> Void) async
+    private func run(
+        _ program: Program, under supervisor: Supervisor, output: OutputTail? = nil,
+        onEnding: (Supervisor.Event) async -> Void
+    ) async
         -> Int32
     {
         let events: AsyncStream<Supervisor.Event>
         do {
-            events = try supervisor.start(program, stopTimeout: stopTimeout)
+            events = try supervisor.start(program, stopTimeout: stopTimeout, output: output)
         } catch {
             await onEnding(.failed)
             Console.error("\(error)")

@@ -1,12 +1,12 @@
 import ArgumentParser
 import Basics
-import CommandSupport
 import HeartbeatFormat
 import HeartbeatPublisher
 
-/// The options of `phi beat --once` that say when runs are due.
+/// The options of `phi beat --once` that describe a job.
 struct JobArguments: ParsableArguments {
     @Option(
+        name: [.long, .customLong("cron")],
         help: ArgumentHelp(
             "The job's cron expression, such as '0 6 * * 1-5' or '@daily'. It overrides --every.", valueName: "cron"))
     var schedule: String?
@@ -20,32 +20,34 @@ struct JobArguments: ParsableArguments {
     var grace: String?
     @Option(help: ArgumentHelp("How long the program may run (default: learned).", valueName: "duration"))
     var maxDuration: String?
+    @Flag(help: "If the program fails, send the end of its output, which alerts then quote. Output may hold secrets.")
+    var sendOutput = false
 
     /// The name of one that is given; nil if none is.
     var firstGiven: String? {
         let values = ["--schedule": schedule, "--timezone": timezone, "--grace": grace, "--max-duration": maxDuration]
-        return values.filter { $0.value != nil }.keys.min()
+        return values.filter { $0.value != nil }.keys.min() ?? (sendOutput ? "--send-output" : nil)
     }
 
-    func validate() throws {
-        guard timezone == nil || schedule != nil else { throw ValidationError("--timezone needs --schedule") }
-        if let timezone, MachineZone.isUnknownRegion(timezone) {
-            throw ValidationError(
-                "unknown time zone \"\(timezone.escapingControls)\": write, for example, Europe/Berlin or UTC")
-        }
-        _ = try Parsing.explained { try options }
-    }
-
-    var options: JobOptions {
-        get throws {
-            var options = JobOptions()
-            if let schedule {
-                try options.set(.schedule, to: schedule)
-                try options.set(.zone, to: timezone == nil || timezone == "local" ? MachineZone.name : timezone ?? "")
+    /// The valid options. A schedule with an unknown zone gets that of this machine.
+    /// - Parameter problems: Gets one sentence for each invalid option.
+    func options(problems: inout [String]) -> JobOptions {
+        var texts: [String: String] = [:]
+        texts[JobOptions.Key.schedule.rawValue] = schedule
+        texts[JobOptions.Key.grace.rawValue] = grace
+        texts[JobOptions.Key.maxDuration.rawValue] = maxDuration
+        if schedule != nil {
+            let stated = timezone.flatMap(MachineZone.named)
+            if let timezone, stated == nil {
+                problems.append(
+                    "unknown time zone \"\(timezone.escapingControls)\": write, for example, Europe/Berlin or UTC")
             }
-            if let grace { try options.set(.grace, to: grace) }
-            if let maxDuration { try options.set(.maxDuration, to: maxDuration) }
-            return options
+            let zone = stated ?? .current
+            texts[JobOptions.Key.zone.rawValue] = zone.name
+            texts[JobOptions.Key.zoneRule.rawValue] = zone.rule
+        } else if timezone != nil {
+            problems.append("--timezone needs --schedule")
         }
+        return JobOptions(texts: texts, problems: &problems)
     }
 }

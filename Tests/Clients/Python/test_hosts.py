@@ -210,7 +210,7 @@ def test_a_thread_of_the_package_blocks_signals_from_its_first_moment(monkeypatc
 
 @pytest.mark.parametrize(("name", "is_unknown"), [("europe/BERLIN", False), ("Europe/Berln", True), ("America/Argentina", True), ("Europe/../UTC", True)])
 def test_a_time_zone_is_known_in_upper_and_lower_case(name, is_unknown):
-    assert zones.is_unknown_region(name) == is_unknown
+    assert zones.is_unknown(name) == is_unknown
 
 
 @pytest.mark.parametrize(("setting", "is_named"), [("Europe/Berlin", True), ("europe/berlin", False)])

@@ -9,14 +9,13 @@ import Testing
 private func read(_ path: String, as target: String? = nil, body: String = "", agent: String? = nil) -> String {
     do {
         guard let url = PingURL(path) else { return "no ping" }
-        guard
-            let ping = try url.request(for: target.flatMap(PingTarget.init), body: Array(body.utf8), agent: agent).ping
-        else { return "ignored" }
+        let request = try url.request(for: target.flatMap(PingTarget.init), body: Array(body.utf8), agent: agent)
+        guard let ping = request.ping else { return "ignored" }
         let labels = ping.node.labels.map { "\($0)=\($1)" }.sorted()
         let details = [ping.interval > 0 ? Duration.nanoseconds(ping.interval).notation : nil, ping.reason?.text]
         let options = ping.options.texts.map { "\($0): \($1)" }.sorted()
         let parts = ["\(ping.node.identity) \(ping.report)"] + details.compactMap(\.self) + labels + options
-        return parts.joined(separator: "|")
+        return parts.joined(separator: "|") + (request.problem.map { "; \($0)" } ?? "")
     } catch { return Failure(error).error.message }
 }
 
@@ -41,6 +40,8 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/beat/a/b?schedule=0+6+*+*+*%2F2", "a/b alive|schedule: 0 6 * * */2"),
         ("/beat/a/b?schedule=0+6+*+*+*/2&grace=1h", "a/b alive|grace: 1h|schedule: 0 6 * * */2"),
         ("/beat/a/b?grace=5m&max_duration=2h/7", "a/b failed|exit status 7|grace: 5m|max_duration: 2h"),
+        ("/beat/a/b?cron=0+3+?+*+?&timezone=CET/1", "a/b failed|exit status 1|schedule: 0 3 ? * ?|tz: CET"),
+        ("/beat/a/b/0?cron=0+3+*+*+1/2", "a/b alive|schedule: 0 3 * * 1/2"),
     ])
     func `is read`(path: String, meaning: String) { #expect(read(path) == meaning) }
 
@@ -55,15 +56,18 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/beat/a/b?schedule=@daily&tz=Europe/Berln", "unknown time zone"), ("/beat/a/b?grace=5", "invalid grace"),
         ("/beat/a/b?label=a=" + String(repeating: "x", count: 1000), "too long"),
     ])
-    func `is refused with its cause`(path: String, cause: String) { #expect(read(path).contains(cause)) }
+    func `that is wrong gets its cause`(path: String, cause: String) { #expect(read(path).contains(cause)) }
 
     @Test(arguments: [
         ("/ping/S/backup?create=1&x&y=%ff", "g", "g/backup alive"), ("/ping/S/start/start", "g", "g/start started"),
         ("/ping/S/Backup", "g", "invalid url format"), ("/ping/S/start", "g/n", "g/n started"),
         ("/ping/S/", "g/n", "g/n alive"),
         ("/ping/S/other", "g/n", "invalid url format"), ("/ping/S/256", "g/n", "invalid url format"),
-        ("/ping/S?rid=1", "g/n", "invalid uuid format"),
-        ("/ping/S/1?rid=728b3763-ea80-4113-9fc0-f49b3adf226a", "g/n", "g/n failed|exit status 1"),
+        ("/ping/S?rid=1", "g/n", "g/n alive; invalid uuid format"),
+        (
+            "/ping/S/1?rid=728b3763-ea80-4113-9fc0-f49b3adf226a", "g/n",
+            "g/n failed|exit status 1|rid: 728b3763-ea80-4113-9fc0-f49b3adf226a"
+        ),
         ("/api/push/S?status=up&msg=OK&ping=", "g/n", "g/n alive"),
         ("/api/push/S?status=&ping&every=1m", "g/n", "g/n alive|1m"),
         ("/api/push/S?status=UP&msg=disk+full", "g/n", "g/n failed|disk full"),
@@ -74,7 +78,10 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         ("/ping/S?msg=100%&label=nightly", "g/n", "g/n alive"),
         ("/ping/S/backup?create=1/start", "g", "g/backup started"),
         ("/ping/S/backup?create=1/fail", "g", "g/backup failed|no reason given"),
-        ("/ping/S?rid=728b3763-ea80-4113-9fc0-f49b3adf226a/7?create=1", "g/n", "g/n failed|exit status 7"),
+        (
+            "/ping/S?rid=728b3763-ea80-4113-9fc0-f49b3adf226a/7?create=1", "g/n",
+            "g/n failed|exit status 7|rid: 728b3763-ea80-4113-9fc0-f49b3adf226a"
+        ),
         ("/api/push/S?ping=-1", "g/n", "invalid ping: expected 0 to 100000000000 ms"),
         ("/api/push/S", "g", "the secret stands for a group: write /ping/SECRET/NODE"),
     ])
@@ -82,11 +89,20 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
         #expect(read(path, as: target) == meaning)
     }
 
+    @Test(arguments: [
+        "/3?evry=1d", "?evry=1d/3", "/3?label=x", "/3?grace=1h&grace=2h", "/3?cron=daily", "/3?x", "/3?tz=%ff",
+        "?every=5/3",
+    ])
+    func `keeps its failure beside a wrong parameter`(rest: String) {
+        #expect(
+            read("/beat/a/b" + rest).hasPrefix("a/b failed|exit status 3") && read("/beat/a/b" + rest).contains("; "))
+    }
+
     @Test func `gives the end of a body as one line without controls`() {
-        let end = "\ndisk\r\n  full \u{1b}[2J\n"
-        #expect(read("/beat/a/b/2", body: end) == "a/b failed|exit status 2: disk full \\u{1b}[2J")
+        let end = "\n\u{1b}[1;31mdisk\u{1b}(B\r\n  \u{1b}]8;;link\u{1b}\\full \u{1b}]0;title\u{7}\u{8}\n"
+        #expect(read("/beat/a/b/2", body: end) == "a/b failed|exit status 2: disk full \\u{8}")
         let reason = read("/beat/a/b/2", body: String(repeating: "ü", count: 500) + end)
-        #expect(reason.hasPrefix("a/b failed|exit status 2: …üü") && reason.hasSuffix("üü disk full \\u{1b}[2J"))
+        #expect(reason.hasPrefix("a/b failed|exit status 2: …üü") && reason.hasSuffix("üü disk full \\u{8}"))
     }
 
     @Test func `takes the end of Alertmanager's alert for a failure`() {

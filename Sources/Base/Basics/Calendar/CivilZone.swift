@@ -10,6 +10,13 @@ package struct CivilZone: Sendable {
 
     package static let utc = CivilZone(name: "UTC") { _ in 0 }
 
+    /// Such as `+01:00`, for 3,600 seconds ahead of UTC.
+    package static func name(ofOffset seconds: Int64) -> String {
+        let minutes = abs(seconds) / 60
+        func twoDigits(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
+        return "\(seconds < 0 ? "-" : "+")\(twoDigits(minutes / 60)):\(twoDigits(minutes % 60))"
+    }
+
     /// The reading at which the day of a Unix time began.
     package func midnight(before unix: Int64) -> Int64 {
         (unix + offset(unix)).dividedRoundingDown(by: 86_400).quotient * 86_400

@@ -11,7 +11,7 @@
 /// - Returns: 0, or the `errno`.
 package func spawnGroupLeader(
     _ process: inout pid_t, _ path: String, arguments: [UnsafeMutablePointer<CChar>?],
-    environment: [UnsafeMutablePointer<CChar>?], input: Int32?, output: Int32?, inheritsFiles: Bool
+    environment: [UnsafeMutablePointer<CChar>?], input: Int32?, output: Int32?, errors: Int32?, inheritsFiles: Bool
 ) -> Int32 {
     #if canImport(Darwin)
         var (actions, attributes): (posix_spawn_file_actions_t?, posix_spawnattr_t?) = (nil, nil)
@@ -28,7 +28,7 @@ package func spawnGroupLeader(
     }
     posix_spawn_file_actions_adddup2(&actions, input ?? STDIN_FILENO, STDIN_FILENO)
     posix_spawn_file_actions_adddup2(&actions, output ?? STDOUT_FILENO, STDOUT_FILENO)
-    posix_spawn_file_actions_adddup2(&actions, output ?? STDERR_FILENO, STDERR_FILENO)
+    posix_spawn_file_actions_adddup2(&actions, errors ?? STDERR_FILENO, STDERR_FILENO)
     #if os(Linux)
         // The sockets of SwiftNIO are not marked close-on-exec.
         if !inheritsFiles { phi_spawn_close_other_files(&actions) }

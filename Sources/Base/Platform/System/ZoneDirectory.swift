@@ -30,6 +30,17 @@ package enum ZoneDirectory {
         return FileStatus(of: file.path)?.isRegular == true ? file : nil
     }
 
+    /// The last line of a zone's file, which has its present rule; nil if there is none. Source: RFC 9636, section 3.3.
+    package static func rule(inFile path: String) -> String? {
+        let newline = UInt8(ascii: "\n")
+        guard let bytes = ReadableFile(path: path)?.bytes(upTo: 1 << 16), bytes.starts(with: "TZif".utf8),
+            bytes.last == newline,
+            let start = bytes.dropLast().lastIndex(of: newline)
+        else { return nil }
+        let line = bytes[(start + 1)...].dropLast()
+        return line.isEmpty ? nil : String(decoding: line, as: UTF8.self)
+    }
+
     private static func entry(like name: Substring, in path: String) -> String? {
         guard !name.hasPrefix("."), let directory = opendir(path) else { return nil }
         defer { closedir(directory) }

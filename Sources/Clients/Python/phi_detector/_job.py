@@ -1,6 +1,9 @@
 """What tells a detector that a scheduled run has begun, and how it has ended."""
 import contextlib
+import contextvars
 import functools
+import logging
+import os
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from types import TracebackType
@@ -9,10 +12,11 @@ from typing import TYPE_CHECKING
 from . import _sigterm
 from ._blocks import Function, decorated, without_blocking_the_loop
 from ._connection import wait_for_input
-from ._core.frames import MAX_SCHEDULE, Announcement, Heartbeat, Report, checked_interval
+from ._core.frames import Announcement, Heartbeat, Report
 from ._detectors import deliver
 from ._endpoints import Endpoint, ServerKeys, addresses, secured
-from ._host import endings, zones
+from ._host import endings
+from ._host.job_options import JobOptions
 from ._host.threads import real_sleep, start_real_thread
 from ._keys import KeyPath
 from ._own_pauses import end_pause
@@ -26,6 +30,8 @@ if TYPE_CHECKING:
 
 _PATIENCE = 5.0  # s in which a detector that restarts is back
 _START_TIME = 0.5  # s in which a start that is being sent has left
+# The identifiers of the runs that the present thread or task has begun.
+_own_runs = contextvars.ContextVar[tuple[str, ...]]("runs", default=())
 
 
 class Job:
@@ -35,10 +41,10 @@ class Job:
         self._name = name
         self._announcement = announcement
         self._interval = interval
-        self._options = [announcement.options_frame(options)] if options else []
+        self._options = dict(options)
         self._endpoints = endpoints
-        self._starts: list[_Start] = []
-        self._termination = _Termination(functools.partial(self._report, "SIGTERM", patience=0))
+        self._starts: dict[str, _Start] = {}  # by the identifier of the run
+        self._termination = _Termination(self._report_termination)
 
     def __repr__(self) -> str:
         return f"<Job {self._name}>"
@@ -48,29 +54,44 @@ class Job:
 
     def __enter__(self) -> "Self":
         _sigterm.add(self._termination)
-        frames = [*self._options, self._announcement.start_frame(self._interval)]
-        self._starts.append(_Start(frames, self._announcement, self._endpoints))
+        run = os.urandom(8).hex()
+        _own_runs.set((*_own_runs.get(), run))
+        frames = [self._options_frame(run), self._announcement.start_frame(self._interval)]
+        self._starts[run] = _Start(frames, self._announcement, self._endpoints)
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        _sigterm.remove(self._termination)
-        self._report(_failure(error))
+        self._report(self._leave(), _failure(error))
 
     async def __aenter__(self) -> "Self":
         return self.__enter__()
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        _sigterm.remove(self._termination)
+        report = functools.partial(self._report, self._leave(), _failure(error))
         if isinstance(error, GeneratorExit):  # a coroutine that is being closed must not await
-            self._report(_failure(error))
+            report()
         else:
-            await without_blocking_the_loop(functools.partial(self._report, _failure(error)))
+            await without_blocking_the_loop(report)
 
-    def _report(self, failure: str | None, patience: float = _PATIENCE) -> None:
-        starts, self._starts = self._starts, []
-        for start in starts:
+    def _leave(self) -> str | None:
+        """The run that ends now: the last one of this thread or task. A block that was entered elsewhere ends the newest run."""
+        _sigterm.remove(self._termination)
+        runs = [run for run in _own_runs.get() if run in self._starts] or list(self._starts)
+        ending = runs[-1] if runs else None
+        _own_runs.set(tuple(run for run in _own_runs.get() if run != ending))
+        return ending
+
+    def _options_frame(self, run: str | None) -> bytes:
+        return self._announcement.options_frame(self._options | {"rid": run} if run else self._options)
+
+    def _report_termination(self) -> None:
+        for run in list(self._starts):
+            self._report(run, "SIGTERM", patience=0)
+
+    def _report(self, run: str | None, failure: str | None, patience: float = _PATIENCE) -> None:
+        if run and (start := self._starts.pop(run, None)):
             start.cancel()
-        frames, report = list(self._options), Report.ALIVE
+        frames, report = [self._options_frame(run)], Report.ALIVE
         if failure is not None:
             end_pause(self._name)
             frames.append(self._announcement.reason_frame(failure))
@@ -126,29 +147,11 @@ def _failure(error: BaseException | None) -> str | None:
     return None if error is None or endings.is_clean(error) else endings.reason(error)
 
 
-def _options(schedule: str | None, tz: str | None, grace: float | None, max_duration: float | None) -> dict[str, str]:
-    """By the keys of the frame. Only the detector parses a schedule, so this finds just the plain mistakes."""
-    options = {}
-    if schedule is not None:
-        if not isinstance(schedule, str) or not isinstance(tz, str | None):
-            raise TypeError(f"schedule and tz must be str, found {schedule!r} and {tz!r}")
-        if len(schedule.split()) != (1 if schedule.lstrip().startswith("@") else 5) or len(schedule.encode()) > MAX_SCHEDULE:
-            raise ValueError(f"invalid schedule {schedule!r}: write minute, hour, day, month, and weekday, such as '0 3 * * 0'")
-        if tz is not None and zones.is_unknown_region(tz):
-            raise ValueError(f"unknown time zone {tz!r}: write, for example, Europe/Berlin or UTC")
-        options = {"schedule": schedule, "tz": zones.machine_zone() if tz in (None, "local") else str(tz)}
-    elif tz is not None:
-        raise ValueError("tz needs a schedule")
-    for name, seconds in ("grace", grace), ("max_duration", max_duration):
-        if seconds is not None:
-            options[name] = f"{checked_interval(name, seconds):.3f}s"
-    return options
-
-
 def job(
     group: str, node: str, *, schedule: str | None = None, tz: str | None = None, every: float | None = None, grace: float | None = None,
     max_duration: float | None = None, to: str | Sequence[str] | None = None, labels: Mapping[str, str] | None = None,
-    key: KeyPath | None = None, server_key: ServerKeys | None = None, insecure: bool | None = None,
+    key: KeyPath | None = None, server_key: ServerKeys | None = None, insecure: bool | None = None, cron: str | None = None,
+    timezone: str | None = None,
 ) -> Job:
     """Reports a scheduled run: its start, and then its success, or its failure with the exception's type.
 
@@ -156,7 +159,7 @@ def job(
             back_up()
 
     The detector suspects the job after a failure, if a run is missing, and if a run does not end.
-    If no detector answers within five seconds, that is logged.
+    If no detector answers within five seconds, that is logged. An invalid schedule, zone, or time is logged too, and the run counts without it.
 
     Args:
         schedule: The job's cron expression. The detector publishes a notice if it cannot parse it.
@@ -164,12 +167,18 @@ def job(
         every: Seconds between two runs, for a job without a schedule. Without both, the detector learns them from the first few runs.
         grace: Seconds after its due time by which a run must have ended. By default, they are learned.
         max_duration: Seconds that a run may take. By default, they are learned.
+        cron, timezone: Other names for `schedule` and `tz`.
         group, node, to, labels, key, server_key, insecure: As for `heartbeat`.
 
     Raises:
-        ValueError: If a name, a label, a time, an endpoint, or a key is invalid, or if the schedule has not five fields.
+        ValueError: If a name, a label, an endpoint, or a key is invalid.
     """
     endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure)
-    interval = 0.0 if every is None else checked_interval("every", every)
-    options = _options(schedule, tz, grace, max_duration)
-    return Job(f"{group}/{node}", Announcement(group, node, dict(labels or {})), interval, options, list(dict.fromkeys(endpoints)))
+    options = JobOptions()
+    options.add_schedule(cron if schedule is None else schedule, timezone if tz is None else tz)
+    options.add_time("grace", grace)
+    options.add_time("max_duration", max_duration)
+    interval = options.seconds("every", every)
+    for problem in options.problems:
+        log_about(f"{group}/{node}", logging.ERROR, f"{problem} (the run counts without this option)")
+    return Job(f"{group}/{node}", Announcement(group, node, dict(labels or {})), interval, options.texts, list(dict.fromkeys(endpoints)))

@@ -9,6 +9,7 @@ struct ReplayedJobOptions: ParsableArguments {
     @Flag(help: "Each arrival is a successful run of a job: apply the rules for jobs, as 'phi detect' does to pings.")
     var job = false
     @Option(
+        name: [.long, .customLong("cron")],
         help: ArgumentHelp(
             "The job's cron expression, in the zone of --timezone. It overrides --interval, and implies --job.",
             valueName: "cron"),

@@ -38,6 +38,7 @@ struct TraceArguments: ParsableArguments {
         transform: { text in try Parsing.explained { try TimeFormat(parsing: text) } })
     var timeFormat: TimeFormat?
     @Option(
+        name: [.long, .customLong("tz")],
         help: ArgumentHelp(
             "Zone of times without an offset, such as 'Europe/Berlin', '+01:00', or 'local' (default: UTC).",
             valueName: "zone"),

@@ -39,7 +39,17 @@ struct PingRoutes: Sendable {
         let target = try url.secret.map { try self.target(of: $0, from: address) }
         let holder = target == nil ? try holder(of: request, from: address) : nil
         let asked = try url.request(for: target, body: body, agent: request.headerFields[.userAgent])
-        guard let ping = asked.ping else { return false }
+        var isNew = false
+        if let ping = asked.ping { isNew = try await deliver(ping, of: holder, from: address) }
+        if let problem = asked.problem {
+            throw ControlError(
+                .malformed, url.dialect == .native ? "\(problem) (the ping counts without this parameter)" : problem)
+        }
+        return isNew && asked.asksToCreate
+    }
+
+    /// - Returns: Whether the node is new.
+    private func deliver(_ ping: Ping, of holder: AccessRules.Holder?, from address: String?) async throws -> Bool {
         if let holder, !holder.rights.mayPublish(for: ping.node.identity) {
             let reason = "the token needs a pattern that covers \(ping.node.identity) in the file 'tokens'"
             throw refusal(.forbidden, by: holder.name, at: address, reason)
@@ -47,7 +57,7 @@ struct PingRoutes: Sendable {
         let (phase, monitor) = detector.state.withLock { $0 }
         switch phase == .running ? await monitor?.send(ping) ?? .noAnswer : .noAnswer {
         case .accepted: return false
-        case .registered: return asked.asksToCreate
+        case .registered: return true
         case .otherShard:
             throw Failure(
                 .misdirectedRequest, .refused, "the node is in the shard of another detector: send the ping there")

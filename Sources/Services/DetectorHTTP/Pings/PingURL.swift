@@ -1,6 +1,5 @@
 import HeartbeatProtocol
 import PhiAccrual
-import PhiConfiguration
 import Roles
 
 /// A URL that takes pings, in Phi's own form or in that of another service. `docs/reference/pings.md` describes them.
@@ -22,6 +21,8 @@ struct PingURL: Sendable {
         var ping: Ping?
         /// Whether the client wants to know that its node is new.
         var asksToCreate = false
+        /// What is wrong with its parameters; nil if nothing is. The ping counts without those.
+        var problem: String?
     }
     private enum Suffix: Equatable {
         case success, start, leave, ignored
@@ -50,24 +51,31 @@ struct PingURL: Sendable {
     /// end has the error of a failed run.
     static let keptBytes = 1024
 
-    private static let optionNames = JobOptions.Key.allCases.map(\.rawValue)
+    private static let namesWithoutSlash = ["every", "grace", "max_duration", "create", "rid"]
 
     /// Nil for all other paths.
     init?(_ target: String?) {
         guard let target, let dialect = Dialect(of: target) else { return nil }
         var path = Substring(target.utf8.dropFirst(dialect.rawValue.utf8.count).prefix { $0 != UInt8(ascii: "?") })
         var query = String(target[path.endIndex...])
+        // A question mark after a space is a field of a schedule, and begins no further query.
+        query = query.replacing("+?", with: "+%3F").replacing("%20?", with: "%20%3F")
+        var names = PingQuery.names(in: dialect)
+        // A misspelled parameter must not hide the exit status that follows it.
+        let lastName = String(query.dropFirst().split(separator: "&").last?.prefix { $0 != "=" } ?? "")
+        let hasOwnSuffix = path.split(separator: "/").count > 2
+        if dialect == .native, !hasOwnSuffix, !(names + ["label"]).contains(lastName) { names.append(lastName) }
         // Clients append their suffix, and perhaps another query, to a whole URL: `?every=1d/fail?create=1`.
-        for name in ["every"] + Self.optionNames + (dialect == .kuma ? [] : ["create", "rid"]) {
+        for name in names {
             guard let start = query.firstRange(of: "?\(name)=") ?? query.firstRange(of: "&\(name)=") else { continue }
             let value = query[start.upperBound...].prefix { $0 != "&" }
             let own = value.prefix { $0 != "?" }
             var suffix = own.drop { $0 != "/" }
-            if name == JobOptions.Key.schedule.rawValue || name == JobOptions.Key.zone.rawValue {
-                // These have slashes of their own. At the end of the URL, `*/3` is an exit status: a failure must not pass for a step.
+            if !Self.namesWithoutSlash.contains(name) {
+                // The others may have slashes of their own. At the end of the URL, `*/3` is an exit status: a failure must not pass for a step.
                 suffix = own[(own.lastIndex(of: "/") ?? own.endIndex)...]
                 let endsURL = own.endIndex == query.endIndex || own != value
-                if !endsURL || Suffix(suffix.dropFirst()) == nil { suffix = "" }
+                if !endsURL || dialect == .native && hasOwnSuffix || Suffix(suffix.dropFirst()) == nil { suffix = "" }
             }
             path += suffix
             let further = value[own.endIndex...].replacing("?", with: "&")
@@ -88,29 +96,19 @@ struct PingURL: Sendable {
     func request(for target: PingTarget?, body: [UInt8], agent: String?) throws -> Request {
         var rest = segments.dropFirst(secret == nil ? 0 : 1)
         let node = try node(in: &rest, for: target)
-        // The other services ignore what they do not know.
-        let known = ["every", "label"] + Self.optionNames + (dialect == .kuma ? ["ping"] : ["rid", "create"])
-        var parameters = try Parameters(of: query) {
-            dialect == .native || known.contains(String($0)) && query.contains($0 + "=")
-        }
-        let interval = try parameters.text("every").map { try JobOptions.time($0, "every").nanoseconds } ?? 0
-        let options = try Self.options(in: &parameters)
-        let labels = try labels(parameters.all("label").filter { dialect == .native || $0.contains("=") })
+        var parameters = PingQuery(query, in: dialect)
+        if rest.isEmpty { try refuseSuffixInLabel() }
         var (suffix, text) = (
             try suffix(rest), String(String(decoding: body, as: UTF8.self).trimmingPrefix("\u{FEFF}"))
         )
-        if dialect == .kuma {
-            (suffix, text) = try push(&parameters)
-        } else if let run = try parameters.text("rid"), run.wholeMatch(of: Self.uuid) == nil {
-            throw ControlError(.malformed, "invalid uuid format")
-        }
+        if dialect == .kuma { (suffix, text) = try push() }
         if suffix == .success, agent?.hasPrefix("Alertmanager/") == true {
             (suffix, text) =
                 Self.isResolved(text) ? (.failure(status: nil), "the alert has ended in Alertmanager") : (.success, "")
         }
-        var request = Request(asksToCreate: try parameters.text("create") == "1")
-        if dialect == .native { try parameters.finish() }
-        let announcement = try NodeAnnouncement(identity: node, labels: labels)
+        let announcement = try parameters.announcement(of: node)
+        let interval = parameters.interval
+        var request = Request(asksToCreate: parameters.asksToCreate, problem: parameters.problems.first)
         switch suffix {
         case .ignored: break
         case .success: request.ping = Ping(.alive, of: announcement, interval: interval, output: text)
@@ -120,12 +118,9 @@ struct PingURL: Sendable {
             let reason = FailureReason.summary(status.map { "exit status \($0)" }, output: text) ?? "no reason given"
             request.ping = Ping(.failed, of: announcement, interval: interval, reason: reason, output: text)
         }
-        request.ping?.options = options
+        request.ping?.options = parameters.options
         return request
     }
-
-    // A literal is compiled each time it is evaluated. Threads can share one that has no closures.
-    private nonisolated(unsafe) static let uuid = /[0-9A-Fa-f]{8}(?:-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}/
 
     private func node(in rest: inout ArraySlice<Substring>, for target: PingTarget?) throws -> NodeIdentity {
         if let target, let name = target.node { return try NodeIdentity(group: target.group, name: name) }
@@ -161,22 +156,8 @@ struct PingURL: Sendable {
         )
     }
 
-    private static func options(in parameters: inout Parameters) throws -> JobOptions {
-        var options = JobOptions()
-        for key in JobOptions.Key.allCases {
-            guard let text = try parameters.text(key.rawValue) else { continue }
-            // The plus of an offset that is not escaped arrives as a space.
-            try options.set(key, to: key == .zone ? text.replacing(" ", with: "+") : text)
-        }
-        guard options.zone == nil || options.schedule != nil else {
-            throw ControlError(.malformed, "tz needs a schedule: add one, such as schedule=0+3+*+*+*")
-        }
-        _ = try JobTerms(options, at: 0)  // refuses a zone that is unknown here
-        return options
-    }
-
-    private func labels(_ texts: [String]) throws(ControlError) -> [String: String] {
-        // A failure must not pass for a success with a longer label.
+    /// A failure must not pass for a success with a longer label.
+    private func refuseSuffixInLabel() throws(ControlError) {
         let last = query.split(separator: "&").last?.trimmingPrefix("?").prefix { $0 != "?" } ?? ""
         if last.hasPrefix("label="), let slash = last.lastIndex(of: "/"), last.last != "/",
             (try? suffix([last[slash...].dropFirst()])) != nil
@@ -184,22 +165,11 @@ struct PingURL: Sendable {
             throw ControlError(
                 .malformed, "the last label ends like a suffix: put every=… last, or write its slash as %2F")
         }
-        var labels: [String: String] = [:]
-        for text in texts {
-            let label = try LabelPattern(text)
-            guard let value = label.value else {
-                throw ControlError(
-                    .malformed,
-                    "the label \"\(text.escapingControls)\" has no value: write, for example, label=team=storage")
-            }
-            labels[label.name] = value
-        }
-        return labels
     }
 
     /// As in Uptime Kuma, any status but `up` is a failure.
-    private func push(_ parameters: inout Parameters) throws(ControlError) -> (Suffix, message: String) {
-        if let time = try parameters.text("ping").flatMap(Double.init), time < 0 || time > 1e11 {
+    private func push() throws(ControlError) -> (Suffix, message: String) {
+        if let time = freeTexts("ping").first.flatMap(Double.init), time < 0 || time > 1e11 {
             throw ControlError(.malformed, "invalid ping: expected 0 to 100000000000 ms")
         }
         let isUp = freeTexts("status").allSatisfy(["", "up"].contains)

@@ -37,10 +37,12 @@ extension WatchedFleet {
             details.terms = try JobTerms(ping.options, at: time)
         } catch {
             report(invalidOptions: "\(error)", of: node)
+            details.terms = JobTerms(withoutZone: ping.options)
         }
         details.terms.completeZone(configured: detector.configuration.rules.jobs[node].zone, at: time)
         details.terms.every = ping.interval > 0 ? ping.interval : nil
         details.reason = ping.reason?.text ?? ""
+        details.runID = ping.options.runNumber
         details.output = ping.output
         return details
     }

@@ -7,7 +7,7 @@ import PhiAccrual
 struct ReceivedPings {
     struct Entry {
         var ping: Ping
-        /// Why its options are left out; nil if they are valid.
+        /// Why some of its options are left out; nil if they are valid.
         var problem: String?
         var source: Connections.ConnectionID?
     }
@@ -28,7 +28,9 @@ struct ReceivedPings {
     mutating func append(_ ping: Ping, from source: Connections.ConnectionID?) {
         var entry = Entry(ping: ping, source: source)
         if let texts = options.removeValue(forKey: ping.node.key) {
-            do { entry.ping.options = try JobOptions(texts: texts) } catch { entry.problem = "\(error)" }
+            var problems: [String] = []
+            entry.ping.options = JobOptions(texts: texts, problems: &problems)
+            if !problems.isEmpty { entry.problem = problems.joined(separator: "; ") }
         }
         entries.append(entry)
     }

@@ -8,9 +8,13 @@ extension JobTerms {
     /// - Parameter now: In Unix nanoseconds.
     /// - Throws: If this machine does not know the zone.
     package init(_ options: JobOptions, at now: Int64) throws {
+        self.init(withoutZone: options)
+        zone = try options.zone.map { try ZoneOffsets.named($0, rule: options.zoneRule, around: now) }
+    }
+
+    package init(withoutZone options: JobOptions) {
         self.init()
         schedule = options.schedule
-        zone = try options.zone.map { try ZoneOffsets.named($0, around: now) }
         grace = options.grace?.nanoseconds
         maxDuration = options.maxDuration?.nanoseconds
     }
@@ -23,14 +27,14 @@ extension JobTerms {
 }
 
 extension ZoneOffsets {
-    /// By name and year. To compute the offsets takes some milliseconds, and each ping may name its zone.
+    /// By name, rule, and year. To compute the offsets takes some milliseconds, and each ping may name its zone.
     private static let known = Mutex<[String: ZoneOffsets]>([:])
     private static let maxKnown = 1000
 
-    fileprivate static func named(_ name: String, around now: Int64) throws -> ZoneOffsets {
-        let key = "\(year(of: now)) \(name.lowercased())"
+    fileprivate static func named(_ name: String, rule: String? = nil, around now: Int64) throws -> ZoneOffsets {
+        let key = "\(year(of: now)) \(name.lowercased()) \(rule ?? "")"
         if let offsets = known.withLock({ $0[key] }) { return offsets }
-        let offsets = ZoneOffsets(try CivilZone(named: name), around: now)
+        let offsets = ZoneOffsets(try CivilZone(ofJob: name, rule: rule), around: now)
         known.withLock { known in
             if known.count >= maxKnown { known.removeAll() }
             known[key] = offsets

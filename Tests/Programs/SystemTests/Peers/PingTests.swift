@@ -15,7 +15,8 @@ extension SystemTests {
         }
 
         @Test func `have schedules and runs`() async throws {
-            try await TestBed.run("web/pings", parts: ["runs", "schedules", "configured"])
+            try await TestBed.run(
+                "web/pings", parts: ["runs", "schedules", "zones", "mistakes", "outputs", "configured"])
         }
 
         @Test(

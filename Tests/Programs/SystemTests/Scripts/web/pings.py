@@ -262,6 +262,62 @@ def schedules(run):
         assert 'it runs at "0 3 1 jan *" (Asia/Tokyo)' in run.output("tune", "--node=jobs/url", *options, *control)
 
 
+def beat_once(site, run, name, *arguments, **variables):
+    command = [run.phi, "beat", "--once", "--group=jobs", f"--node={name}", "--to", site.at["heartbeats"], *arguments]
+    return subprocess.run(command, env=os.environ | variables, capture_output=True, text=True, check=False)
+
+
+def python_job(site, name, options, code, **variables):
+    program = f"import phi_detector as phi\njob = phi.job('jobs', {name!r}, to={site.at['heartbeats']!r}, {options})\n{code}"
+    return subprocess.run([sys.executable, "-c", program], env=os.environ | variables, capture_output=True, text=True, check=False)
+
+
+def zones(run):
+    """a schedule has the zone of the job's C library, whatever its name means to the detector"""
+    site = Site(run)
+    for name in "UTC", "Etc/UTC", "Old/Name":
+        (run.folder / name).parent.mkdir(exist_ok=True)
+        (run.folder / name).write_bytes(Path("/usr/share/zoneinfo/Europe/Berlin").read_bytes())
+    for number, zone in enumerate(["Etc/UTC", "Old/Name", f":{run.folder}/UTC", "CET-1CEST,M3.5.0,M10.5.0/3"]):
+        for month, hour in (1, 2), (7, 1):
+            names = f"beat-{number}-{month}", f"python-{number}-{month}"
+            beat_once(site, run, names[0], f"--cron=0 3 1 {month} *", TZ=zone, TZDIR=str(run.folder))
+            python_job(site, names[1], f"cron='0 3 1 {month} *'", "with job: pass", TZ=zone, TZDIR=str(run.folder))
+            for name in names:
+                assert f"-0{month}-01T0{hour}:00:00" in site.wait(name, to="trusted")["run"]["due"], (name, zone)
+
+
+def mistakes(run):
+    """a wrong option costs neither the run nor its failure, and the job's own command names it"""
+    site = Site(run)
+    for name, option in ("zone", "--tz=Berlin1"), ("grace", "--grace=soon"), ("every", "--every=often"), ("label", "--label=storage"):
+        done = beat_once(site, run, name, "--cron=@daily", option, "--", "sh", "-c", "exit 3")
+        assert done.returncode == 3 and option.partition("=")[2] in done.stderr, done
+        assert site.wait(name, failure="exit status 3")["run"]["due"]
+    done = beat_once(site, run, "dialect", "--cron=daily", "--", "echo", "ran")
+    assert (done.returncode, done.stdout) == (64, "ran\n") and "0 0 * * *" in done.stderr, done
+    done = python_job(site, "python", "schedule='0 33 * * *', tz='Berlin', grace='soon'", "with job: raise OSError")
+    assert all(word in done.stderr for word in ("0 33", "Berlin", "soon")), done
+    site.wait("python", cause="failure-reported")
+    status, text = site.send("/beat/jobs/url/3?cron=@daily&tz=Berlin")
+    assert status == 400 and "Berlin" in text and site.wait("url", failure="exit status 3")["run"]["due"]
+
+
+def outputs(run):
+    """an alert quotes a program only on request, and names the settings for servers that reach its job"""
+    (run.folder / "phi.yaml").write_text("incidents: {after: 0s}\ntrust_again_after: 3\ngroups: {jobs: {min_trusted: 1}}")
+    site = Site(run, "--config=phi.yaml")
+    script = r"seq 50000; printf '\033[31mdisk full\033[0m' >&2; exit 3"
+    plain = beat_once(site, run, "plain", "--while", script)
+    quoted = beat_once(site, run, "quoted", "--send-output", "--while", script)
+    assert (quoted.returncode, quoted.stdout, quoted.stderr) == (plain.returncode, plain.stdout, plain.stderr)
+    site.wait("plain", failure="exit status 3")
+    words = "50000 disk full", "trust_again_after needs 3", "min_trusted also counts"
+    until("the incidents", lambda: all(word in str(site.get("incidents")["open"]) for word in words))
+    explanation = run.output("explain", "jobs/plain", "--control", site.at["control"], "--timeout=60s")
+    assert "trust_again_after" in explanation and "min_trusted" in explanation
+
+
 def configured(run):
     """a job in the configuration is missed although it never ran, and a reload changes its schedule"""
     text = "nodes: {jobs/soon: {every: 1s, grace: 1s}, jobs/late: {schedule: '0 0 1 %d *', timezone: UTC}}\njoin_within: 1s"
@@ -317,4 +373,4 @@ def cluster(run):
     assert get(detectors[0].address, "/beat/jobs/0")[0] == 503
 
 
-Run(__doc__).main(shell, borgmatic, watchdog, rights, bodies, kill, once, runs, schedules, configured, niceness, cluster)
+Run(__doc__).main(shell, borgmatic, watchdog, rights, bodies, kill, once, runs, schedules, zones, mistakes, outputs, configured, niceness, cluster)
