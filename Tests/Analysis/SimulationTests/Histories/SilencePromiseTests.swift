@@ -3,7 +3,11 @@ import TestSupport
 import Testing
 
 @Suite struct `A detector in generated histories` {
-    @Test(arguments: historySeeds(60, quickly: 12)) func `keeps its promises about silence`(seed: UInt64) throws {
+    /// In these, a node without an interval gets its name, and with it a policy, only after its heartbeat.
+    private static let keptSeeds: [UInt64] = [531, 1510]
+
+    @Test(arguments: Set(historySeeds(60, quickly: 12) + keptSeeds).sorted())
+    func `keeps its promises about silence`(seed: UInt64) throws {
         for (node, breach) in try JudgedHistory(HistoryGenerator(seed: seed)).breaches {
             Issue.record("\(node): \(breach.promise.rawValue): \(breach.details)")
         }
