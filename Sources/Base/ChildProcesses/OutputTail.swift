@@ -45,6 +45,14 @@ package struct OutputTail: Sendable {
         return streams.map(\.tail).joined(separator: "\n")
     }
 
+    /// Why output was lost; nil if none was. The program may have succeeded without learning of it.
+    package var failure: String? {
+        let code = streams.lazy.map { $0.errorCode.load(ordering: .sequentiallyConsistent) }.first {
+            $0 != 0 && $0 != EPIPE
+        }
+        return code.map { "cannot write the program's output: \(String(cString: strerror($0)))" }
+    }
+
     package func waitUntilPassedOn() {
         for stream in streams { stream.finish() }
         running.wait()
@@ -53,6 +61,8 @@ package struct OutputTail: Sendable {
 
 private final class ForwardedStream: Sendable {
     let pipe: PipeEnds
+    /// The `errno` of the write that failed; 0 if none has.
+    let errorCode = Atomic<Int32>(0)
     private let destination: Int32
     private let kept = Mutex<[UInt8]>([])
     private let isFinished = Atomic(false)
@@ -70,7 +80,7 @@ private final class ForwardedStream: Sendable {
 
     func finish() { if !isFinished.exchange(true, ordering: .sequentiallyConsistent) { close(pipe.writing) } }
 
-    /// If our own reader has gone, or the disk is full, the pipe closes. So the program learns that its output is lost.
+    /// If our own reader has gone, or the disk is full, the pipe closes. The program's next write then fails.
     func run() {
         defer { close(pipe.reading) }
         var buffer = [UInt8](repeating: 0, count: Self.pipeCapacity)
@@ -82,7 +92,9 @@ private final class ForwardedStream: Sendable {
             if count > 0 {
                 let piece = Array(buffer[..<count])
                 kept.withLock { $0 = Array(($0 + piece.suffix(Self.keptBytes)).suffix(Self.keptBytes)) }
-                if writeAll(piece, to: destination) != nil { return }
+                if let code = writeAll(piece, to: destination) {
+                    return errorCode.store(code, ordering: .sequentiallyConsistent)
+                }
             }
             if isLast || count == 0 { return }
             poll(&waiting, 1, 500)

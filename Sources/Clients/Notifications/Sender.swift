@@ -124,6 +124,10 @@ final class Sender: Sendable {
     private static func outcome(ofUnanswered transfer: Transfers.Transfer) -> Outcome {
         switch transfer.outcome {
         case .failure(.unreachable(let reason)): transfer.wasConnected ? .rejected(reason) : .unavailable(reason)
+        case .failure(.tls(let detail)) where detail.contains("wrong version number"):
+            .unavailable(
+                "it does not expect TLS on this port: check the scheme of its URL, such as smtp:// in place of smtps://"
+            )
         case .failure(.tls): .unavailable("TLS failed: check its certificate, and ca_file if its authority is your own")
         case .success, nil: .unavailable("it gave no answer")
         }

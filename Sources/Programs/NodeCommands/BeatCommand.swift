@@ -24,8 +24,8 @@ package struct BeatCommand: AsyncParsableCommand {
 
             With --once, the node is a job, as with a URL: the command reports the start of the program, if there is one, and then \
             its success, or its failure with the exit status. If no detector subscribes within ten seconds, it exits with status 2, \
-            unless the program has failed. If a schedule, a time of the job, or a label is invalid, the command says so, runs \
-            and reports the program without that option, and exits with status 64 in place of 0.
+            unless the program has failed. If --schedule, --timezone, --every, --grace, --max-duration, or --label is invalid, \
+            the command says so, runs and reports the program without that option, and exits with status 64 in place of 0.
 
             With --lines, each line of standard input is a heartbeat of the node that it names. When the input ends, \
             there is no goodbye, because the nodes may still run.
@@ -212,9 +212,14 @@ package struct BeatCommand: AsyncParsableCommand {
             await start.value
         }
         if isInterrupted, status == 0 { status = 128 + SIGTERM }
+        var tail = output?.finish() ?? ""
+        if let failure = output?.failure {
+            Console.error(failure)
+            tail = failure
+            if status == 0 { status = 2 }
+        }
         let ending = isInterrupted ? "stopped before its end" : "exit status \(status)"
-        let end = ping(
-            status == 0 ? .alive : .failed, reason: FailureReason.summary(ending, output: output?.finish() ?? ""))
+        let end = ping(status == 0 ? .alive : .failed, reason: FailureReason.summary(ending, output: tail))
         try connect.reportSecurityProblems(as: .publish)
         if try !end.deliver(to: connect, binding: bind, within: .seconds(10)) {
             Console.error(Self.noDetector(at: connect + bind))

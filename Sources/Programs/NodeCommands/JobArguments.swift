@@ -11,7 +11,7 @@ struct JobArguments: ParsableArguments {
             "The job's cron expression, such as '0 6 * * 1-5' or '@daily'. It overrides --every.", valueName: "cron"))
     var schedule: String?
     @Option(
-        name: [.long, .customLong("tz")],
+        name: [.long, .customLong("tz")], parsing: .unconditional,
         help: ArgumentHelp(
             "Time zone of --schedule, such as Europe/Berlin (default: that of this machine).", valueName: "zone"))
     var timezone: String?

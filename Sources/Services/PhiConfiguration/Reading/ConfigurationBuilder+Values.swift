@@ -26,7 +26,9 @@ extension ConfigurationBuilder {
             }
             guard keys.contains(name) else {
                 // Within braces, a comma ends a value, and the rest of a schedule becomes a key.
-                let advice = name.contains(" *") ? RawValue.adviceOnSchedules : name.suggestion(from: keys)
+                let isRestOfSchedule =
+                    entry.value.isNothing && entries.contains { $0.name == "cron" || $0.name == "schedule" }
+                let advice = isRestOfSchedule ? RawValue.adviceOnSchedules : name.suggestion(from: keys)
                 report(entry.location, "unknown key \"\(name.escapingControls)\": \(advice)")
                 continue
             }

@@ -15,9 +15,10 @@ def _is_schedule(text: str) -> bool:
     if len(fields) != len(_NUMBERS):
         return " ".join(fields) in _SHORTHANDS
     for field, numbers, names in zip(fields, _NUMBERS, _NAMES, strict=True):
-        for word in re.split("[-,]", re.sub("/[0-9]+", "", field)):
-            is_number = word.isdecimal() and int(word) in numbers
-            if not is_number and word not in ("*", "?", *names.split()):
+        values = {str(number): number for number in numbers} | dict(zip(names.split(), numbers, strict=False))
+        for item in re.sub("/0*[1-9][0-9]*", "", field).split(","):
+            ends = [values.get(re.sub("^0+(?=.)", "", word), -1) for word in item.split("-", 1)]
+            if item not in ("*", "?") and not 0 <= ends[0] <= ends[-1]:
                 return False
     return True
 

@@ -296,8 +296,8 @@ def mistakes(run):
         assert site.wait(name, failure="exit status 3")["run"]["due"]
     done = beat_once(site, run, "dialect", "--cron=daily", "--", "echo", "ran")
     assert (done.returncode, done.stdout) == (64, "ran\n") and "0 0 * * *" in done.stderr, done
-    done = python_job(site, "python", "schedule='0 33 * * *', tz='Berlin', grace='soon'", "with job: raise OSError")
-    assert all(word in done.stderr for word in ("0 33", "Berlin", "soon")), done
+    done = python_job(site, "python", "schedule='0 22-2 * * *', tz='Berlin', grace='soon'", "with job: raise OSError")
+    assert all(word in done.stderr for word in ("22-2", "Berlin", "soon")), done
     site.wait("python", cause="failure-reported")
     status, text = site.send("/beat/jobs/url/3?cron=@daily&tz=Berlin")
     assert status == 400 and "Berlin" in text and site.wait("url", failure="exit status 3")["run"]["due"]
@@ -314,6 +314,9 @@ def outputs(run):
     site.wait("plain", failure="exit status 3")
     words = "50000 disk full", "trust_again_after needs 3", "min_trusted also counts"
     until("the incidents", lambda: all(word in str(site.get("incidents")["open"]) for word in words))
+    with open("/dev/full", "wb") as full:
+        assert subprocess.call([*quoted.args[:-1], "echo data"], stdout=full, stderr=subprocess.DEVNULL) == 2
+    until("the lost output", lambda: "No space left" in site.get("node", node="jobs/quoted")["failure"])
     explanation = run.output("explain", "jobs/plain", "--control", site.at["control"], "--timeout=60s")
     assert "trust_again_after" in explanation and "min_trusted" in explanation
 
