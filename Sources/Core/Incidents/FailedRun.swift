@@ -28,7 +28,6 @@ struct FailedRun: Sendable {
         time = run.failed ?? verdict.since
         reason = verdict.failure ?? Self.reason(for: verdict.cause.flatMap(Evidence.Cause.init), run)
         var facts: [String] = []
-        if let started = run.started { facts.append("began \(started.forPeople)") }
         // A run by hand may fail long before the next one is due.
         if let due = run.due { facts.append("\(due <= time ? "due" : "next run due") \(due.forPeople)") }
         if let success = run.lastSuccess {
@@ -42,7 +41,8 @@ struct FailedRun: Sendable {
 
     private static func reason(for cause: Evidence.Cause?, _ run: TransitionMessage.Run) -> String {
         if cause == .failureReported { return "a run has failed" }
-        if cause == .runTimeout || run.started != nil { return "a run began, and has not ended" }
+        if let start = run.started { return "a run began at \(start.forPeople), and has not ended" }
+        if cause == .runTimeout { return "a run began, and has not ended" }
         return run.due == nil ? "no run has succeeded in time" : "it missed a run"
     }
 

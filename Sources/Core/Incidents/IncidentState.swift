@@ -36,6 +36,7 @@ package struct IncidentState: Sendable {
     package init(_ incident: Incident) { self.incident = incident }
 
     /// The severity for a receiver of these members. It also rises when one of them, a job, fails for a new reason.
+    /// Receivers only compare severities, so it adds the time of that failure. A count would fall when another job recovers.
     package func severity(for members: [Member]) -> Int {
         let news = members.lazy.compactMap { $0.failedRun?.newsTime }.max()
         return severity + Int(max(0, news?.unixNanoseconds ?? 0) / 1_000_000)

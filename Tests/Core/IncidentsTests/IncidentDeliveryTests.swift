@@ -37,6 +37,17 @@ private func racks() -> Watch {
         #expect(watch.opened.map(\.subject) == ["rack=2", most[0]])
     }
 
+    @Test mutating func `get a new page for a run that is missed long after other jobs failed`() {
+        for (jobs, time) in [(Array(rack[1...]), 0.0), ([rack[0]], 3600)] {
+            watch.set(jobs, .suspected, at: time) {
+                $0.run = TransitionMessage.Run()
+                $0.silenceSeconds = 86_400
+            }
+        }
+        watch.run(to: 3611)
+        #expect(watch.opened.map(\.subject) == ["rack=1", rack[0]])
+    }
+
     @Test mutating func `get a notice of changes at most every 30 seconds`() {
         watch.set(rack, .suspected, at: 0)
         for index in 0..<60 {

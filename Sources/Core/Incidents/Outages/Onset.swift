@@ -1,7 +1,7 @@
 import BinaryCoding
 import PhiAccrual
 
-/// When a node last failed, and since and until when it was alive.
+/// When a node started, was last heard, and failed.
 ///
 /// A node that was healthy well after an outage began, or that started after it, has died of something else.
 struct Onset: Sendable {

@@ -48,6 +48,9 @@ struct Outage: Sendable {
     /// Whether it is too old to explain the failure of a node.
     func isOutlived(by slot: Fleet.Slot, in fleet: Fleet) -> Bool {
         if fleet.hasOutlived(slot, onset) { return true }
+        // A dead machine explains a run that is missed much later. The failures of other jobs do not.
+        let isLate = fleet.lastFailure(of: slot).earlier(by: IncidentTiming.spreading) > onset
+        if isLate, members.allSatisfy({ fleet[$0].isJob }) { return true }
         // To be in a domain with most of the fleet says little about a node. So such an outage grows only while failures keep coming.
         guard let id = domain(in: fleet), 2 * fleet.domains[id].watched > fleet.domains[Domains.fleet].watched else {
             return false

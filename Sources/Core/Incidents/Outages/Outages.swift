@@ -14,7 +14,8 @@ import PhiAccrual
 /// 3. Otherwise `DomainSearch` looks for a domain among all nodes that failed recently. While a domain is still failing, its nodes
 ///    wait a little longer. A node that nothing explains gets its own outage.
 /// 4. Silence is no evidence against a node while its cause is down. So after a repair each node gets its own timeout again.
-///    Only then does it need a cause of its own, by the rules 2 and 3. But cron does not repeat a run, so no repair excuses a job.
+///    Only then does it need a cause of its own, by the rules 2 and 3. Cron does not repeat a run, so a job gets that time
+///    only if it is in the outage already, and runs again soon.
 /// 5. A cause that fails again after its repair is a new incident, even if the old one still waits for its last nodes.
 ///
 /// The alternative, to regroup all nodes that are down at each change, needs less state. But then an incident would change its

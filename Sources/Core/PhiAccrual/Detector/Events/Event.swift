@@ -134,7 +134,7 @@ package struct Notice: Hashable, Sendable {
         case intervalChanged = "interval-changed"
         /// A job misses its runs at the same time of every day or week.
         case scheduleAdvised = "schedule-advised"
-        /// A job has succeeded for the first time since the detector started, and its verdict stays.
+        /// A job that is not suspected has succeeded for the first time since the detector started.
         case runSucceeded = "run-succeeded"
 
         /// Whether the notice concerns the whole group of its node.

@@ -70,7 +70,7 @@ package struct Job: Hashable, Sendable {
     }
 
     /// A run that began before the last success is not the one that is due.
-    private var hasBegunDueRun: Bool { open.runs.contains { $0.lastStart >= since } }
+    var hasBegunDueRun: Bool { open.runs.contains { $0.lastStart >= since } }
 
     /// Whether a run that ends now is too late to be the one that is due.
     func hasMissedRun(at now: Int64) -> Bool {
@@ -190,7 +190,7 @@ package struct Job: Hashable, Sendable {
     /// - Parameter isDisturbed: Whether the job is paused, or had said goodbye. The run then says nothing about its habits.
     mutating func succeed(_ details: PingDetails, at now: Int64, isDisturbed: Bool) -> JobFinding? {
         let duration = open.end(details.runID, at: now)
-        // These runs were reported, and this success ends their alert.
+        // An overdue run was reported, unless the job is paused. In both cases, this success ends the trouble.
         abandonRuns { $0.deadline < now }
         let gap = max(0, now.subtractingSaturated(since))
         if duration == nil, gap <= burstGap, log.runs.last?.status == .succeeded {

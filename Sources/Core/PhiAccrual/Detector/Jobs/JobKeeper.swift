@@ -42,7 +42,7 @@ struct JobKeeper {
         let node = nodes[slot]
         let gap = max(0, (now - clocks.lastHeard(slot, in: nodes)).nanoseconds)
         let hadFailed = nodes.hasFailedJob(slot)
-        let isFirstSuccess = clocks[slot].restart != nil || nodes.coldStates[slot].job?.hasSucceeded == false
+        let isFirstSuccess = nodes.coldStates[slot].job?.hasSucceeded == false
         var finding: JobFinding?
         let keepsModel = change(slot, in: &nodes, at: now) { job, time in
             finding = job.succeed(details, at: time, isDisturbed: node.isPaused || node.state.phase == .left)
@@ -62,9 +62,8 @@ struct JobKeeper {
             nodes[slot].confirmations = max(node.confirmations, WatchedNode.requiredConfirmations - 1)
         }
         // An alert may be open for a failure that this detector has lost with its state. Without a transition, only a notice ends it.
-        let staysLearning =
-            node.state.phase == .learning && nodes[slot].confirmations < WatchedNode.requiredConfirmations - 1
-        let needsNotice = isFirstSuccess && (node.state.isTrusted || staysLearning)
+        let isUnsuspected = node.state.isWatched && !node.state.isSuspectedAnywhere
+        let needsNotice = isUnsuspected && (clocks[slot].restart != nil || isFirstSuccess && period == nil)
         let success: [Event] = needsNotice ? [.notice(nodes.notice(.runSucceeded, slot, at: now))] : []
         guard let finding else { return success }
         let code: Notice.Code = if case .intervalChanged = finding { .intervalChanged } else { .scheduleAdvised }

@@ -24,9 +24,10 @@ struct JobTimeout {
         let policies = nodes.settings.plans.effectivePolicies[Int(nodes[slot].plan)]
         let terms = job.terms
         let hasOwnInterval = job.announced.terms.every != nil || terms.every != nodes.rules(slot).interval
-        let yieldsToGroup = !terms.statesDeadline && !hasOwnInterval
+        let isInLimitedRun = terms.maxDuration != nil && job.hasBegunDueRun
+        let yieldsToGroup = !terms.statesDeadline && !hasOwnInterval && !isInLimitedRun
         var rule = Self.rule(of: job, level, under: policies, yieldsToGroup: yieldsToGroup, timeoutOfPolicy)
-        // No policy lifts a stated limit of a run.
+        // A run that exceeds its stated limit is reported under any policy.
         if case .ofPolicy = rule, level == 0, terms.maxDuration != nil, let run = job.open.firstToExpire {
             let limit = run.deadline.subtractingSaturated(job.since)
             if limit < timeoutOfPolicy(level) ?? .max { rule = .own(limit) }

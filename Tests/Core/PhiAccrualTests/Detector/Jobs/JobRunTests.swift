@@ -87,6 +87,15 @@ private let (minute, hour, day) = (60.0, RunningJob.hour, RunningJob.day)
         #expect(job.suspicions == [hour])
     }
 
+    @Test func `keeps its stated limit under a shorter timeout of its group`() throws {
+        let policy = try Policy(parsing: "timeout=5s")
+        var job = try RunningJob { $0.policies.set(policy, level: 0, from: Origin(.file, for: .group("jobs"))) }
+        job.details.terms.maxDuration = Int64(hour * 1e9)
+        job.start(at: 0)
+        job.advance(to: day)
+        #expect(job.suspicions == [hour])
+    }
+
     @Test func `that failed stays suspected when a policy changes`() throws {
         var job = try RunningJob(every: day)
         job.ping(at: 0)
