@@ -305,7 +305,7 @@ def links(run):
     expect(incident).to_contain_text(f"{name} is down: disk full")
     expect(incident.locator(".events")).to_contain_text("suspected")
     urllib.request.urlopen(job).close()
-    expect(incident.locator(".cause")).to_contain_text(f"{name} is down: disk fullEnded: {name} is back")
+    expect(incident.locator(".cause")).to_contain_text(re.compile(f"{name} is down: disk full .*Ended: {name} is back"))
     check_accessibility(page)
     page.goto(re.sub("id=node-[0-9a-f]+", "id=node-of-a-subscriber", link))
     expect(incident).to_contain_text("disk full")

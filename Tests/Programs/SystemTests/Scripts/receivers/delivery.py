@@ -85,7 +85,7 @@ def morning(run):
     assert subjects(f"--until={start}") == ["job0/backup"]
     assert subjects("--since=1h") == [f"job{number}/backup" for number in range(205)] + ["calm/0"]
     text = site.phi("incidents", "--since=1h", "--group=job1")
-    assert re.search(r"job1/backup is down: exit status 3\n +ended: job1/backup is back", text), text
+    assert re.search(r"job1/backup is down: exit status 3 .*last success.*\n +ended: job1/backup is back", text), text
 
 
 def prometheus(run):
@@ -101,7 +101,7 @@ def prometheus(run):
     def firing():
         status, text = get(address, "/api/v1/alerts")
         alerts = json.loads(text)["data"]["alerts"] if status == 200 else []
-        return sorted(alert["annotations"]["summary"] for alert in alerts if alert["state"] == "firing" and "incident" in alert["labels"])
+        return sorted(alert["annotations"]["summary"].partition(" (")[0] for alert in alerts if alert["state"] == "firing" and "incident" in alert["labels"])
 
     rack, labels = [f"{group}/{number}" for group in ("db", "web") for number in range(5)], b'{"rack":"2"}'
     site.up(*(f"{group}/{number}" for group in ("db", "web") for number in range(5, 20)), labels=b'{"rack":"1"}')
