@@ -21,9 +21,9 @@ def main(endpoint: str, control: str, level: str | None = None, group: str | Non
         if event.cursor:
             print(json.dumps(event.data, ensure_ascii=False, separators=(",", ":")), flush=True)
         elif event.kind == "live":
-            print("up to date", file=sys.stderr)
+            sys.stderr.write("up to date\n")
         elif event.kind != "silent":  # which the package logs
-            print(event.explanation, file=sys.stderr)
+            sys.stderr.write(f"{event.explanation}\n")
 
 
 if __name__ == "__main__":

@@ -136,6 +136,9 @@ def readers(run: Run) -> None:
     until("both verdicts", lambda: verdicts(watcher) == {"a": "trusted", "b": "trusted"}, watcher)
     run.start(run.phi, "lead", *options, "--group=g", "--node=a", "--start-delay=0s", "--resign", "--exec=true")
     token = json.loads(lead.line('"node":"b"'))["token"]
+    # A reader may see the token before the detector does, and only what the detector has seen outlasts the restore.
+    seen = run.folder / "state/cluster-tokens"
+    until("the stored token", lambda: seen.exists() and f'"highest":{token},' in seen.read_text(), detector.program)
     detector.program.terminate()
     for reader in (watcher, lead):
         reader.line("has no detector")
