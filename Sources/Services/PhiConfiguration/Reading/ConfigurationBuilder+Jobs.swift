@@ -10,6 +10,9 @@ extension ConfigurationBuilder {
         var terms = JobTerms()
         /// By key.
         var written: [String: (text: String, location: SourceLocation)] = [:]
+
+        /// That of one key, which is the same in every run.
+        var location: SourceLocation? { written.min { $0.key < $1.key }?.value.location }
     }
     /// A group has `interval` in place of `every`, which applies to its other nodes too.
     static let jobKeysOfGroups = ["schedule", "timezone", "grace", "max_duration"]
@@ -43,7 +46,7 @@ extension ConfigurationBuilder {
     mutating func finishJobs() {
         var table = JobTable()
         for (scope, settings) in jobSettings {
-            guard case .group(let name) = scope, let location = settings.written.values.first?.location else {
+            guard case .group(let name) = scope, let location = settings.location else {
                 continue
             }
             refusePattern(name, at: location)
@@ -51,7 +54,7 @@ extension ConfigurationBuilder {
         }
         let listed = Set(expected.map(\.node))
         for (scope, settings) in jobSettings.sorted(by: { "\($0.key)" < "\($1.key)" }) {
-            guard case .node(let node) = scope, let location = settings.written.values.first?.location else { continue }
+            guard case .node(let node) = scope, let location = settings.location else { continue }
             let terms = settings.terms.overriding(table.groups[node.group] ?? JobTerms())
             table.nodes[node] = terms
             if !terms.hasTiming {
