@@ -182,7 +182,7 @@ package struct FeedSubscriber: ~Copyable {
         case .gap(let after, let epoch): return .gap(after: after, epoch: epoch)
         case .rolledBack(let sequence, let epoch): return .rolledBack(to: sequence, epoch: epoch)
         case .event(let event):
-            guard let message = try? WireJSON.decode(EventMessage.self, from: event.json) else {
+            guard let message = try? EventMessage(json: event.json) else {
                 return .unknown(json: event.json)
             }
             return .event(message, json: event.json)
@@ -232,10 +232,10 @@ package struct FeedSubscriber: ~Copyable {
 
     private mutating func receiveAnswers() throws(ZeroMQError) {
         while let frames = try control.receiveMultipart(maximumFrames: 2) {
-            guard let asked, let json = frames.last,
-                let reply = try? WireJSON.decode(ControlReply<EventsAnswer<JSONValue>>.self, from: json),
-                reply.id == asked.id
-            else { continue }
+            guard let asked, let page = frames.last.flatMap(EventsReply.init), page.frame.id == asked.id else {
+                continue
+            }
+            let reply = page.frame
             // After a refusal, the request is repeated only when it is due: an immediate one would be refused again.
             if reply.ok != nil || reply.error?.code == .gone {
                 (self.asked, unansweredSince, controlSilences) = (nil, nil, 0)
@@ -243,7 +243,7 @@ package struct FeedSubscriber: ~Copyable {
             if let answer = reply.ok {
                 replica.receiveAnswer(
                     epoch: answer.epoch, through: answer.through, more: answer.more,
-                    events: answer.events.compactMap(FeedReplica.Event.init), to: asked.query)
+                    events: page.events.map(FeedReplica.Event.init), to: asked.query)
             }
             // An answer from another epoch is ignored: the feed is about to announce that epoch.
             if reply.error?.code == .gone { replica.receiveGone(asked.query) }
@@ -262,14 +262,4 @@ private struct ReportedListening {
         last = said
     }
     mutating func dequeueChange() -> Listening? { change.take() }
-}
-
-extension FeedReplica.Event {
-    /// An event inside an answer, encoded again as it was published: the same keys in the same order.
-    fileprivate init?(_ value: JSONValue) {
-        guard case .object(let object) = value, case .whole(let sequence)? = object["sequence"],
-            let sequence = UInt64(exactly: sequence), let json = try? WireJSON.encode(value)
-        else { return nil }
-        self.init(sequence: sequence, json: json)
-    }
 }

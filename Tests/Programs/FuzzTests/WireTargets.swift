@@ -148,7 +148,7 @@ extension FuzzTarget {
             + goldenEntries("Tests/Core/IncidentsTests/Golden/incidents.txt").filter { $0.key == "notice" }.map(\.value)
     } parse: { bytes in
         _ = (FeedHeader(decoding: bytes), try? WireJSON.decode(Beacon.self, from: bytes))
-        let message = try WireJSON.decode(EventMessage.self, from: bytes)
+        let message = try EventMessage(json: bytes)
         let stored = StoredEvent(message)
         try require((try? EventMessage(stored)) != nil, "an event can be stored and read again")
         if case .transition(let change) = message {

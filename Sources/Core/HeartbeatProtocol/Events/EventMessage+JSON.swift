@@ -25,12 +25,12 @@ extension TransitionMessage: JSONObject {
         try fields.field("expected_seconds", &expectedSeconds)
         try fields.field("explanation", &explanation)
         // Written only for nodes that are probed.
-        if failure != nil || Fields.self == JSONFieldReader.self { try fields.field("failure", &failure) }
+        if failure != nil || Fields.isReading { try fields.field("failure", &failure) }
         try fields.field("from", &from)
         try fields.field("group", &group)
         try fields.field("hold", &hold)
         try fields.field("incarnation", &incarnation)
-        if reports.isJob != nil || Fields.self == JSONFieldReader.self { try fields.field("job", &reports.isJob) }
+        if reports.isJob != nil || Fields.isReading { try fields.field("job", &reports.isJob) }
         try fields.constant("kind", Self.kind)
         try fields.field("labels", &labels)
         try fields.field("level", &level)
@@ -42,10 +42,10 @@ extension TransitionMessage: JSONObject {
         try fields.field("phi", &phi)
         try fields.field("prev", &place.previous)
         try fields.field("published_late_seconds", &publishedLateSeconds)
-        if reports.run != nil || Fields.self == JSONFieldReader.self { try fields.field("run", &reports.run) }
+        if reports.run != nil || Fields.isReading { try fields.field("run", &reports.run) }
         try fields.field("samples", &samples)
         // Written only in a cluster.
-        if scope != nil || Fields.self == JSONFieldReader.self { try fields.field("scope", &scope) }
+        if scope != nil || Fields.isReading { try fields.field("scope", &scope) }
         try fields.field("sender_late_seconds", &senderLateSeconds)
         try fields.field("sequence", &place.sequence)
         try fields.field("silence_seconds", &silenceSeconds)
@@ -57,7 +57,7 @@ extension TransitionMessage: JSONObject {
 extension TransitionMessage.Threshold: JSONObject {
     mutating func visit<Fields: JSONFields>(_ fields: inout Fields) throws(Fields.Failure) {
         // Stored events of earlier versions lack it.
-        if effectivePhi != nil || Fields.self == JSONFieldReader.self {
+        if effectivePhi != nil || Fields.isReading {
             try fields.field("effective_phi", &effectivePhi)
         }
         try fields.field("origin", &origin)
@@ -101,7 +101,7 @@ extension NoticeMessage: JSONObject {
         try fields.field("explanation", &explanation)
         try fields.field("group", &group)
         // Written only where there is one. A later version may know more kinds, and its notice must stay readable.
-        if incident != nil || Fields.self == JSONFieldReader.self { try? fields.field("incident", &incident) }
+        if incident != nil || Fields.isReading { try? fields.field("incident", &incident) }
         try fields.field("key", &key)
         try fields.field("kind", &kind)
         try fields.field("labels", &labels)
@@ -109,7 +109,7 @@ extension NoticeMessage: JSONObject {
         try fields.field("node", &node)
         try fields.field("numbers", &numbers)
         try fields.field("prev", &place.previous)
-        if reason != nil || Fields.self == JSONFieldReader.self { try fields.field("reason", &reason) }
+        if reason != nil || Fields.isReading { try fields.field("reason", &reason) }
         try fields.field("scope", &scope)
         try fields.field("sequence", &place.sequence)
     }
@@ -125,6 +125,17 @@ extension EventMessage: Codable {
         switch self {
         case .transition(let message): JSONFieldWriter.json(message)
         case .notice(let message): JSONFieldWriter.json(message)
+        }
+    }
+
+    /// The same as `WireJSON.decode`, and many times faster for the bytes that a detector has published.
+    package init(json: [UInt8]) throws {
+        if let transition = JSONLineReader.read(TransitionMessage.self, from: json) {
+            self = .transition(transition)
+        } else if let notice = JSONLineReader.read(NoticeMessage.self, from: json) {
+            self = .notice(notice)
+        } else {
+            self = try WireJSON.decode(EventMessage.self, from: json)
         }
     }
 

@@ -159,7 +159,7 @@ extension Incident: JSONObject, Codable {
         try fields.field("pause", &pause)
         try fields.field("revision", &revision)
         var listedRuns = runs.isEmpty ? nil : runs
-        if listedRuns != nil || Fields.self == JSONFieldReader.self { try fields.field("runs", &listedRuns) }
+        if listedRuns != nil || Fields.isReading { try fields.field("runs", &listedRuns) }
         runs = listedRuns ?? []
         try fields.field("silenced", &isSilenced)
         try fields.field("subject", &subject)

@@ -113,5 +113,5 @@ extension ArraySlice<UInt8> {
 
 extension EventMessage {
     /// - Throws: `DecodingError` if the event's JSON is not of this version.
-    package init(_ event: StoredEvent) throws { self = try WireJSON.decode(EventMessage.self, from: event.json) }
+    package init(_ event: StoredEvent) throws { try self.init(json: event.json) }
 }

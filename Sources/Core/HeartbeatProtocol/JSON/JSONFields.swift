@@ -11,6 +11,7 @@ protocol JSONObject {
 /// Writes or reads the fields of an object, one by one.
 protocol JSONFields {
     associatedtype Failure: Error
+    static var isReading: Bool { get }
     mutating func field<Value: JSONScalar>(_ key: StaticString, _ value: inout Value) throws(Failure)
     mutating func field<Value: JSONScalar>(_ key: StaticString, _ value: inout Value?) throws(Failure)
     mutating func field(_ key: StaticString, _ object: inout some JSONObject) throws(Failure)
@@ -24,6 +25,7 @@ protocol JSONFields {
 /// A value that is not an object.
 protocol JSONScalar: Codable {
     func write(to line: inout JSONLine)
+    init?(reading reader: inout JSONLineReader)
 }
 
 extension Bool: JSONScalar { func write(to line: inout JSONLine) { line.add(self) } }
@@ -42,6 +44,7 @@ extension JSONScalar where Self: RawRepresentable<String> {
 /// Writes fields for publishing, where a general encoder would take longer than everything else together.
 struct JSONFieldWriter: JSONFields {
     typealias Failure = Never
+    static var isReading: Bool { false }
     private var line = JSONLine()
 
     /// The bytes of an object. They equal those of `WireJSON.encode`.
@@ -85,6 +88,7 @@ struct JSONFieldWriter: JSONFields {
 /// Reads fields into an object.
 struct JSONFieldReader: JSONFields {
     typealias Failure = any Error
+    static var isReading: Bool { true }
     private let container: KeyedDecodingContainer<JSONFieldKey>
 
     static func read<Object: JSONObject>(
@@ -119,6 +123,7 @@ struct JSONFieldReader: JSONFields {
 /// Passes fields to a general encoder, for objects within other JSON.
 struct JSONFieldEncoder: JSONFields {
     typealias Failure = any Error
+    static var isReading: Bool { false }
     private var container: KeyedEncodingContainer<JSONFieldKey>
 
     static func encode(_ object: some JSONObject, to encoder: any Encoder) throws {

@@ -98,7 +98,7 @@ package struct AvailabilityEvent: Hashable, Sendable {
     }
 
     private static func message(_ json: [UInt8]) -> EventMessage? {
-        try? WireJSON.decode(EventMessage.self, from: json)
+        try? EventMessage(json: json)
     }
 }
 

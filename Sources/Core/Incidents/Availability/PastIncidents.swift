@@ -34,7 +34,7 @@ package struct PastIncidents: Sendable {
         let end = entries.partitioningIndex(where: { $0.cursor >= cursor ?? .max })
         let page = entries[..<end].suffix(limit)
         let incidents = page.compactMap { entry -> Incident? in
-            guard case .notice(let notice)? = try? WireJSON.decode(EventMessage.self, from: entry.json) else {
+            guard case .notice(let notice)? = try? EventMessage(json: entry.json) else {
                 return nil
             }
             return notice.incident
