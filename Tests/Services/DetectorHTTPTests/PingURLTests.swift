@@ -98,6 +98,11 @@ private func read(_ path: String, as target: String? = nil, body: String = "", a
             read("/beat/a/b" + rest).hasPrefix("a/b failed|exit status 3") && read("/beat/a/b" + rest).contains("; "))
     }
 
+    @Test(arguments: ["?/3", "?every=1d&grace/3", "?every=1d&/fail"])
+    func `is no success if a parameter without a value hides its suffix`(query: String) {
+        #expect(read("/beat/a/b" + query).hasPrefix("the last parameter has no value"))
+    }
+
     @Test func `gives the end of a body as one line without controls`() {
         let end = "\n\u{1b}[1;31mdisk\u{1b}(B\r\n  \u{1b}]8;;link\u{1b}\\full \u{1b}]0;title\u{7}\u{8}\n"
         #expect(read("/beat/a/b/2", body: end) == "a/b failed|exit status 2: disk full \\u{8}")

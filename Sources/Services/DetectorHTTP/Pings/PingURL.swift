@@ -97,7 +97,7 @@ struct PingURL: Sendable {
         var rest = segments.dropFirst(secret == nil ? 0 : 1)
         let node = try node(in: &rest, for: target)
         var parameters = PingQuery(query, in: dialect)
-        if rest.isEmpty { try refuseSuffixInLabel() }
+        if rest.isEmpty { try refuseHiddenSuffix() }
         var (suffix, text) = (
             try suffix(rest), String(String(decoding: body, as: UTF8.self).trimmingPrefix("\u{FEFF}"))
         )
@@ -156,9 +156,12 @@ struct PingURL: Sendable {
         )
     }
 
-    /// A failure must not pass for a success with a longer label.
-    private func refuseSuffixInLabel() throws(ControlError) {
+    /// A failure must not pass for a success with a longer label, or with a parameter that has no value.
+    private func refuseHiddenSuffix() throws(ControlError) {
         let last = query.split(separator: "&").last?.trimmingPrefix("?").prefix { $0 != "?" } ?? ""
+        if dialect == .native, last.contains("/"), !last.contains("=") {
+            throw ControlError(.malformed, "the last parameter has no value, and may hide a suffix: write name=value")
+        }
         if last.hasPrefix("label="), let slash = last.lastIndex(of: "/"), last.last != "/",
             (try? suffix([last[slash...].dropFirst()])) != nil
         {
