@@ -1,7 +1,6 @@
 import HeartbeatProtocol
 import Incidents
 import PhiAccrual
-import Platform
 
 extension VerdictSnapshot {
     /// The last transition of each node and level, as the event log has them now.
@@ -32,6 +31,6 @@ extension VerdictSnapshot {
 
     /// To search the bytes is much faster than to parse them.
     private static func isAboutJob(_ event: StoredEvent) -> Bool {
-        String(decoding: event.json, as: UTF8.self).withCString { strstr($0, #""job":true"#) != nil }
+        event.json(after: #""job":true"#) != nil
     }
 }
