@@ -181,6 +181,14 @@ let programs: [Target] = [
             "Basics", "ChildProcesses", "CommandSupport", "HeartbeatFormat", "HeartbeatPublisher", "Platform", "ZeroMQ",
             .argumentParser,
         ]),
+    // What commands do for each event. It is not in PhiCommands, which is built without optimisation.
+    .module(
+        .programs, "Watching",
+        [
+            "CommandSupport", "DetectorCluster", "DurableFiles", "EventHooks", "EventLoop", "HeartbeatProtocol",
+            "Incidents",
+            "Notifications", "PhiAccrual", "PhiClient", "PhiConfiguration", "Platform", "ZeroMQ",
+        ]),
     .module(
         .programs, "PhiCommands",
         [
@@ -190,7 +198,8 @@ let programs: [Target] = [
             "Incidents", "LoadGenerator", "NetworkProfiles", "NodeCommands", "Notifications", "PhiAccrual", "PhiClient",
             "PhiConfiguration", "Planning", "PlainText", "Platform", "PlatformFoundation", "Prober", "Probes",
             "ReceivingService",
-            "Recordings", "Roles", "Simulation", "StateStore", "Traces", "ZeroMQ", .argumentParser, .logging,
+            "Recordings", "Roles", "Simulation", "StateStore", "Traces", "Watching", "ZeroMQ", .argumentParser,
+            .logging,
             .serviceLifecycle,
             .unixSignals,
         ], settings: .cold),
@@ -306,7 +315,7 @@ let tests: [Target] = [
         .programs, "PhiCommandsTests",
         [
             "CivilTime", "CommandSupport", "HeartbeatProtocol", "NetworkProfiles", "PhiAccrual", "PhiClient",
-            "PhiCommands", "PhiConfiguration", "Planning", .argumentParser,
+            "PhiCommands", "PhiConfiguration", "Planning", "Watching", .argumentParser,
         ]),
     .tests(
         .programs, "SystemTests",

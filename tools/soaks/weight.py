@@ -25,6 +25,7 @@ from served import HTTPDetector
 # say in its commit message what that pays for.
 MAX_BYTES_PER_NODE = 2300
 MAX_ALLOCATIONS_PER_HEARTBEAT = 0.2
+MAX_ALLOCATIONS_PER_EVENT = {"detector": 52, "watcher": 21}
 MAX_CALLS_PER_BATCHED_HEARTBEAT = 0.5
 MAX_CALLS_PER_LONE_HEARTBEAT = 15.5
 
@@ -50,17 +51,21 @@ class Heap(NamedTuple):
     allocations: int
     bytes: int
 
+    @staticmethod
+    def read(file: Path) -> "Heap":
+        return Heap(*struct.unpack("qq", file.read_bytes()))
+
 
 class CountedDetector(Detector):
     """A detector whose allocations and system calls are counted. Its nodes announce an interval of an hour, so none is suspected."""
 
-    def __init__(self, run: Run, is_traced: bool = False) -> None:
+    def __init__(self, run: Run, *options: str, is_traced: bool = False, kept_events: int = 100) -> None:
         self.counts, self.calls = run.folder / "heap", run.folder / "calls"
         self.counts.write_bytes(bytes(16))
         call("cc", "-O2", "-shared", "-fPIC", "-o", run.folder / "counter.so", ROOT / "tools/lib/heap_counter.c")
         tracer = [require("/usr/bin/strace", "strace"), "--daemonize", "--follow-forks", "-qq", "--output", self.calls] if is_traced else []
-        variables = [f"LD_PRELOAD={run.folder}/counter.so", f"HEAP_COUNTS={self.counts}", "PHI_LIMITS={new_nodes: off, events: 100}"]
-        super().__init__(run, name="counted", launcher=[*tracer, "env", *variables, run.phi])
+        variables = [f"LD_PRELOAD={run.folder}/counter.so", f"HEAP_COUNTS={self.counts}", f"PHI_LIMITS={{new_nodes: off, events: {kept_events}}}"]
+        super().__init__(run, *options, name="counted", launcher=[*tracer, "env", *variables, run.phi])
         self.sender = Sender(run, self.at["heartbeats"])
         self.control: zmq.Socket[bytes] = run.enter_context(zmq.Context.instance().socket(zmq.DEALER))
         self.control.linger, self.control.rcvtimeo = 0, 120_000
@@ -68,7 +73,7 @@ class CountedDetector(Detector):
         self.sent = 0
 
     def heap(self) -> Heap:
-        return Heap(*struct.unpack("qq", self.counts.read_bytes()))
+        return Heap.read(self.counts)
 
     def system_calls(self) -> int:
         return sum(b" resumed>" not in line for line in self.calls.read_bytes().splitlines())
@@ -126,6 +131,28 @@ def allocations(run: Run) -> None:
     run.expect(detector.heap().allocations > 10_000, "the allocations of the first events are counted")
     print(f"  {each:.3f} per heartbeat")
     run.expect(each <= MAX_ALLOCATIONS_PER_HEARTBEAT, f"at most {MAX_ALLOCATIONS_PER_HEARTBEAT} allocations per heartbeat")
+
+
+def events(run: Run) -> None:
+    """allocations for an event, in a detector with a state directory and in 'phi watch --json'"""
+    detector = CountedDetector(run, "--state=state", kept_events=100_000)
+    counts = {"detector": detector.counts, "watcher": run.folder / "watcher"}
+    counts["watcher"].write_bytes(bytes(16))
+    watcher = run.start(
+        "env", f"LD_PRELOAD={run.folder}/counter.so", f"HEAP_COUNTS={counts['watcher']}",
+        run.phi, "watch", "--json", "--from", detector.at["events"], "--control", detector.at["control"])
+    watcher.line("up to date")
+    nodes = 2000
+    events = 4 * nodes  # each of two levels learns a node, and then trusts it
+    before = {name: Heap.read(file).allocations for name, file in counts.items()}
+    detector.add_nodes(range(nodes))
+    until("all events", lambda: len(watcher.lines) > events, watcher)
+    # Only then has it stored them all.
+    detector.program.stop()
+    for name, file in counts.items():
+        each = (Heap.read(file).allocations - before[name]) / events
+        print(f"  {each:.1f} per event in the {name}")
+        run.expect(1 < each <= MAX_ALLOCATIONS_PER_EVENT[name], f"at most {MAX_ALLOCATIONS_PER_EVENT[name]} allocations per event in the {name}")
 
 
 def system_calls(run: Run) -> None:
@@ -207,4 +234,4 @@ def churn(run: Run) -> None:
 
 
 run = Run(__doc__)
-run.main(memory, allocations, system_calls, *[] if run.short else [churn])
+run.main(memory, allocations, events, system_calls, *[] if run.short else [churn])

@@ -48,7 +48,7 @@ package struct FeedReplica: Sendable {
     /// Whether the whole state follows a gap, and not only what changed in it. A new log is then a gap, too.
     private let startsOver: Bool
     private var phase = Phase.waiting
-    private var epoch: UInt64?
+    private(set) var epoch: UInt64?
     /// Whether `epoch` is that of an earlier subscriber, and the service has not confirmed it yet.
     private var isResuming = false
     /// Everything up to this sequence was delivered.
@@ -85,6 +85,9 @@ package struct FeedReplica: Sendable {
         case .fetchingEvents, .checkingRollback: return Query(action: "events", since: delivered, epoch: epoch)
         }
     }
+
+    /// The highest sequence that the log is known to have.
+    var lastKnown: UInt64 { max(known, delivered) }
 
     /// The deliveries that are ready, in order, each once.
     package mutating func dequeueDeliveries() -> [Delivery] {

@@ -35,6 +35,8 @@ package struct FeedSubscriber: ~Copyable {
         case controlSilent
         /// Two beacons in a row said that the detector's listening changed.
         case listening(Listening)
+        /// This subscriber is behind, or has caught up.
+        case lag(FeedLag)
     }
 
     private let events: Socket
@@ -43,6 +45,10 @@ package struct FeedSubscriber: ~Copyable {
     private var loop: EventLoop
     private var replica: FeedReplica
     private let topics: FeedTopics?
+    private let states: WantedStates
+    private var news = NewsWait()
+    private var isSubscribedToTopics = true
+    private var lag = LagMeter()
     /// The detector's levels, if that of `topics` is not among them.
     package private(set) var knownLevels: [String]?
     private var ready: ArraySlice<FeedReplica.Delivery> = []
@@ -59,6 +65,9 @@ package struct FeedSubscriber: ~Copyable {
     /// How often in a row silence was reported.
     private var controlSilences = 0
 
+    /// The IDs of the two requests that fetch no events. All others count from 1.
+    private static let idOfWait: Int64 = -1
+    private static let idOfEnd: Int64 = -2
     /// Time after which an unanswered request is sent again.
     private static let retryInterval: Duration = .seconds(1)
     /// How long feed or service may be silent before an item reports it; repeated after the same time.
@@ -67,12 +76,13 @@ package struct FeedSubscriber: ~Copyable {
     /// - Parameters:
     ///   - cursor: Where an earlier subscriber ended. If the detector has that log, `start` does not apply.
     ///   - topics: Nil for all events.
+    ///   - states: What the detector is asked for. Other transitions may arrive too, such as from an older detector.
     ///   - startsOver: Whether the last event of each node follows a gap, and not only those that the gap changed.
     ///   - wakeUp: A signal on it ends a waiting `next`.
     /// - Throws: If an endpoint cannot be used. The service need not be running yet.
     package init(
         events eventsEndpoint: Endpoint, control controlEndpoint: Endpoint, from start: PhiEvents.Start = .snapshot,
-        after cursor: EventCursor? = nil, only topics: FeedTopics? = nil,
+        after cursor: EventCursor? = nil, only topics: FeedTopics? = nil, states: WantedStates = .all,
         startingOverAfterGaps startsOver: Bool = false, wakeUp: WakeUp
     ) throws(ZeroMQError) {
         let context = try Context()
@@ -103,6 +113,7 @@ package struct FeedSubscriber: ~Copyable {
         self.control = control
         self.connectors = connectors
         self.topics = topics
+        self.states = states
     }
 
     /// Waits for the next item; nil if `wakeUp` was signalled or the timeout is over.
@@ -110,12 +121,15 @@ package struct FeedSubscriber: ~Copyable {
     package mutating func next(timeout: Duration? = nil) throws(ZeroMQError) -> Item? {
         let end = timeout.map { MonotonicClock.now + $0 }
         while true {
-            if let delivery = ready.popFirst() { return item(delivery) }
+            if let item = try nextReady() { return item }
+            let epoch = replica.epoch
             try receiveEvents()
+            if replica.epoch != epoch { lag.forgetEnds() }
             try receiveAnswers()
             try connectors.events.advance(events)
             try connectors.control.advance(control)
             try request()
+            try waitForNews()
             ready += replica.dequeueDeliveries()
             guard ready.isEmpty else {
                 // A flood must not keep it from ending.
@@ -123,6 +137,7 @@ package struct FeedSubscriber: ~Copyable {
                 if loop.isStopped { return nil }
                 continue
             }
+            if replica.query == nil, let report = lag.reportWhenIdle(after: replica.lastKnown) { return .lag(report) }
             if let change = listening.dequeueChange() { return .listening(change) }
             if let silence = try silence() { return silence }
             let now = MonotonicClock.now
@@ -133,6 +148,30 @@ package struct FeedSubscriber: ~Copyable {
             if loop.isStopped { return nil }
             // This program was stopped, and what was sent meanwhile is not read yet.
             if MonotonicClock.now - wakeUp > Self.retryInterval { lastHeard = MonotonicClock.now }
+        }
+    }
+
+    /// The next item of those that were received already.
+    mutating func nextReady() throws(ZeroMQError) -> Item? {
+        guard let delivery = ready.first else { return nil }
+        if let report = try measureLag(before: delivery) { return .lag(report) }
+        return item(ready.removeFirst())
+    }
+
+    private mutating func measureLag(before delivery: FeedReplica.Delivery) throws(ZeroMQError) -> FeedLag? {
+        switch delivery {
+        case .live: return nil
+        case .gap, .rolledBack:
+            lag.forgetEnds()
+            return nil
+        case .event(let event):
+            let now = MonotonicClock.now
+            if lag.isQuestionDue(at: now) {
+                try receiveAnswers()
+                lag.noteEnd(replica.lastKnown, at: now)
+                try send("snapshot", id: Self.idOfEnd, since: UInt64(Int64.max))
+            }
+            return lag.report(before: event.sequence, at: now)
         }
     }
 
@@ -223,19 +262,45 @@ package struct FeedSubscriber: ~Copyable {
         if let asked, asked.query == query, now - asked.at < Self.retryInterval { return }
         // A repeated request keeps its ID: on a slow link, the answer to the first one may be on its way.
         if asked?.query != query { lastID += 1 }
-        var request = ControlFrame(id: lastID, action: query.action)
-        (request.since, request.epoch, request.prefix) = (query.since, query.epoch, topics?.prefix)
         asked = (query, lastID, now)
+        try send(query.action, id: lastID, since: query.since)
+    }
+
+    private mutating func waitForNews() throws(ZeroMQError) {
+        guard states != .all, replica.epoch != nil else { return }
+        if news.isDue(at: MonotonicClock.now) { try send("wait", id: Self.idOfWait, since: replica.lastKnown) }
+        guard news.needsTopics != isSubscribedToTopics else { return }
+        isSubscribedToTopics = news.needsTopics
+        let prefix = Array((topics?.prefix ?? FeedTopic.prefix).utf8)
+        if isSubscribedToTopics { try events.subscribe(to: prefix) } else { try events.unsubscribe(from: prefix) }
+    }
+
+    private func send(_ action: String, id: Int64, since: UInt64) throws(ZeroMQError) {
+        var request = ControlFrame(id: id, action: action)
+        request.since = since
+        request.epoch = replica.epoch
+        request.prefix = topics?.prefix
+        request.states = states.names
         // Without a connection nothing is sent, and the request is repeated later.
         if let json = try? WireJSON.encode(request) { try control.send([json]) }
     }
 
+    private mutating func receiveEndOfLog(in reply: ControlReply<EventsAnswer<Int>>) {
+        let answer = reply.ok.flatMap { $0.epoch == replica.epoch ? $0 : nil }
+        if reply.id == Self.idOfWait {
+            news.noteAnswer(isSuccess: answer != nil)
+            if let answer, answer.more { replica.receiveNumber(answer.through, epoch: answer.epoch) }
+        } else if reply.id == Self.idOfEnd, let answer {
+            lag.noteEnd(answer.through, at: MonotonicClock.now)
+        }
+    }
+
     private mutating func receiveAnswers() throws(ZeroMQError) {
         while let frames = try control.receiveMultipart(maximumFrames: 2) {
-            guard let asked, let page = frames.last.flatMap(EventsReply.init), page.frame.id == asked.id else {
-                continue
-            }
+            guard let page = frames.last.flatMap(EventsReply.init) else { continue }
             let reply = page.frame
+            receiveEndOfLog(in: reply)
+            guard let asked, reply.id == asked.id else { continue }
             // After a refusal, the request is repeated only when it is due: an immediate one would be refused again.
             if reply.ok != nil || reply.error?.code == .gone {
                 (self.asked, unansweredSince, controlSilences) = (nil, nil, 0)

@@ -1,4 +1,5 @@
 import EventLoop
+import HeartbeatProtocol
 import PhiAccrual
 import ZeroMQ
 
@@ -44,6 +45,8 @@ public struct PhiEvents: AsyncSequence, Sendable {
     private let start: Start
     private let level: String?
     private let group: String?
+    private var states = WantedStates.all
+    private var onLag: (@Sendable (FeedLag) -> Void)?
 
     /// - Parameters:
     ///   - events: Where the detector publishes events.
@@ -59,6 +62,22 @@ public struct PhiEvents: AsyncSequence, Sendable {
         (self.level, self.group) = (level, group)
     }
 
+    /// Leaves out the transitions that neither begin nor end in one of these states.
+    ///
+    /// The detector then does not send them. With `[.suspected]`, no suspicion waits behind the first events of a large fleet.
+    public func only(states: Set<Verdict>) -> PhiEvents {
+        var events = self
+        events.states = WantedStates(states)
+        return events
+    }
+
+    /// Calls `report` every ten seconds while the loop is more than two seconds behind, and once when it has caught up.
+    public func onLag(_ report: @escaping @Sendable (FeedLag) -> Void) -> PhiEvents {
+        var events = self
+        events.onLag = report
+        return events
+    }
+
     public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(events: self) }
 
     /// Connects at the first call of `next`.
@@ -66,6 +85,10 @@ public struct PhiEvents: AsyncSequence, Sendable {
         fileprivate let events: PhiEvents
         private var reader: ResourceThread<FeedSubscriber>?
         private var hasEnded = false
+        /// A change of threads takes longer than an event, so a fast loop gets several elements at a time.
+        private var batch: ArraySlice<Element> = []
+        private var batchSize = 0
+        private var batchArrival = MonotonicClock.now
 
         fileprivate init(events: PhiEvents) { self.events = events }
 
@@ -74,18 +97,26 @@ public struct PhiEvents: AsyncSequence, Sendable {
         ///   has no such level.
         public mutating func next() async throws -> Element? {
             guard !hasEnded else { return nil }
+            if batch.isEmpty { try await fetchBatch() }
+            if !Task.isCancelled, let element = batch.popFirst() { return element }
+            // The thread ends with its last reference, and closes the connections.
+            reader = nil
+            hasEnded = true
+            return nil
+        }
+
+        /// The batch stays empty if the task is cancelled.
+        private mutating func fetchBatch() async throws {
             let reader = try self.reader ?? events.connect()
             self.reader = reader
-            let group = events.group
-            let element: Element?
+            // A slow loop gets one element at a time, so that the subscriber sees how far behind it is.
+            let wasFast = MonotonicClock.now - batchArrival < .milliseconds(10)
+            let limit = wasFast ? Swift.min(batchSize + 1, 64) : 1
             do {
-                element = try await reader.run { subscriber in try subscriber.nextElement(ofGroup: group) } ?? nil
-            } catch is CancellationError {
-                element = nil
-            }
-            // The thread ends with its last reference, and closes the connections.
-            if element == nil { (self.reader, hasEnded) = (nil, true) }
-            return element
+                batch = try await reader.run { [events] in try events.read(upTo: limit, from: &$0)[...] } ?? []
+            } catch is CancellationError {}
+            batchSize = batch.count
+            batchArrival = MonotonicClock.now
         }
     }
 
@@ -94,30 +125,35 @@ public struct PhiEvents: AsyncSequence, Sendable {
         let stopping = try WakeUp()
         let topics = level.map { FeedTopics(level: $0, group: group) }
         let subscriber = try FeedSubscriber(
-            events: endpoints.events, control: endpoints.control, from: start, only: topics,
+            events: endpoints.events, control: endpoints.control, from: start, only: topics, states: states,
             startingOverAfterGaps: true, wakeUp: stopping)
         return try ResourceThread(name: "phi-events", owning: subscriber, until: stopping)
     }
-}
 
-extension FeedSubscriber {
-    /// - Returns: Nil if the subscriber was stopped.
-    fileprivate mutating func nextElement(ofGroup group: String?) throws -> PhiEvents.Element? {
-        func isWanted(_ name: String?) -> Bool { group.map { name?.utf8.elementsEqual($0.utf8) ?? false } ?? true }
-        while let item = try next() {
-            if let knownLevels { throw UnknownLevel(known: knownLevels) }
-            switch item {
-            case .event(.transition(let change), _) where isWanted(change.group): return .transition(change)
-            case .event(.notice(let notice), _) where isWanted(notice.group): return .notice(notice)
-            case .live: return .live
-            case .gap(let number, _): return .gap(after: number)
-            case .rolledBack(let number, _): return .gap(after: number)
-            case .feedSilent, .controlSilent: return .silent
-            case .listening(let listening): return .listening(listening)
-            case .event, .unknown: continue
-            }
+    /// Waits for the first element only.
+    /// - Returns: No element if the subscriber was stopped.
+    private func read(upTo limit: Int, from subscriber: inout FeedSubscriber) throws -> [Element] {
+        var elements: [Element] = []
+        while elements.count < limit, let item = try elements.isEmpty ? subscriber.next() : subscriber.nextReady() {
+            if let known = subscriber.knownLevels { throw UnknownLevel(known: known) }
+            if case .lag(let lag) = item { onLag?(lag) }
+            if let element = element(of: item) { elements.append(element) }
         }
-        return nil
+        return elements
+    }
+
+    private func element(of item: FeedSubscriber.Item) -> Element? {
+        func isWanted(_ name: String?) -> Bool { group.map { name?.utf8.elementsEqual($0.utf8) ?? false } ?? true }
+        if case .event(let message, _) = item, !states.admits(message) { return nil }
+        return switch item {
+        case .event(.transition(let change), _) where isWanted(change.group): .transition(change)
+        case .event(.notice(let notice), _) where isWanted(notice.group): .notice(notice)
+        case .live: .live
+        case .gap(let number, _), .rolledBack(let number, _): .gap(after: number)
+        case .feedSilent, .controlSilent: .silent
+        case .listening(let listening): .listening(listening)
+        case .event, .unknown, .lag: nil
+        }
     }
 }
 

@@ -18,6 +18,8 @@ package struct ClusterFeed: ~Copyable {
         case problem(String)
         /// The last detector has gone, or one is back.
         case note(String)
+        /// This subscriber is behind, or has caught up.
+        case lag(FeedLag)
     }
     /// If set, it gets the number of detectors that are registered, at least once a second while the feed is live.
     package var onDetectors: (@Sendable (Int) -> Void)?
@@ -26,6 +28,8 @@ package struct ClusterFeed: ~Copyable {
     /// Whether the subscriber keeps a copy of the state. It then gets the whole state again after a compaction, and the state
     /// includes the notices that amend verdicts.
     package var mirrorsState = false
+    /// Whether the subscriber uses the votes on an event. If it does not, the event comes without them.
+    package var needsVotes: @Sendable (EventMessage) -> Bool = { _ in true }
     private let reader: ClusterReader
     private let start: PhiEvents.Start
     /// Nil if that of the position is not known.
@@ -87,9 +91,9 @@ package struct ClusterFeed: ~Copyable {
         var newest: KeyVersion?
         let known = position
         let withAmendments = mirrorsState
-        let revision = try reader.etcd.read(reader.keys.feed) { page in
+        let revision = try reader.etcd.read(reader.keys.feed) { [needsVotes] page in
             for version in page where version.revision > newest?.revision ?? 0 { newest = version }
-            events += page.compactMap(ClusterEvent.init).filter { event in
+            events += page.compactMap { ClusterEvent($0, needsVotes: needsVotes) }.filter { event in
                 known.map { event.message.place.sequence > $0 } ?? event.isState(withAmendments: withAmendments)
             }
         }
@@ -105,11 +109,20 @@ package struct ClusterFeed: ~Copyable {
         position = last
         /// etcd does not say when a watch has caught up, so a silent second stands for that. Nil afterwards.
         var lastChange: Instant? = MonotonicClock.now
-        try reader.watch(reader.keys.feed, after: whole, in: definition) { [onDetectors] changes, news in
+        var lag = LagMeter()
+        try reader.watch(reader.keys.feed, after: whole, in: definition) { [onDetectors, needsVotes] changes, news in
             if let news { deliver(.note(news)) }
             if lastChange == nil, let count = reader.detectors { onDetectors?(count) }
-            for event in changes.compactMap(ClusterEvent.init).inOrder(epoch: definition.epoch)
-            where event.message.place.sequence > last {
+            let newestRevision = max(reader.lastRevision, changes.last?.revision ?? 0)
+            lag.noteEnd(ClusterEvent.lastSequence(of: newestRevision), at: MonotonicClock.now)
+            // Other programs change etcd too, so revisions say neither whether events are missing nor how many.
+            if changes.isEmpty, let report = lag.reportWhenIdle(after: .max) { deliver(.lag(report)) }
+            let events = changes.compactMap { ClusterEvent($0, needsVotes: needsVotes) }
+            for event in events.inOrder(epoch: definition.epoch) where event.message.place.sequence > last {
+                if var report = lag.report(before: event.message.place.sequence, at: MonotonicClock.now) {
+                    report.events = nil
+                    deliver(.lag(report))
+                }
                 deliver(.event(event))
             }
             if let change = changes.last { last = max(last, ClusterEvent.lastSequence(of: change.revision)) }

@@ -8,6 +8,8 @@ final class ClusterReader {
     let keys: ClusterKeys
     /// How many are registered. Nil until the present watch has counted them.
     private(set) var detectors: Int?
+    /// The revision that etcd had at the last check of the present watch.
+    private(set) var lastRevision: Int64 = 0
     private var hasDetectors = true
     private let cluster: String
 
@@ -47,13 +49,16 @@ final class ClusterReader {
     ) throws {
         etcd.watch(range, after: revision)
         detectors = nil
+        lastRevision = 0
         var nextCheck = MonotonicClock.now + Self.checkInterval
         while !etcd.isStopped {
             etcd.wait(for: nextCheck - MonotonicClock.now)
             let changes = try etcd.dequeueChanges()
             var news: String?
             if MonotonicClock.now >= nextCheck {
-                guard Stored(try etcd.read(keys.definition).version).value == definition else { return }
+                let (version, present) = try etcd.read(keys.definition)
+                guard Stored(version).value == definition else { return }
+                lastRevision = present
                 news = try countDetectors()
                 etcd.noteSuccess()
                 nextCheck = MonotonicClock.now + Self.checkInterval

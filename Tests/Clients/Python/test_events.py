@@ -5,6 +5,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import phi_detector as phi
@@ -38,6 +39,33 @@ def test_no_event_is_missed_or_repeated_over_a_restart_and_the_silence_is_report
     sequences = [event.cursor.sequence for event in events if event.cursor]
     assert sequences == list(range(1, len(sequences) + 1)) and "gap" not in [event.kind for event in events]
     read(feed, kind="live")
+
+
+def test_a_subscriber_of_some_states_gets_only_those_also_over_a_restart(bed):
+    detector = bed.detector("--state", "state")
+    feed = detector.feed(states="forgotten")
+    read(feed, kind="live")
+    until("the end of the subscription", lambda: not feed.get(timeout=0.1) and not feed._subscriber._feed.news.needs_topics)
+    for name in "ab":
+        appear(detector, name, f"beside-{name}")
+        detector.phi("forget", f"lab/{name}")
+        assert nodes(read(feed, to="forgotten")) == [name]
+        detector.kill()
+        detector.start()
+    with pytest.raises(ValueError, match="a state must be one of"):
+        detector.feed(states=["down"])
+
+
+def test_a_slow_loop_learns_how_far_behind_it_is(detector, caplog, monkeypatch):
+    appear(detector, *"abcdef")
+    feed = detector.feed()
+    clock = time.monotonic
+    for handled, name in enumerate("abcdef", start=1):
+        read(feed, node=name)
+        monkeypatch.setattr(time, "monotonic", lambda handled=handled: clock() + 2 * handled)
+    assert feed.lag >= 8 and "s behind" in caplog.text
+    until("the end of the lag", lambda: not feed.get(timeout=0.1) and feed.lag == 0)
+    assert "has caught up" in caplog.text
 
 
 def test_a_new_log_is_a_gap_after_which_the_state_follows(detector):

@@ -1,5 +1,6 @@
 import HeartbeatProtocol
 import Testing
+import Watching
 
 @testable import PhiCommands
 

@@ -1,6 +1,7 @@
 import HeartbeatProtocol
 import PhiAccrual
 import Testing
+import Watching
 
 @testable import PhiCommands
 

@@ -2,6 +2,7 @@ import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import Testing
+import Watching
 
 @testable import PhiCommands
 

@@ -82,7 +82,7 @@ struct QuorumTally: Sendable {
         case .gap, .rolledBack:
             for index in ballots.indices { ballots.values[index].noteGap(of: detector) }
             set(Voter(), of: detector)
-        case .live, .unknown, .feedSilent, .controlSilent, .listening: break
+        case .live, .unknown, .feedSilent, .controlSilent, .listening, .lag: break
         }
     }
 

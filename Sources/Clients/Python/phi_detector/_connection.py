@@ -131,6 +131,15 @@ class Connection:
             with contextlib.suppress(zmq.Again):
                 self._socket.send(frame, zmq.DONTWAIT)
 
+    def set_subscribed(self, topic: bytes, is_subscribed: bool) -> None:
+        """For the present socket, and for those of later attempts."""
+        option = (zmq.SUBSCRIBE, topic)
+        if (option in self._options) == is_subscribed:
+            return
+        self._options = [*self._options, option] if is_subscribed else [other for other in self._options if other != option]
+        if self._socket is not None:
+            self._socket.set(zmq.SUBSCRIBE if is_subscribed else zmq.UNSUBSCRIBE, topic)
+
     def replace(self, now: float) -> None:
         """For a peer that is silent: nothing else reveals a connection whose other end is gone."""
         if self.is_connected:

@@ -6,12 +6,12 @@ import sys
 import threading
 import time
 import weakref
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from types import TracebackType
 from typing import TYPE_CHECKING, get_args
 
 from ._connection import has_input, wait_in_program
-from ._core.event import Cursor, Event
+from ._core.event import Cursor, Event, Verdict
 from ._core.feed import Feed
 from ._core.frames import checked_name
 from ._core.messages import is_count
@@ -42,6 +42,11 @@ class Events:
         self._use = threading.Lock()  # held by the one who uses the sockets
         self._release = weakref.finalize(self, subscriber.close)
         self._release.atexit = False  # a daemon thread may still be reading
+
+    @property
+    def lag(self) -> float:
+        """How many seconds the last event has waited for this loop, at least. From two seconds on, a warning is logged too."""
+        return self._subscriber.lag
 
     def get(self, timeout: float | None = None) -> Event | None:
         """The next event; None after `timeout` seconds, or after `close`."""
@@ -154,6 +159,7 @@ def events(
     *, level: str | None = None, group: str | None = None, endpoint: str | None = None, control: str | None = None,
     start: Start = "snapshot", cursor: Cursor | str | os.PathLike[str] | None = None, start_over: bool = True,
     key: KeyPath | None = None, server_key: KeyPath | None = None, insecure: bool | None = None,
+    states: Verdict | Iterable[Verdict] = (),
 ) -> Events:
     """Follows a detector's events in order, each once, across lost connections and restarts. The detector need not run yet.
 
@@ -166,6 +172,8 @@ def events(
     Args:
         level: Only transitions at this level. The loop raises ValueError if the detector has no such level.
         group: Only events of this group.
+        states: Of the transitions, only those into or out of these states. With "suspected", no suspicion waits behind the first
+            events of a large fleet.
         endpoint: Where the detector publishes events. By default PHI_EVENTS, or tcp://127.0.0.1:7711.
         control: Where it answers requests for missed events. By default PHI_CONTROL, or tcp://127.0.0.1:7712.
         start: Begin with the last transition of each node ("snapshot"), with the oldest event that is kept ("beginning"), or with
@@ -183,6 +191,10 @@ def events(
     for part, name in (("level", level), ("group", group)):
         if name is not None:
             checked_name(part, name)
+    wanted = [states] if isinstance(states, str) else list(states)
+    for state in wanted:
+        if state not in get_args(Verdict):
+            raise ValueError(f"a state must be one of {', '.join(map(repr, get_args(Verdict)))}, found {state!r}")
     endpoints = secured([one_address(endpoint, "PHI_EVENTS"), one_address(control, "PHI_CONTROL")], key, server_key, insecure)
     file = None
     if isinstance(cursor, (str, os.PathLike)):
@@ -192,5 +204,5 @@ def events(
         cursor = Cursor(*cursor)  # JSON and databases return a list
         if not all(map(is_count, cursor)):
             raise ValueError(f"invalid cursor {cursor!r}: pass the cursor of an event, or the path of a file")
-    feed = Feed(Replica(start, after=cursor, starts_over=start_over), level, group)
+    feed = Feed(Replica(start, after=cursor, starts_over=start_over), level, group, wanted)
     return Events(Subscriber(feed, endpoints[0], endpoints[1], file))

@@ -42,7 +42,13 @@ class Subscriber:
             self.save_cursor()
         elif event.kind == "live":
             self._is_silence_logged = False
+        if report := self._measure_lag(event):
+            logger.warning("%s", report)
         return event
+
+    @property
+    def lag(self) -> float:
+        return self._feed.lag.seconds
 
     def save_cursor(self) -> None:
         if self._file and self._feed.position:
@@ -54,6 +60,22 @@ class Subscriber:
         if self._file:
             self._file.close()
 
+    def _measure_lag(self, event: Event | None) -> str | None:
+        if event is None:
+            return self._feed.report_when_idle()
+        if event.cursor is None:
+            return None
+        now = time.monotonic()
+        if request := self._feed.end_request(now):
+            self._control.advance(now)
+            self._receive_replies()
+            self._control.send(request)
+        return self._feed.lag.report_before(event.cursor.sequence, now)
+
+    def _receive_replies(self) -> None:
+        for frames in self._control.receive():
+            self._feed.receive_reply(frames[-1])
+
     def _exchange(self) -> Event | None:
         now = time.monotonic()
         self._feed.advance(now)
@@ -61,10 +83,12 @@ class Subscriber:
         self._control.advance(now)
         for frames in self._events.receive():
             self._feed.receive(frames)
-        for frames in self._control.receive():
-            self._feed.receive_reply(frames[-1])
+        self._receive_replies()
         if request := self._feed.request(can_send=self._control.is_connected):
             self._control.send(request)
+        if self._control.is_connected and (request := self._feed.wait_request()):
+            self._control.send(request)
+        self._events.set_subscribed(self._feed.prefix.encode(), self._feed.news.needs_topics or not self._control.is_connected)
         if event := self._feed.next_event():
             return event
         silence = self._feed.silence()

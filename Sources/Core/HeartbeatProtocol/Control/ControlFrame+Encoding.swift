@@ -90,8 +90,10 @@ extension ControlFrame {
         switch query.selection {
         case .all: self.init(id: id, do: .events)
         case .snapshot: self.init(id: id, do: .snapshot)
+        case .news: self.init(id: id, do: .wait)
         }
         (since, epoch, limit) = (query.since, query.epoch, query.limit)
         if !query.prefix.isEmpty { prefix = query.prefix }
+        states = query.states.names
     }
 }

@@ -6,7 +6,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package enum Action: String, Hashable, Sendable, CaseIterable {
         case status, nodes, events, snapshot, explain, tune
         case whatIf = "what-if"
-        case pause, resume, forget, record, history, overview, groups, incidents, availability, backup
+        case pause, resume, forget, record, history, overview, groups, incidents, availability, backup, wait
     }
     /// An integer that is returned with the reply; 0 if the request has none.
     package var id: Int64
@@ -18,6 +18,8 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var epoch: UInt64?
     /// `events`, `snapshot`: only topics with this prefix.
     package var prefix: String?
+    /// `events`, `snapshot`, `wait`: of the transitions, only those into or out of these states.
+    package var states: [String]?
     /// `nodes`, `history`, `incidents`, `backup`: the cursor to continue from.
     package var cursor: Int?
     /// Maximum number of items per answer.
@@ -60,7 +62,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case id, since, epoch, prefix, cursor, limit, node, group, level, policy, unset, seconds, reason, on
-        case from, to, nodes, labels, state, fields, order, buckets, outages
+        case from, to, nodes, labels, state, fields, order, buckets, outages, states
         case untilHeard = "until_heard"
         case action = "do"
     }
@@ -74,6 +76,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         since = try object.decodeIfPresent(UInt64.self, forKey: .since)
         epoch = try object.decodeIfPresent(UInt64.self, forKey: .epoch)
         prefix = try object.decodeIfPresent(String.self, forKey: .prefix)
+        states = try object.decodeIfPresent([String].self, forKey: .states)
         cursor = try object.decodeIfPresent(Int.self, forKey: .cursor)
         limit = try object.decodeIfPresent(Int.self, forKey: .limit)
         node = try object.decodeIfPresent(String.self, forKey: .node)

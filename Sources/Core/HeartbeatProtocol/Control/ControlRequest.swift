@@ -44,6 +44,8 @@ package struct EventQuery: Hashable, Sendable {
         case all
         /// The last event of each topic: the state.
         case snapshot
+        /// No events, but whether there are any. If there are none, the answer waits for one until the next beacon.
+        case news
     }
     package var selection: Selection
     /// Only events after this sequence.
@@ -52,6 +54,7 @@ package struct EventQuery: Hashable, Sendable {
     package var epoch: UInt64?
     /// Only topics with this prefix.
     package var prefix: String
+    package var states = WantedStates.all
     package var limit: Int
 
     package init(
@@ -189,7 +192,8 @@ extension ControlFrame.Action {
         case .nodes: ["node", "nodes", "group", "labels", "state", "fields", "cursor", "limit"]
         case .overview: ["nodes", "group", "labels", "order", "limit"]
         case .groups: ["cursor", "limit"]
-        case .events, .snapshot: ["since", "epoch", "prefix", "limit"]
+        case .events, .snapshot: ["since", "epoch", "prefix", "states", "limit"]
+        case .wait: ["since", "epoch", "prefix", "states"]
         case .history: ["from", "to", "nodes", "group", "level", "cursor"]
         case .explain: ["node"]
         case .tune: ["level", "policy", "unset", "group", "node"]
@@ -227,8 +231,9 @@ extension ControlFrame {
                 .overview(
                     OverviewRequest(order: order, nodes: try selection(labels: labels ?? []), limit: boundedLimit)))
         case .groups: return .detector(.groups(from: max(0, cursor ?? 0), limit: boundedLimit))
-        case .events: return .events(query(.all))
-        case .snapshot: return .events(query(.snapshot))
+        case .events: return .events(try query(.all))
+        case .snapshot: return .events(try query(.snapshot))
+        case .wait: return .events(try query(.news))
         case .history: return .history(try historyRequest())
         case .incidents:
             guard cursor != nil || limit != nil else { return .incidents }
@@ -259,8 +264,11 @@ extension ControlFrame {
 
     private var boundedLimit: Int { min(max(1, limit ?? ControlRequest.pageLimit), ControlRequest.pageLimit) }
 
-    private func query(_ selection: EventQuery.Selection) -> EventQuery {
-        EventQuery(selection, since: since ?? 0, epoch: epoch, prefix: prefix ?? "", limit: boundedLimit)
+    private func query(_ selection: EventQuery.Selection) throws(ControlError) -> EventQuery {
+        var query = EventQuery(selection, since: since ?? 0, epoch: epoch, prefix: prefix ?? "", limit: boundedLimit)
+        query.states = WantedStates(
+            try (states ?? []).map { name throws(ControlError) in try Verdict(name, as: "state") })
+        return query
     }
 
     /// A node, or what `nodes`, `group`, and `labels` select.

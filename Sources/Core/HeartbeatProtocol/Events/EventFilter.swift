@@ -18,6 +18,13 @@ package struct EventFilter: Hashable, Sendable {
         (self.levels, self.nodes, self.kinds, self.from, self.to) = (levels, nodes, kinds, from, to)
     }
 
+    /// What to ask a detector for. It includes all that this filter admits, and all suspicions, which a watcher counts and follows.
+    package var wantedStates: WantedStates {
+        let states = from.isEmpty ? to : from
+        let admitsTransitions = kinds.isEmpty || kinds.contains(.transition)
+        return states.isEmpty && admitsTransitions ? .all : WantedStates(states.union([.suspected]))
+    }
+
     package func admits(_ message: EventMessage) -> Bool {
         let hasKind = kinds.isEmpty || kinds.contains(message.kind) || kinds.contains(.incident) && message.isOfIncident
         guard hasKind, concerns(message) else { return false }

@@ -26,6 +26,8 @@ package struct EventsReply {
     private static let answerDepth = 2
     private static let eventDepth = 4
 
+    /// Finds the objects in the array `events`, and the `sequence` of each. It only counts brackets and skips texts.
+    /// - Returns: Nil if a text has no end.
     private static func findEvents(in bytes: UnsafeBufferPointer<UInt8>) -> [(sequence: UInt64?, range: Range<Int>)]? {
         var found: [(sequence: UInt64?, range: Range<Int>)] = []
         var depth = 0

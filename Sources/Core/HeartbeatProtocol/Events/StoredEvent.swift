@@ -44,13 +44,17 @@ extension StoredEvent {
     package var isFirstOfNode: Bool { isHeard(after: [.new]) }
 
     private func isHeard(after verdicts: [Verdict]) -> Bool {
-        guard verdict == .learning || verdict == .trusted, let from = text(after: #""from":"#) else { return false }
-        return verdicts.contains { $0.rawValue == from }
+        guard verdict == .learning || verdict == .trusted, let formerVerdict else { return false }
+        return verdicts.contains(formerVerdict)
     }
 
     // These fields are found without parsing the JSON, because a status and a restart need them of many nodes. A quote within
     // a text is escaped, so a search finds nothing but keys. Labels have keys too, and always have texts as their values.
 
+    /// The `from` of a transition; nil for other events.
+    package var formerVerdict: Verdict? {
+        verdict == nil ? nil : text(after: #""from":"#).flatMap(Verdict.init(rawValue:))
+    }
     /// The `cause` of a transition; nil without one.
     package var cause: String? { text(after: #""cause":"#) }
     /// Whether it is the last event that the state keeps of its topic: a node was forgotten.
@@ -89,7 +93,7 @@ extension ArraySlice<UInt8> {
     }
 
     /// With `firstRange(of:)`, a page of history took half a second. Swift does not see glibc's `memmem`.
-    fileprivate func suffix(after text: String) -> ArraySlice<UInt8>? {
+    package func suffix(after text: String) -> ArraySlice<UInt8>? {
         var text = text
         let end: Int? = text.withUTF8 { wanted in
             withUnsafeBytes { bytes in

@@ -8,6 +8,7 @@ import PhiClient
 import Platform
 import PlatformFoundation
 import Synchronization
+import Watching
 import ZeroMQ
 
 /// The demo: five nodes join, one is killed and restarted, and all leave.

@@ -2,6 +2,7 @@ import ArgumentParser
 import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
+import Watching
 
 struct ExplainCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -4,6 +4,7 @@ import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
+import Watching
 
 struct HistoryCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -70,16 +71,16 @@ struct HistoryCommand: ParsableCommand {
         var client = try service.makeClient()
         var request = try request(at: .now)
         if availability { return try printAvailability(of: request, from: &client) }
-        let text = EventText(times: times.text())
         // The detector applies the rest of the selection.
         let filter = EventFilter(
             nodes: try NodeSelection(groups: [], nodes: [], labels: label), kinds: kinds.selected)
+        let view = HistoryView(filter: filter, text: service.json ? nil : EventText(times: times.text()))
         var isMemoryOnly = false
         while true {
             let answer: HistoryAnswer<JSONValue> = try client.request(
                 ControlFrame(.history(request)), within: service.timeout ?? .seconds(30))
             isMemoryOnly = answer.isMemoryOnly
-            for entry in answer.entries where admits(entry, filter) { try print(entry, text) }
+            try view.show(answer)
             guard let next = answer.next else { break }
             (request.from, request.cursor) = (next.from, next.cursor)
         }
@@ -103,26 +104,5 @@ struct HistoryCommand: ParsableCommand {
             for line in table.lines(answer) { Console.print(line) }
         }
         if let limitation = table.limitation(of: answer) { Console.note(limitation) }
-    }
-
-    /// A summary of first heartbeats stands for transitions, and has no labels.
-    private func admits(_ entry: HistoryAnswer<JSONValue>.Entry, _ filter: EventFilter) -> Bool {
-        if filter == EventFilter() { return true }
-        guard entry.event != nil else { return label.isEmpty && filter.kinds.contains(.transition) }
-        guard let message = message(of: entry) else { return false }
-        // The notice of an incident has no labels of its own. Those that all its nodes share count instead.
-        guard case .notice(var notice) = message, let incident = notice.incident else { return filter.admits(message) }
-        notice.labels = incident.labels
-        return filter.admits(.notice(notice))
-    }
-
-    private func message(of entry: HistoryAnswer<JSONValue>.Entry) -> EventMessage? {
-        entry.event.flatMap { try? WireJSON.decode(EventMessage.self, from: WireJSON.encode($0)) }
-    }
-
-    private func print(_ entry: HistoryAnswer<JSONValue>.Entry, _ text: EventText) throws {
-        if service.json { return Console.print(try WireJSON.encode(entry)) }
-        if let first = entry.firstHeartbeats { Console.print(text.line(first)) }
-        if let message = message(of: entry) { Console.print(text.line(message)) }
     }
 }

@@ -2,6 +2,7 @@ import ArgumentParser
 import CommandSupport
 import HeartbeatProtocol
 import PhiClient
+import Watching
 
 struct IncidentsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

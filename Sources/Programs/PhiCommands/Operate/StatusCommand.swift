@@ -4,6 +4,7 @@ import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import Platform
+import Watching
 import ZeroMQ
 
 struct StatusCommand: AsyncParsableCommand {

@@ -1,6 +1,7 @@
 import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
+import Watching
 
 /// Incidents for people.
 struct IncidentTable {

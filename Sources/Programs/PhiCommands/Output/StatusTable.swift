@@ -1,6 +1,7 @@
 import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
+import Watching
 
 /// The answer of `phi status` for people: what needs attention first, one line per node, and totals per group.
 struct StatusTable {

@@ -8,6 +8,7 @@ import Prober
 import Probes
 import ReceivingService
 import Roles
+import Watching
 
 struct DetectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -3,6 +3,7 @@ import CommandSupport
 import DetectorCluster
 import EventLoop
 import PhiAccrual
+import Watching
 
 struct LeadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

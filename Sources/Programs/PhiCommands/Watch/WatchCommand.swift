@@ -9,6 +9,7 @@ import PhiAccrual
 import PhiClient
 import PhiConfiguration
 import Synchronization
+import Watching
 import ZeroMQ
 
 struct WatchCommand: AsyncParsableCommand {
@@ -265,8 +266,11 @@ struct WatchCommand: AsyncParsableCommand {
         -> SubscriberThread
     {
         // Without a gap, a watcher that finds another log ends before it begins anywhere.
-        var start = VerdictFeed.Start(
-            position: self.start ?? .snapshot, cursor: record?.cursor, revision: afterRevision)
+        var start = VerdictFeed.Start()
+        start.position = self.start ?? .snapshot
+        start.cursor = record?.cursor
+        start.revision = afterRevision
+        start.printed = view.filter
         if record?.cursor != nil, hooks?.followsPauses == true { start.onState = { view.recall($0) } }
         let subscriber = try feed.subscribe(from: start) { view.show($0) }
         try feed.detectors.map(\.events).reportSecurityProblems(as: .subscribe, unless: { view.isReceiving })

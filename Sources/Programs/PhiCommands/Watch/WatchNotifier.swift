@@ -7,6 +7,7 @@ import PhiAccrual
 import PhiConfiguration
 import Platform
 import UnixSignals
+import Watching
 
 /// `phi watch --notify`: finds incidents in a feed, and keeps receivers up to date with them.
 ///
@@ -46,7 +47,9 @@ final class WatchNotifier: Sendable {
                 file.incidents, files: files, inputs: host.inputs, notifier: notifier, host: host, stop: stop)
             try loop.run()
         }
-        subscriber = try feed.subscribe(from: VerdictFeed.Start(mirrorsState: true)) { host.receive($0) }
+        var start = VerdictFeed.Start()
+        start.mirrorsState = true
+        subscriber = try feed.subscribe(from: start) { host.receive($0) }
         try host.poller.start { host.receive($0) }
         reloads = Task { for await _ in hangUps { Self.reload(options, host, notifier) } }
         for thread in [subscriber, incidents] {

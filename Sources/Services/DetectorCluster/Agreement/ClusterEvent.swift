@@ -28,30 +28,37 @@ package struct ClusterEvent: Sendable {
 
     /// That of the message, with the fields `opinions`, `revision`, and `votes`.
     package var json: [UInt8] {
-        let added = Added(opinions: opinions, revision: revision, votes: opinions?.agreeing.count)
-        guard let json = try? WireJSON.encode(added), json.count > 2 else { return message.json }
-        return message.json.dropLast() + ",".utf8 + json.dropFirst()
+        var json = message.json
+        json.removeLast()
+        let votes = opinions.flatMap { try? WireJSON.encode($0) }
+        if let votes { json += Self.opinionsKey.utf8 + votes }
+        if let revision { json += ",\"revision\":\(revision)".utf8 }
+        if let opinions { json += ",\"votes\":\(opinions.agreeing.count)".utf8 }
+        json.append(UInt8(ascii: "}"))
+        return json
     }
-    private struct Added: Codable {
-        var opinions: Votes?
-        var revision: Int64?
-        var votes: Int?
-    }
+    private static let opinionsKey = #","opinions":"#
 }
 
 extension ClusterEvent {
     /// Nil for a deletion, and for a value that is no event.
-    init?(_ version: KeyVersion) {
-        struct Parts: Decodable {
-            let message: EventMessage, added: Added
-            init(from decoder: any Decoder) throws {
-                (message, added) = (try .init(from: decoder), try .init(from: decoder))
-            }
-        }
-        guard let parts = Stored<Parts>(version).value, parts.message.place.sequence < Self.perRevision else {
+    init?(_ version: KeyVersion) { self.init(version, needsVotes: { _ in true }) }
+
+    /// - Parameter needsVotes: Whether to read the votes on a message. They take longer than the message itself.
+    init?(_ version: KeyVersion, needsVotes: (EventMessage) -> Bool) {
+        struct Added: Decodable { let opinions: Votes? }
+        guard let json = version.value else { return nil }
+        // The added fields follow those of the message. A label may have the same key, but no object as its value.
+        let marker = Self.opinionsKey + "{"
+        let end = json[...].suffix(after: marker).map { $0.startIndex - marker.utf8.count }
+        let ownFields = end.map { Array(json[..<$0]) + "}".utf8 } ?? json
+        guard let found = try? EventMessage(json: ownFields), found.place.sequence < Self.perRevision else {
             return nil
         }
-        self.init(message: parts.message, opinions: parts.added.opinions, revision: version.revision)
+        self.init(message: found, revision: version.revision)
+        if let end, needsVotes(found) {
+            opinions = try? WireJSON.decode(Added.self, from: Array("{".utf8) + json[(end + 1)...]).opinions
+        }
         message.place.sequence += UInt64(clamping: version.revision) * Self.perRevision
     }
 }

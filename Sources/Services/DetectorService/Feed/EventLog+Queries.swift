@@ -1,4 +1,5 @@
 import HeartbeatProtocol
+import PhiAccrual
 import Roles
 
 /// Some events of the log, in order.
@@ -16,9 +17,18 @@ extension EventLog {
     /// The JSON that answers a query.
     /// - Parameter rights: Of the client; nil if it sees all topics.
     func answer(_ query: EventQuery, for rights: Rights? = nil) throws(ControlError) -> [UInt8] {
-        json(
-            of: try page(query, rights?.visiblePrefixes(within: Array(query.prefix.utf8)) ?? [Array(query.prefix.utf8)])
-        )
+        try page(query, query.prefixes(visibleWith: rights)).json
+    }
+
+    /// The part of a beacon that describes the log.
+    func beacon(of levels: [Level]) -> Beacon {
+        var beacon = Beacon(epoch: epoch, sequence: lastSequence, levels: [:])
+        for level in levels {
+            let counts = (counts[level.name] ?? [:]).filter { $0.value > 0 }.map { ($0.rawValue, $1) }
+            beacon.levels[level.name] = Beacon.AtLevel(
+                sequence: lastOfLevel[level.name] ?? 0, counts: Dictionary(uniqueKeysWithValues: counts))
+        }
+        return beacon
     }
 
     func page(_ query: EventQuery, _ prefixes: [[UInt8]]) throws(ControlError) -> EventPage {
@@ -30,9 +40,17 @@ extension EventLog {
             )
         }
         switch query.selection {
-        case .snapshot: return snapshot(since: query.since, prefixes: prefixes, limit: query.limit)
+        case .news:
+            let since = min(query.since, lastSequence)
+            let hasNews = events(since: since, prefixes: prefixes, states: query.states, limit: 0)?.more ?? true
+            return EventPage(
+                epoch: epoch, available: firstInMemory - 1...lastSequence, events: [], through: lastSequence,
+                more: hasNews)
+        case .snapshot:
+            return snapshot(since: query.since, prefixes: prefixes, states: query.states, limit: query.limit)
         case .all:
-            guard let page = events(since: query.since, prefixes: prefixes, limit: query.limit) else {
+            guard let page = events(since: query.since, prefixes: prefixes, states: query.states, limit: query.limit)
+            else {
                 throw ControlError(
                     .gone,
                     "the detector does not have all events after \(query.since); "
@@ -42,18 +60,26 @@ extension EventLog {
             return page
         }
     }
+}
 
+extension EventQuery {
+    /// - Parameter rights: Of the client; nil if it sees all topics.
+    func prefixes(visibleWith rights: Rights?) -> [[UInt8]] {
+        rights?.visiblePrefixes(within: Array(prefix.utf8)) ?? [Array(prefix.utf8)]
+    }
+}
+
+extension EventPage {
     /// An `EventsAnswer` with the bytes that were published.
-    private func json(of page: EventPage) -> [UInt8] {
+    var json: [UInt8] {
         let head = "{\"epoch\":\(epoch),\"events\":["
-        let tail = "],\"more\":\(page.more),\"through\":\(page.through)}"
+        let tail = "],\"more\":\(more),\"through\":\(through)}"
         var json = Array(head.utf8)
-        for (index, event) in page.events.enumerated() {
+        for (index, event) in events.enumerated() {
             if index > 0 { json.append(UInt8(ascii: ",")) }
             json += event.json
         }
         json += Array(tail.utf8)
         return json
     }
-
 }

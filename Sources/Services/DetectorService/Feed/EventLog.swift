@@ -119,9 +119,9 @@ struct EventLog: Sendable {
     }
 
     /// All events later than `sequence`; nil if some of them are no longer kept.
-    func events(since sequence: UInt64, prefixes: [[UInt8]], limit: Int) -> EventPage? {
+    func events(since sequence: UInt64, prefixes: [[UInt8]], states: WantedStates = .all, limit: Int) -> EventPage? {
         guard sequence <= lastSequence, sequence + 1 >= (recent.first?.sequence ?? lastSequence + 1) else { return nil }
-        return page(recent, since: sequence, prefixes: prefixes, limit: limit)
+        return page(recent, since: sequence, prefixes: prefixes, states: states, limit: limit)
     }
 
     /// Sequence of the first event in memory; that of the next event if memory has none.
@@ -133,8 +133,8 @@ struct EventLog: Sendable {
     }
 
     /// The last event per topic, of those later than `sequence`. Notices are not part of the state.
-    func snapshot(since sequence: UInt64, prefixes: [[UInt8]], limit: Int) -> EventPage {
-        page(state, since: sequence, prefixes: prefixes, limit: limit)
+    func snapshot(since sequence: UInt64, prefixes: [[UInt8]], states: WantedStates = .all, limit: Int) -> EventPage {
+        page(state, since: sequence, prefixes: prefixes, states: states, limit: limit)
     }
 
     /// Adds to a node's status what only the events say: when its states began, and why it is suspected.
@@ -167,7 +167,7 @@ struct EventLog: Sendable {
     }
 
     private func page<Events: RandomAccessCollection<PackedEvent>>(
-        _ events: Events, since sequence: UInt64, prefixes: [[UInt8]], limit: Int
+        _ events: Events, since sequence: UInt64, prefixes: [[UInt8]], states: WantedStates, limit: Int
     ) -> EventPage where Events.Index == Int {
         var page = EventPage(
             epoch: epoch, available: firstInMemory - 1...lastSequence, events: [], through: lastSequence, more: false)
@@ -178,6 +178,7 @@ struct EventLog: Sendable {
                 page.more = true
                 break
             }
+            guard states.admits(from: event.formerVerdict, to: event.verdict) else { continue }
             let topic = event.topic.bytes
             guard prefixes.contains(where: { topic.starts(with: $0) }) else { continue }
             if page.events.count == limit {

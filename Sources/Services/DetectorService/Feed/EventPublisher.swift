@@ -54,6 +54,7 @@ struct EventPublisher: ~Copyable {
     private var storeLoss: (reason: StoreError, since: Instant)?
     private var folded = FoldedNotices()
     private var eventChanges = EventChanges()
+    private var waiting = WaitingSubscribers()
 
     init(
         sockets: consuming EventSockets, log: EventLog, store: StoreWriter?, levels: [Level],
@@ -296,24 +297,15 @@ struct EventPublisher: ~Copyable {
     private mutating func sendBeacon() throws(ZeroMQError) {
         let now = links.now
         nextBeacon = now + Self.beaconInterval
-        var beacon = Beacon(
-            epoch: log.epoch, sequence: log.lastSequence,
-            levels: Dictionary(
-                uniqueKeysWithValues: levels.map { level in
-                    let counts = (log.counts[level.name] ?? [:]).filter { $0.value > 0 }
-                    return (
-                        level.name,
-                        Beacon.AtLevel(
-                            sequence: log.lastOfLevel[level.name] ?? 0,
-                            counts: Dictionary(uniqueKeysWithValues: counts.map { ($0.rawValue, $1) }))
-                    )
-                }))
+        var beacon = log.beacon(of: levels)
         let turn = links.report.turn(at: now)
         beacon.listening = turn.listening
         beacon.loopSecondsAgo = max(0, (now - turn.at).nanoseconds.seconds)
         beacon.holds = turn.heldGroups.map { $0 ?? "all" }
         try sockets.publish(beacon)
         incidents.link.put(beacon, at: now)
+        waiting.answer(from: log, isTimeUp: true)
+        sendReplies()
     }
 
     // MARK: Requests
@@ -326,12 +318,15 @@ struct EventPublisher: ~Copyable {
             guard let incoming = try sockets.receive() else { break }
             if case .request(let received) = incoming { answer(received) }
         }
+        waiting.answer(from: log, isTimeUp: false)
         sendReplies()
     }
 
     private mutating func answer(_ received: ReceivedRequest) {
         do throws(ControlError) {
             switch try received.authorized(audit: sockets.access.audit) {
+            case .events(let query) where query.selection == .news:
+                try waiting.add(query, rights: received.sender?.rights, sink: received.sink)
             case .events(let query):
                 received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
             case .history(let request): answer(request, to: received.sink)

@@ -14,11 +14,13 @@ struct PackedEvent: Sendable {
     /// The topic, `PackedTopic.end`, and the numbers of the JSON, with four bits for each character.
     private var bytes: [UInt8]
     private let incarnation: UInt32
-    private let verdict: Verdict?
+    let verdict: Verdict?
+    let formerVerdict: Verdict?
 
     fileprivate init(_ event: StoredEvent, shape: SharedShape, bytes: [UInt8]) {
         (sequence, at, incarnation, verdict) = (event.sequence, event.at, event.incarnation, event.verdict)
         (self.shape, self.bytes) = (shape, bytes)
+        formerVerdict = event.formerVerdict
     }
 
     var topic: PackedTopic { PackedTopic(startOf: bytes) }

@@ -44,7 +44,9 @@ extension SystemTests.Soaks {
         .enabled(
             if: ["/usr/bin/strace", "/usr/bin/cc"].allSatisfy(FileManager.default.fileExists),
             "needs strace and gcc: run tools/setup --all-tests"))
-    func `a node and a heartbeat cost no more than they did`() async throws { try await runScript(of: .weight) }
+    func `a node, a heartbeat, and an event cost no more than they did`() async throws {
+        try await runScript(of: .weight)
+    }
 
     @Test(Soak.quorum.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython))
     func `a quorum finds each death and each restart once`() async throws { try await runScript(of: .quorum) }

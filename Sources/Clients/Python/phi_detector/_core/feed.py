@@ -1,15 +1,20 @@
 """A subscriber without its sockets: turns messages and the time into events and requests."""
 import json
 from collections import deque
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from .event import Cursor, Event, published_event
 from .messages import EVENT_TOPICS, FeedMessage, JSONObject, Page, as_object, is_count, parse_object
 from .replica import Delivery, Gap, Live, Published, Query, Replica
+from .timing import LagMeter, NewsWait
 
 SILENCE_TIMEOUT = 5.0  # s
 _RETRY_INTERVAL = 1.0  # s
 _MAX_STEP = 1.0  # s of the time between two calls that count as waiting
+# The ids of the two requests that fetch no events. All others count from 1.
+_ID_OF_WAIT = -1
+_ID_OF_END = -2
 
 
 @dataclass(frozen=True)
@@ -39,7 +44,7 @@ class Feed:
     Its clock runs only while the subscriber looks: a slow loop, or a stopped process, is not the detector's silence.
     """
 
-    def __init__(self, replica: Replica, level: str | None, group: str | None) -> None:
+    def __init__(self, replica: Replica, level: str | None, group: str | None, states: Sequence[str] = ()) -> None:
         #: Of the topics to subscribe to. The level comes first in a topic, so a group alone is selected here.
         self.prefix = EVENT_TOPICS + ("".join(f"{name}/" for name in (level, group) if name) if level else "")
         #: Everything up to here was returned, or is not wanted.
@@ -47,6 +52,10 @@ class Feed:
         self._replica = replica
         self._level = level
         self._group = group
+        self._states = list(states)
+        self.news = NewsWait()
+        self.lag = LagMeter()
+        self._heard_epoch: int | None = None
         self._ready: deque[Delivery] = deque()
         self._clock = 0.0
         self._last_look: float | None = None
@@ -69,6 +78,9 @@ class Feed:
             return
         self._last_heard = self._clock
         self._is_heard = True
+        if message.epoch != self._heard_epoch:
+            self._heard_epoch = message.epoch
+            self.lag.forget_ends()
         if message.is_beacon:
             self._replica.receive_beacon(message.epoch, message.sequence, self._own_sequence(message.data))
             self._note_listening(message.data.get("listening"))
@@ -79,6 +91,8 @@ class Feed:
 
     def receive_reply(self, data: bytes) -> None:
         reply, request = parse_object(data), self._request
+        if reply.get("id") in (_ID_OF_WAIT, _ID_OF_END):
+            self._receive_end_of_log(reply)
         if request is None or reply.get("id") != request.id:
             return
         error = as_object(reply.get("error"))
@@ -105,8 +119,24 @@ class Feed:
         if not can_send or self._clock < request.due:
             return None
         request.due = self._clock + _RETRY_INTERVAL
-        fields = {"id": request.id, "do": query.action, "since": query.since, "epoch": query.epoch}
-        return json.dumps(fields | ({"prefix": self.prefix} if self._level else {})).encode()
+        return self._encode(request.id, query.action, Cursor(query.epoch, query.since))
+
+    def wait_request(self) -> bytes | None:
+        """Asks the detector to say when it has a wanted event."""
+        known = self._replica.last_known
+        return self._encode(_ID_OF_WAIT, "wait", known) if self._states and known and self.news.is_due(self._clock) else None
+
+    def end_request(self, now: float) -> bytes | None:
+        """Asks the detector where its log ends. Call it for each event."""
+        if not self.lag.is_question_due(now) or not (known := self._replica.last_known):
+            return None
+        self._last_look = now  # the time of the replies that are read next
+        self.lag.note_end(known.sequence, now)
+        return self._encode(_ID_OF_END, "snapshot", Cursor(known.epoch, 2**63 - 1))
+
+    def report_when_idle(self) -> str | None:
+        cursor = self._replica.live_at
+        return self.lag.report_when_idle(cursor.sequence) if cursor else None
 
     def next_event(self) -> Event | None:
         self._ready += self._replica.dequeue()
@@ -136,11 +166,35 @@ class Feed:
             return Silence(is_of_feed=False, count=request.silences, refusal=request.refusal)
         return None
 
+    def _encode(self, number: int, action: str, since: Cursor) -> bytes:
+        fields: JSONObject = {"id": number, "do": action, "since": since.sequence, "epoch": since.epoch}
+        if self._level:
+            fields["prefix"] = self.prefix
+        if self._states:
+            fields["states"] = self._states
+        return json.dumps(fields).encode()
+
+    def _receive_end_of_log(self, reply: JSONObject) -> None:
+        page, known = Page.parse(as_object(reply.get("ok"))), self._replica.last_known
+        if page and (known is None or page.epoch != known.epoch):
+            page = None
+        if reply["id"] == _ID_OF_WAIT:
+            self.news.note_answer(is_success=page is not None)
+            if page and page.more:
+                self._replica.receive_number(page.epoch, page.through)
+        elif page and self._last_look is not None:
+            self.lag.note_end(page.through, self._last_look)
+
+    def _is_wanted(self, data: JSONObject) -> bool:
+        """An older detector ignores the states of a request, and topics have none."""
+        if self._group not in (None, data.get("group")):
+            return False
+        return not self._states or data.get("kind") != "transition" or data.get("from") in self._states or data.get("to") in self._states
+
     def _event(self, delivery: Delivery) -> Event | None:
         if isinstance(delivery, Published):
             self.position = delivery.cursor
-            event = published_event(delivery.cursor, delivery.data)
-            return event if self._group in (None, event.group) else None
+            return published_event(delivery.cursor, delivery.data) if self._is_wanted(delivery.data) else None
         if isinstance(delivery, Live):
             self.position = delivery.cursor
             if not (self._owes_live and self._is_heard):
@@ -148,6 +202,7 @@ class Feed:
             self._owes_live = False
             return Event("live", f"Up to date at event {delivery.cursor.sequence} of epoch {delivery.cursor.epoch}.")
         self._owes_live = True
+        self.lag.forget_ends()
         after = delivery.after if isinstance(delivery, Gap) else delivery.to
         return Event("gap", f"The detector no longer has all events after event {after}. The present state follows.")
 

@@ -88,6 +88,11 @@ class Replica:
         """None while something is missing."""
         return self._cursor(self._delivered) if self._phase is _Phase.LIVE else None
 
+    @property
+    def last_known(self) -> Cursor | None:
+        """The last event that the log is known to have; None before the first message."""
+        return None if self._epoch is None else self._cursor(max(self._known, self._delivered))
+
     def dequeue(self) -> list[Delivery]:
         deliveries, self._deliveries = self._deliveries, []
         return deliveries

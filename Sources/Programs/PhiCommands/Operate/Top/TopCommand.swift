@@ -5,6 +5,7 @@ import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import Platform
+import Watching
 
 struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,6 +2,7 @@ import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
 import Platform
+import Watching
 
 /// Draws a `TopState`.
 struct TopScreen {

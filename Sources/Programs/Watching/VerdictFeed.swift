@@ -5,12 +5,12 @@ import PhiClient
 import PhiConfiguration
 
 /// Where a subscriber gets its verdicts. All three kinds of feed deliver the same items.
-enum VerdictFeed: Sendable {
+package enum VerdictFeed: Sendable {
     case detector(VantagePoint)
     case quorum(Quorum)
     case cluster(String, EtcdAccess)
 
-    enum Item: Sendable {
+    package enum Item: Sendable {
         /// An event, and its bytes as they are printed.
         case event(EventMessage, json: [UInt8])
         /// An event of a kind that this version does not know.
@@ -25,6 +25,8 @@ enum VerdictFeed: Sendable {
         case interrupted(String)
         /// A sentence for the user.
         case note(String)
+        /// This subscriber is behind, or has caught up.
+        case lag(FeedLag)
         /// Why a node that failed now would go unnoticed; nil if it would be noticed. It comes again and again.
         case trouble(String?)
         /// The levels and the id of a cluster. They come before its events.
@@ -32,23 +34,27 @@ enum VerdictFeed: Sendable {
     }
 
     /// Where a subscription begins.
-    struct Start: Sendable {
-        var position = PhiEvents.Start.snapshot
+    package struct Start: Sendable {
+        package var position = PhiEvents.Start.snapshot
         /// Where an earlier subscriber ended.
-        var cursor: EventCursor?
+        package var cursor: EventCursor?
         /// A revision of etcd to begin after, if there is no cursor.
-        var revision: Int64?
+        package var revision: Int64?
         /// Whether the subscriber keeps a copy of the state, and so needs all of it again after a gap.
-        var mirrorsState = false
+        package var mirrorsState = false
         /// If given, it gets the present state of a single detector before the first item.
-        var onState: (@Sendable (EventMessage) -> Void)?
+        package var onState: (@Sendable (EventMessage) -> Void)?
+        /// The events that are printed; nil if none is. The source may leave out other transitions, or the votes on them.
+        package var printed: EventFilter?
+
+        package init() {}
     }
 
-    init(_ quorum: Quorum, isVoting: Bool, cluster: (String, EtcdAccess)?) {
+    package init(_ quorum: Quorum, isVoting: Bool, cluster: (String, EtcdAccess)?) {
         self = cluster.map(Self.cluster) ?? (isVoting ? .quorum(quorum) : .detector(quorum.detectors[0]))
     }
 
-    var name: String {
+    package var name: String {
         switch self {
         case .detector(let detector): "the detector at \(detector.events.address)"
         case .quorum(let quorum): "the quorum of \(quorum.detectors.map(\.events.address).joined(separator: ", "))"
@@ -57,7 +63,7 @@ enum VerdictFeed: Sendable {
     }
 
     /// The detectors that answer requests; none for a cluster.
-    var detectors: [VantagePoint] {
+    package var detectors: [VantagePoint] {
         switch self {
         case .detector(let detector): [detector]
         case .quorum(let quorum): quorum.detectors
@@ -66,13 +72,14 @@ enum VerdictFeed: Sendable {
     }
 
     /// - Parameter deliver: It is called on the thread that is returned.
-    func subscribe(from start: Start, deliver: @escaping @Sendable (Item) -> Void) throws -> SubscriberThread {
+    package func subscribe(from start: Start, deliver: @escaping @Sendable (Item) -> Void) throws -> SubscriberThread {
         let name = name
         switch self {
         case .detector(let detector):
             return try SubscriberThread(
                 events: detector.events, control: detector.control, from: start.position, after: start.cursor,
-                startingOverAfterGaps: start.mirrorsState, onState: start.onState,
+                states: start.printed?.wantedStates ?? .all, startingOverAfterGaps: start.mirrorsState,
+                onState: start.onState,
                 onJudging: { deliver(.trouble($0 ? nil : "\(name) is unreachable, or cannot judge")) },
                 onItem: { deliver(Item($0)) })
         case .quorum(var quorum):
@@ -95,6 +102,7 @@ enum VerdictFeed: Sendable {
             return try SubscriberThread { stop in
                 var feed = ClusterFeed(cluster: cluster, etcd: etcd, from: start.position, after: position, stop: stop)
                 feed.mirrorsState = start.mirrorsState
+                feed.needsVotes = { start.printed?.admits($0) ?? false }
                 feed.onDefinition = { deliver(.definition(levels: $0, id: $1)) }
                 feed.onDetectors = { deliver(.trouble($0 > 0 ? nil : "\(name) has no detector")) }
                 try feed.run { item in
@@ -126,6 +134,7 @@ extension VerdictFeed.Item {
                     "events received, but no answer to requests: check that --control is an endpoint of the same 'phi detect'"
                 )
             case .listening(let listening): .note(listening.sentence)
+            case .lag(let lag): .lag(lag)
             }
     }
 
@@ -146,6 +155,7 @@ extension VerdictFeed.Item {
                 .rolledBack(to: sequence, epoch: epoch, sentence: "etcd was restored or has lost its data")
             case .problem(let problem): .interrupted(problem)
             case .note(let sentence): .note(sentence)
+            case .lag(let lag): .lag(lag)
             }
     }
 }

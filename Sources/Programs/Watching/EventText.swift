@@ -4,11 +4,13 @@ import PhiAccrual
 import PhiClient
 
 /// Formats an event as one line of text.
-struct EventText {
-    let times: TimeText
+package struct EventText: Sendable {
+    package let times: TimeText
+
+    package init(times: TimeText) { self.times = times }
 
     /// - Parameter namesNode: False where all events are about the same node.
-    func line(_ message: EventMessage, namesNode: Bool = true) -> String {
+    package func line(_ message: EventMessage, namesNode: Bool = true) -> String {
         let time = Colour.grey(times.format(message.place.at, decimals: 3))
         let (kind, change, explanation) =
             switch message {
@@ -26,7 +28,7 @@ struct EventText {
         return "\(time)  \(kind.padded(to: 8))\(node) \(change) \(explanation.escapingControls)"
     }
 
-    func line(_ first: HistoryAnswer<JSONValue>.FirstHeartbeats) -> String {
+    package func line(_ first: HistoryAnswer<JSONValue>.FirstHeartbeats) -> String {
         let group = "group \(first.group ?? "-")".escapingControls.padded(to: 24)
         return "\(Colour.grey(times.format(first.at, decimals: 3)))  \("notice".padded(to: 8)) \(group) "
             + "\(Colour.green("first heartbeats".padded(to: 21))) \(counted(first.count, "new node")) appeared."

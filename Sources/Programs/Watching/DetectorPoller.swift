@@ -7,9 +7,9 @@ import Platform
 import Synchronization
 
 /// Asks detectors, every few seconds, for what incidents need and their feeds lack.
-final class DetectorPoller: Sendable {
+package final class DetectorPoller: Sendable {
     /// What one round of requests has found.
-    struct Answers: Sendable {
+    package struct Answers: Sendable {
         /// In the order of the detectors; nil if none answered.
         var levels: [String]?
         /// By detector. Nil for one that did not answer, or is too old to have a scope.
@@ -44,13 +44,13 @@ final class DetectorPoller: Sendable {
     private let quorum: Quorum?
     private let wishes = Mutex(Wishes())
 
-    init(_ feed: VerdictFeed) {
+    package init(_ feed: VerdictFeed) {
         detectors = feed.detectors
         quorum = if case .quorum(let quorum) = feed { quorum } else { nil }
     }
 
     /// - Parameter deliver: It is called on the poller's own thread.
-    func start(deliver: @escaping @Sendable (Answers) -> Void) throws {
+    package func start(deliver: @escaping @Sendable (Answers) -> Void) throws {
         guard !detectors.isEmpty else { return }
         _ = try SocketThread(name: "phi-ask") { [self] in
             while !wishes.withLock({ $0.isStopped }) {
@@ -61,10 +61,10 @@ final class DetectorPoller: Sendable {
         }
     }
 
-    func stop() { wishes.withLock { $0.isStopped = true } }
+    package func stop() { wishes.withLock { $0.isStopped = true } }
 
     /// Asks again for what the feed's state lacks: the pauses, the present labels, and the dropped nodes.
-    func requestState() {
+    package func requestState() {
         wishes.withLock { wishes in
             wishes.needsPauses = true
             wishes.needsLabels = true
@@ -72,10 +72,10 @@ final class DetectorPoller: Sendable {
         }
     }
 
-    func setNeedsLearning(_ isNeeded: Bool) { wishes.withLock { $0.needsLearning = isNeeded } }
+    package func setNeedsLearning(_ isNeeded: Bool) { wishes.withLock { $0.needsLearning = isNeeded } }
 
     /// Asks each detector for the goodbyes and the forgotten nodes in its history, until it has answered.
-    func requestEvents(since time: Timestamp) {
+    package func requestEvents(since time: Timestamp) {
         wishes.withLock { wishes in
             for index in detectors.indices { wishes.eventsSince[index] = min(time, wishes.eventsSince[index] ?? time) }
         }

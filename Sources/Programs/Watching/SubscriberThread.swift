@@ -6,12 +6,12 @@ import Synchronization
 import ZeroMQ
 
 /// Follows a feed on its own thread, and calls `onItem` there for every item.
-final class SubscriberThread: Sendable {
+package final class SubscriberThread: Sendable {
     private let wakeUp: WakeUp
     private let thread: SocketThread
     private let failure: Failure
     /// Finishes when the thread ends.
-    let ended: AsyncStream<Void>
+    package let ended: AsyncStream<Void>
 
     private final class Failure: Sendable {
         let error = Mutex<(any Error)?>(nil)
@@ -20,9 +20,10 @@ final class SubscriberThread: Sendable {
     /// - Parameters:
     ///   - onState: If given, it receives the present state before the first item.
     ///   - onJudging: Learns at least once a second whether the detector can judge.
-    convenience init(
+    package convenience init(
         events: Endpoint, control: Endpoint, from start: PhiEvents.Start, after cursor: EventCursor? = nil,
-        startingOverAfterGaps: Bool = false, onState: (@Sendable (EventMessage) -> Void)? = nil,
+        states: WantedStates = .all, startingOverAfterGaps: Bool = false,
+        onState: (@Sendable (EventMessage) -> Void)? = nil,
         onJudging: @escaping @Sendable (Bool) -> Void = { _ in },
         onItem: @escaping @Sendable (FeedSubscriber.Item) -> Void
     ) throws {
@@ -36,12 +37,12 @@ final class SubscriberThread: Sendable {
         }
         try self.init(
             FeedSubscriber(
-                events: events, control: control, from: start, after: cursor,
+                events: events, control: control, from: start, after: cursor, states: states,
                 startingOverAfterGaps: startingOverAfterGaps,
                 wakeUp: wakeUp), wakeUp
         ) { subscriber in
             if let onState {
-                var state = try FeedSubscriber(events: events, control: control, wakeUp: wakeUp)
+                var state = try FeedSubscriber(events: events, control: control, states: states, wakeUp: wakeUp)
                 reading: while true {
                     switch try next(of: &state) {
                     case nil: return
@@ -57,7 +58,9 @@ final class SubscriberThread: Sendable {
         }
     }
 
-    convenience init(_ quorum: Quorum, skipsState: Bool, onElement: @escaping @Sendable (QuorumEvents.Element) -> Void)
+    package convenience init(
+        _ quorum: Quorum, skipsState: Bool, onElement: @escaping @Sendable (QuorumEvents.Element) -> Void
+    )
         throws
     {
         let wakeUp = try WakeUp()
@@ -67,7 +70,7 @@ final class SubscriberThread: Sendable {
     }
 
     /// - Parameter follow: Returns when its argument is signalled.
-    convenience init(_ follow: @escaping @Sendable (WakeUp) throws -> Void) throws {
+    package convenience init(_ follow: @escaping @Sendable (WakeUp) throws -> Void) throws {
         let wakeUp = try WakeUp()
         try self.init(wakeUp, wakeUp) { try follow($0) }
     }
@@ -86,7 +89,7 @@ final class SubscriberThread: Sendable {
     }
 
     /// - Throws: The error that ended the thread, if any.
-    func stop() throws {
+    package func stop() throws {
         wakeUp.signal()
         thread.join()
         if let error = failure.error.withLock({ $0 }) { throw error }

@@ -6,16 +6,16 @@ import PhiAccrual
 import Synchronization
 
 /// The parts of `phi watch --exec`: which events get a command, the commands, and the alarm for the detector itself.
-final class WatchHooks: Sendable {
-    let commands: EventHooks
-    let alarm: DetectorAlarm
+package final class WatchHooks: Sendable {
+    package let commands: EventHooks
+    package let alarm: DetectorAlarm
     private let selection: Mutex<HookSelection>
 
     /// - Parameters:
     ///   - text: How events are printed; nil for JSON.
     ///   - detector: Where it is, for the name of its node.
     ///   - timeout: How long it may be unable to judge.
-    init(
+    package init(
         _ plan: HookPlan, filter: EventFilter, text: EventText?, record: WatchRecord?, in file: CursorFile?,
         takesOnlySuspicions: Bool, detector: String, timeout: Duration
     ) throws {
@@ -37,15 +37,15 @@ final class WatchHooks: Sendable {
         selection = Mutex(HookSelection(filter, takesOnlySuspicions: takesOnlySuspicions))
     }
 
-    var followsPauses: Bool { selection.withLock { $0.followsPauses } }
+    package var followsPauses: Bool { selection.withLock { $0.followsPauses } }
 
-    func recall(_ message: EventMessage) { selection.withLock { $0.recall(message) } }
+    package func recall(_ message: EventMessage) { selection.withLock { $0.recall(message) } }
 
-    func select(_ message: EventMessage, json: [UInt8]) -> (message: EventMessage, json: [UInt8])? {
+    package func select(_ message: EventMessage, json: [UInt8]) -> (message: EventMessage, json: [UInt8])? {
         selection.withLock { $0.select(message, json: json) }
     }
 
-    func noteLive(through sequence: UInt64, epoch: UInt64) {
+    package func noteLive(through sequence: UInt64, epoch: UInt64) {
         selection.withLock { $0.noteLive() }
         commands.receive(through: sequence, epoch: epoch)
     }

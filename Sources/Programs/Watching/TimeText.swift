@@ -1,32 +1,18 @@
-import ArgumentParser
-import CivilTime
 import HeartbeatProtocol
 import Platform
 
-/// Options of all commands that print times.
-struct TimeOptions: ParsableArguments {
-    @Flag(help: "Print times in UTC, not in the local time zone.")
-    var utc = false
-
-    /// That of times that the user writes.
-    var zone: CivilZone { utc ? .utc : .local }
-
-    /// - Parameter now: Decides which date is today.
-    func text(at now: Timestamp = .now) -> TimeText { TimeText(isUTC: utc, today: now) }
-}
-
 /// Formats instants for people: `14:02:11 CET`, and with the date unless it is today: `2026-12-19 14:02:11 CET`.
-struct TimeText {
+package struct TimeText: Sendable {
     private let isUTC: Bool
     private let today: String
 
-    init(isUTC: Bool, today: Timestamp) {
+    package init(isUTC: Bool, today: Timestamp) {
         self.isUTC = isUTC
         self.today = Self.format(today, "%Y-%m-%d ", isUTC)
     }
 
     /// - Parameter decimals: Decimals of the second, at most nine.
-    func format(_ time: Timestamp, decimals: Int = 0) -> String {
+    package func format(_ time: Timestamp, decimals: Int = 0) -> String {
         let date = Self.format(time, "%Y-%m-%d ", isUTC)
         let fraction = String(time.description.dropLast().suffix(9).prefix(decimals))
         return (date == today ? "" : date) + Self.format(time, "%H:%M:%S", isUTC)
@@ -34,7 +20,7 @@ struct TimeText {
     }
 
     /// Says the date of the end too if the range begins on another day.
-    func range(from start: Timestamp, to end: Timestamp) -> String {
+    package func range(from start: Timestamp, to end: Timestamp) -> String {
         let startDate = Self.format(start, "%Y-%m-%d ", isUTC)
         let endDate = Self.format(end, "%Y-%m-%d ", isUTC)
         let omittedDate = endDate == today && startDate != today ? endDate : ""
@@ -53,5 +39,5 @@ struct TimeText {
 }
 
 extension Timestamp {
-    static var now: Timestamp { Timestamp(unixNanoseconds: SystemClock.wall) }
+    package static var now: Timestamp { Timestamp(unixNanoseconds: SystemClock.wall) }
 }

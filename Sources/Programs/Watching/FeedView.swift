@@ -7,8 +7,8 @@ import PhiClient
 import Synchronization
 
 /// Shows a feed to people and programs, and passes its events to hooks.
-final class FeedView: Sendable {
-    private let filter: EventFilter
+package final class FeedView: Sendable {
+    package let filter: EventFilter
     /// Nil: JSON.
     private let text: EventText?
     private let hooks: WatchHooks?
@@ -30,7 +30,7 @@ final class FeedView: Sendable {
         var problems = ReportedProblems()
     }
 
-    init(
+    package init(
         filter: EventFilter, text: EventText?, hooks: WatchHooks?, known: EventCursor?, earlierEpoch: UInt64? = nil,
         onError: @escaping @Sendable (any Error) -> Void
     ) {
@@ -38,11 +38,11 @@ final class FeedView: Sendable {
         state.withLock { $0.earlierEpoch = earlierEpoch }
     }
 
-    var isConnected: Bool { state.withLock { $0.isConnected } }
-    var isReceiving: Bool { state.withLock { $0.liveEpoch != nil } }
-    var summary: String { state.withLock { $0.tally.summary } }
+    package var isConnected: Bool { state.withLock { $0.isConnected } }
+    package var isReceiving: Bool { state.withLock { $0.liveEpoch != nil } }
+    package var summary: String { state.withLock { $0.tally.summary } }
 
-    func recall(_ message: EventMessage) {
+    package func recall(_ message: EventMessage) {
         state.withLock { $0.isConnected = true }
         hooks?.recall(message)
     }
@@ -71,7 +71,7 @@ final class FeedView: Sendable {
                 + "so events may be missing; this watcher begins anew")
     }
 
-    func show(_ item: VerdictFeed.Item) {
+    package func show(_ item: VerdictFeed.Item) {
         guard admit(item) else { return }
         switch item {
         case .event(let message, let json):
@@ -102,6 +102,7 @@ final class FeedView: Sendable {
             if hasNone { Console.note("no event matches the filters yet; waiting for the first one") }
         case .interrupted(let reason): if state.withLock({ $0.problems.note(reason) }) { Console.note(reason) }
         case .note(let sentence): Console.note(sentence)
+        case .lag(let lag): Console.note(lag.description)
         case .gap(_, let sentence): Console.note("\(sentence); the current state follows")
         case .rolledBack(_, _, let sentence):
             Console.note("\(sentence); the current state follows")
@@ -148,7 +149,7 @@ private enum CannotContinue: Error, CustomStringConvertible {
 
 extension EventText {
     /// - Parameter text: Nil for JSON.
-    static func print(_ message: EventMessage, json: [UInt8], as text: EventText?) {
+    package static func print(_ message: EventMessage, json: [UInt8], as text: EventText?) {
         if let text { Console.print(text.line(message)) } else { Console.print(json) }
     }
 }

@@ -9,7 +9,7 @@ import Platform
 import Synchronization
 
 /// Connects the `IncidentLoop` of a subscriber with its feed and its detectors, which speak from their own threads.
-final class SubscriberIncidentHost: IncidentHost {
+package final class SubscriberIncidentHost: IncidentHost {
     private struct State {
         var mirror: FeedMirror
         var scope: SubscriberScope
@@ -19,12 +19,12 @@ final class SubscriberIncidentHost: IncidentHost {
     }
     /// Inputs are put into the mailbox while this is locked, so that a snapshot keeps its place among the events.
     private let state: Mutex<State>
-    let inputs: Mailbox<IncidentLoop.Input>
-    let poller: DetectorPoller
+    package let inputs: Mailbox<IncidentLoop.Input>
+    package let poller: DetectorPoller
     /// It is set once, right after the start.
-    let notifier = Mutex<Notifier?>(nil)
+    package let notifier = Mutex<Notifier?>(nil)
 
-    init(_ feed: VerdictFeed, file: NotifyFile, scope: SubscriberScope) throws {
+    package init(_ feed: VerdictFeed, file: NotifyFile, scope: SubscriberScope) throws {
         let settings = file.incidents
         let mirror = FeedMirror(source: feed.name, level: settings.level, at: MonotonicClock.now)
         state = Mutex(State(mirror: mirror, scope: scope, page: file.page))
@@ -34,7 +34,7 @@ final class SubscriberIncidentHost: IncidentHost {
     }
 
     /// Whether a node that failed now would get its incident.
-    var canJudge: Bool {
+    package var canJudge: Bool {
         state.withLock { $0.mirror.blindness == nil && MonotonicClock.now - $0.lastTurn < .seconds(5) }
     }
 
@@ -42,7 +42,7 @@ final class SubscriberIncidentHost: IncidentHost {
         state.withLock { for input in body(&$0) { inputs.put(.tracker(input)) } }
     }
 
-    func receive(_ item: VerdictFeed.Item) {
+    package func receive(_ item: VerdictFeed.Item) {
         change { state in
             switch item {
             case .event(let message, _): return state.mirror.receive(message)
@@ -54,13 +54,14 @@ final class SubscriberIncidentHost: IncidentHost {
             case .definition(let levels, let id):
                 state.scope.note(clusterID: id)
                 return state.mirror.note(levels: levels)
+            case .lag(let lag): Console.note("alerts: \(lag)")
             case .unknown, .interrupted, .note: break
             }
             return []
         }
     }
 
-    func receive(_ answers: DetectorPoller.Answers) {
+    package func receive(_ answers: DetectorPoller.Answers) {
         change { state in
             state.scope.note(scopes: answers.scopes)
             var inputs = answers.labels.map { state.mirror.note(labels: $0) } ?? []
@@ -74,7 +75,7 @@ final class SubscriberIncidentHost: IncidentHost {
         }
     }
 
-    func reload(_ file: NotifyFile) {
+    package func reload(_ file: NotifyFile) {
         let settings = file.incidents
         poller.setNeedsLearning(!settings.minTrusted.isEmpty)
         change { state in
@@ -86,11 +87,11 @@ final class SubscriberIncidentHost: IncidentHost {
 
     // MARK: The loop
 
-    func time(of instant: Instant) -> Timestamp {
+    package func time(of instant: Instant) -> Timestamp {
         Timestamp(unixNanoseconds: WallClock.now.subtractingSaturated((MonotonicClock.now - instant).nanoseconds))
     }
 
-    func checkSource(silence: Duration, at now: Instant) -> [IncidentTracker.Input] {
+    package func checkSource(silence: Duration, at now: Instant) -> [IncidentTracker.Input] {
         updateOrigin(at: now)
         return state.withLock { state in
             state.lastTurn = now
@@ -104,11 +105,11 @@ final class SubscriberIncidentHost: IncidentHost {
     }
 
     /// The mirror sends a snapshot together with the settings that need one.
-    func requestSnapshot() {}
+    package func requestSnapshot() {}
 
-    func requestEvents(since time: Timestamp) { poller.requestEvents(since: time) }
+    package func requestEvents(since time: Timestamp) { poller.requestEvents(since: time) }
 
-    func publish(_ notices: [IncidentChange], of tracker: IncidentTracker, at now: Instant) {
+    package func publish(_ notices: [IncidentChange], of tracker: IncidentTracker, at now: Instant) {
         updateOrigin(at: now)
         for notice in notices where notice.step != .changed {
             Console.note("incident \(notice.step.rawValue): \(notice.incident.summary)")
@@ -116,7 +117,7 @@ final class SubscriberIncidentHost: IncidentHost {
     }
 
     /// A subscriber answers no requests.
-    func note(droppedNodes: [DroppedNode]) {}
+    package func note(droppedNodes: [DroppedNode]) {}
 
-    func warn(_ sentence: String) { Console.note(sentence) }
+    package func warn(_ sentence: String) { Console.note(sentence) }
 }

@@ -3,9 +3,9 @@ import Notifications
 import PhiAccrual
 
 /// Finds the scope of a subscriber's alerts. All subscribers of one source find the same, however they reach it.
-struct SubscriberScope: Sendable {
+package struct SubscriberScope: Sendable {
     /// The setting `incidents.scope`.
-    var named: String?
+    package var named: String?
     private let feed: VerdictFeed
     /// Keeps `learned`, so that a restart does not need all detectors.
     private let file: DurableFile?
@@ -16,7 +16,7 @@ struct SubscriberScope: Sendable {
     /// Until then it waits for the source, and afterwards it makes do with the source's addresses.
     private let deadline: Instant
 
-    init(named: String?, feed: VerdictFeed, file: DurableFile?, at now: Instant) {
+    package init(named: String?, feed: VerdictFeed, file: DurableFile?, at now: Instant) {
         self.named = named
         self.feed = feed
         self.file = file
@@ -26,7 +26,7 @@ struct SubscriberScope: Sendable {
     }
 
     /// Nil while it is not known yet.
-    func scope(at now: Instant) -> String? {
+    package func scope(at now: Instant) -> String? {
         if let known = named ?? learned { return known }
         guard now >= deadline else { return nil }
         if case .cluster(let name, _) = feed { return AlertScope.ofCluster(name, id: "") }
@@ -37,13 +37,13 @@ struct SubscriberScope: Sendable {
     }
 
     /// - Parameter scopes: By detector; nil for one that has said nothing.
-    mutating func note(scopes: [String?]) {
+    package mutating func note(scopes: [String?]) {
         ofDetectors = zip(scopes, ofDetectors).map { $0 ?? $1 }
         let known = ofDetectors.compactMap(\.self)
         if known.count == ofDetectors.count { learn(AlertScope.ofSubscribers(to: known)) }
     }
 
-    mutating func note(clusterID: String) {
+    package mutating func note(clusterID: String) {
         if case .cluster(let name, _) = feed { learn(AlertScope.ofCluster(name, id: clusterID)) }
     }
 
