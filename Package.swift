@@ -56,8 +56,9 @@ let core: [Target] = [
     .module(.core, "PhiAccrual", ["Basics", "BinaryCoding", "CMath", "CPrefetch"], settings: .computing),
     .module(.core, "HeartbeatProtocol", ["Basics", "HeartbeatFormat", "PhiAccrual", "Platform", "PlatformFoundation"]),
     .module(.core, "Gossip", ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual"], settings: .computing),
+    .module(.core, "Tuning", ["HeartbeatProtocol", "PhiAccrual"], settings: .computing),
     .module(
-        .core, "Incidents", ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", .heap, .ordered],
+        .core, "Incidents", ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", "Tuning", .heap, .ordered],
         settings: .computing),
     .module(.core, "Probes", ["HeartbeatFormat", "PhiAccrual"]),
     // The files in `Network` are embedded.
@@ -90,7 +91,8 @@ let analysis: [Target] = [
     .module(.analysis, "Traces", ["Basics", "CivilTime", "CZlib", "PlainText", "Platform"], settings: .computing),
     .module(.analysis, "Recordings", ["BinaryCoding", "CZlib", "PhiAccrual", "PlainText", "Platform", "Traces"]),
     .module(
-        .analysis, "Evaluation", ["BinaryCoding", "CMath", "PhiAccrual", "Platform", "Recordings", "Traces"],
+        .analysis, "Evaluation",
+        ["BinaryCoding", "CMath", "HeartbeatProtocol", "PhiAccrual", "Platform", "Recordings", "Traces", "Tuning"],
         settings: .computing),
     .module(
         .analysis, "Comparison",
@@ -134,7 +136,7 @@ let services: [Target] = [
         [
             "BinaryCoding", "DurableFiles", "Evaluation", "EventLoop", "HeartbeatProtocol", "Incidents",
             "Notifications", "PhiAccrual", "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService",
-            "Recordings", "Roles", "StateStore", "ZeroMQ", .deque, .heap, .logging, .serviceLifecycle,
+            "Recordings", "Roles", "StateStore", "Tuning", "ZeroMQ", .deque, .heap, .logging, .serviceLifecycle,
         ]),
     .module(
         .services, "DetectorHTTP",
@@ -181,13 +183,15 @@ let programs: [Target] = [
             "Basics", "ChildProcesses", "CommandSupport", "HeartbeatFormat", "HeartbeatPublisher", "Platform", "ZeroMQ",
             .argumentParser,
         ]),
-    // What commands do for each event. It is not in PhiCommands, which is built without optimisation.
+    // What commands do for each event or heartbeat. It is not in PhiCommands, which is built without optimisation.
     .module(
         .programs, "Watching",
         [
-            "CommandSupport", "DetectorCluster", "DurableFiles", "EventHooks", "EventLoop", "HeartbeatProtocol",
+            "ArrivalReport", "CommandSupport", "DetectorCluster", "DurableFiles", "Evaluation", "EventHooks",
+            "EventLoop", "HeartbeatProtocol",
             "Incidents",
-            "Notifications", "PhiAccrual", "PhiClient", "PhiConfiguration", "Platform", "ZeroMQ",
+            "Notifications", "PhiAccrual", "PhiClient", "PhiConfiguration", "PlainText", "Platform", "Recordings",
+            "Traces", "ZeroMQ",
         ]),
     .module(
         .programs, "PhiCommands",
@@ -288,9 +292,10 @@ let tests: [Target] = [
         .services, "DetectorServiceTests",
         [
             "ArrivalReport", "BinaryCoding", "DetectorService", "Evaluation", "EventLoop", "HeartbeatProtocol",
-            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "NetworkProfiles", "PhiAccrual", "PhiClient",
+            "HeartbeatPublisher", "HeartbeatPublisherLifecycle", "Incidents", "NetworkProfiles", "PhiAccrual",
+            "PhiClient",
             "PhiClientLifecycle", "PhiConfiguration", "Platform", "ReceivingService", "Recordings", "Roles",
-            "Simulation", "StateStore", "TestSupport", "ZeroMQ", .logging, .serviceLifecycle,
+            "Simulation", "StateStore", "TestSupport", "Tuning", "ZeroMQ", .logging, .serviceLifecycle,
         ]),
     .tests(
         .services, "HeartbeatRelayTests",

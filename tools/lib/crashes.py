@@ -62,8 +62,9 @@ def start(run: Workspace, nodes: int) -> Figures:
     detector, watchers = start_detector(run, {"PHI_LIMITS": "{new_nodes: off}"})
     common = [run.phi, "swarm", "--to", detector.at["heartbeats"]]
     crashing = max(1, nodes // 500)
-    run.start(*common, "--nodes", nodes - crashing, "--for", "1h")
-    doomed = run.start(*common, "--group", "doomed", "--nodes", crashing, "--crash", crashing, "--for", "60s", "--truth", "truth.csv")
+    run.start(*common, "--nodes", nodes - 10 * crashing, "--for", "1h")
+    # Most of this group stays alive, so that its crashes are no mass silence.
+    doomed = run.start(*common, "--group", "doomed", "--nodes", 10 * crashing, "--crash", crashing, "--for", "60s", "--truth", "truth.csv")
     time.sleep(60)
     costs = {"detector: CPU in the first minute, s": detector.program.cpu_seconds}
     time.sleep(IN_TIME)

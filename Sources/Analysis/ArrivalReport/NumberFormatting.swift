@@ -31,12 +31,15 @@ package enum NumberFormatting {
 
     /// The rate per 30 days. If none was observed, the bound of the 95 % interval (the “rule of three”).
     package static func perMonth(_ count: Int, in seconds: Double) -> String {
-        guard seconds > 0 else { return "unknown" }
+        guard seconds > 0, count == 0 || count >= minEventsForRate else { return "unknown" }
         let months = seconds / (30 * 86_400)
         guard count > 0 || seconds >= 3600 else { return "unknown" }  // a bound in the thousands says nothing
         return count > 0
             ? (Double(count) / months).formattedToThreeDigits : "below \(max(0.01, 3 / months).formattedToThreeDigits)"
     }
+
+    /// A rate from fewer events would mostly be chance.
+    package static let minEventsForRate = 10
 
     /// Formats `price=2811.7066259517455` as `price=2812`.
     package static func parameter(_ text: String) -> String {

@@ -5,6 +5,8 @@ import PhiAccrual
 
 /// A replay as one self-contained HTML document.
 package struct ReplayPage {
+    private let answer: [String]
+    private let advice: SuggestAnswer?
     private let facts: [(name: String, value: String)]
     private let quality: QualityReport
     private let digest: ReplayDigest
@@ -13,7 +15,12 @@ package struct ReplayPage {
     private static let maxNodes = 1000
 
     /// - Parameter facts: What the command prints.
-    package init(facts: [(name: String, value: String)], _ quality: QualityReport, _ digest: ReplayDigest) {
+    package init(
+        answer: [String] = [], advice: SuggestAnswer? = nil, facts: [(name: String, value: String)],
+        _ quality: QualityReport, _ digest: ReplayDigest
+    ) {
+        self.answer = answer
+        self.advice = advice
         (self.facts, self.quality, self.digest) = (facts, quality, digest)
         periods = digest.periods.sorted { $0.key < $1.key }.map { (Double($0.key) * digest.periodLength, $0.value) }
     }
@@ -22,24 +29,28 @@ package struct ReplayPage {
         let rows = facts.map { name, value -> Markup in
             "<tr><th scope=\"row\">\(name)</th><td class=\"words\">\(value.escapingControls)</td></tr>\n"
         }
-        let charts = [phi, gaps, survival, Chart(quality.calibration.filter { $0.expected >= 3 })].compactMap {
-            $0?.figure()
-        }
+        let reached = quality.calibration.filter { $0.expected >= 3 }
+        let calibration: Chart? = reached.contains { $0.observed > 0 } ? Chart(reached) : nil
+        let figures: Markup = "<div class=\"wide\"><table><tbody>\n\(rows)</tbody></table></div>\n"
         let body: Markup = """
-            <dl>
-            <div><dt>mean detection time</dt><dd>\(quality.detectionTime?.formattedDuration ?? "unknown")</dd></div>
-            <div><dt>false suspicions</dt><dd>\(quality.mistakes)<small>in \(counted(quality.samples, "heartbeat"))</small></dd></div>
-            <div><dt>false suspicions per node and month</dt><dd>\(NumberFormatting.perMonth(quality.mistakes, in: quality.observedTime))</dd></div>
-            <div><dt>outages</dt><dd>\(quality.outages)<small>no false suspicions: the node was away</small></dd></div>
-            </dl>
-            <div class="charts">
-            \(charts)</div>
-            \(nodes)\(mistakes)<h2>All figures</h2>
-            <table><tbody>
-            \(rows)</tbody></table>
-
+            <p class="answer">\(answer.joined(separator: " "))</p>
+            \(suggestions)\(Self.row(of: [gaps, phi]))\(nodes)\(mistakes)\
+            \(Markup.folded("The distribution of gaps", Self.row(of: [survival, calibration])))\(Markup.folded("All figures", figures))
             """
         return Markup.document(title: "Replay of a trace", body).text
+    }
+
+    private static func row(of charts: [Chart?]) -> Markup {
+        let figures = charts.compactMap { $0?.figure() }
+        return figures.isEmpty ? "" : "<div class=\"charts\">\n\(figures)</div>\n"
+    }
+
+    private var suggestions: [Markup] {
+        guard let advice else { return [] }
+        let parts = advice.suggestions.map { suggestion -> Markup in
+            "<p>\(suggestion.sentences.joined(separator: " "))<br/><code>\(suggestion.command)</code></p>\n"
+        }
+        return parts + advice.notes.map { note -> Markup in "<p>\(note)</p>\n" }
     }
 
     private var time: Axis {
@@ -140,12 +151,12 @@ package struct ReplayPage {
             .map { name -> Markup in "<th scope=\"col\">\(name)</th>" }
         let part = rows.count < sorted.count ? ": the \(rows.count) worst of \(sorted.count)" : ""
         return """
-            <h2>Nodes\(part)</h2>
+            <details><summary>Nodes\(part)</summary>
             <div class="wide"><table>
             <thead><tr>\(heads)</tr></thead>
             <tbody>
             \(rows)</tbody>
-            </table></div>
+            </table></div></details>
 
             """
     }
@@ -169,12 +180,12 @@ package struct ReplayPage {
             "<th scope=\"col\">\(name)</th>"
         }
         return """
-            <h2>False suspicions\(rows.count < quality.mistakes ? ": the \(rows.count) longest of \(quality.mistakes)" : "")</h2>
+            <details><summary>False suspicions\(rows.count < quality.mistakes ? ": the \(rows.count) longest of \(quality.mistakes)" : "")</summary>
             <div class="wide"><table>
             <thead><tr>\(heads)<th scope="col" class="words">gaps before it</th></tr></thead>
             <tbody>
             \(rows)</tbody>
-            </table></div>
+            </table></div></details>
 
             """
     }

@@ -10,6 +10,8 @@ package enum PageStyle {
         h4{font-size:1rem;margin:1.2em 0 0}
         p{max-width:46rem;margin:.5em 0}
         a{color:var(--accent);text-decoration-thickness:1px;text-underline-offset:2px}
+        .answer{font-size:1.15rem}
+        p,code,.words{overflow-wrap:anywhere}
         .facts{color:var(--pale);margin:.1em 0 .6em;max-width:none}
         dl{display:flex;flex-wrap:wrap;gap:1rem 2.5rem;margin:1.2rem 0}
         dl div{display:flex;flex-direction:column-reverse}
@@ -22,7 +24,7 @@ package enum PageStyle {
         th{font-weight:400}
         thead th{color:var(--pale);vertical-align:bottom;border-color:var(--line)}
         th:first-child,td.name{text-align:left}
-        .words{text-align:left;white-space:normal}
+        .words{min-width:9rem;text-align:left;white-space:normal}
         th[colspan]{text-align:center}
         thead th:first-child{white-space:normal}
         .better{color:var(--accent);font-weight:600}
@@ -43,6 +45,11 @@ package enum PageStyle {
 }
 
 extension Markup {
+    /// A part of a page that the reader opens with a click. Nothing, if it has no content.
+    package static func folded(_ title: String, _ content: Markup) -> Markup {
+        content.text.isEmpty ? "" : "<details>\n<summary>\(title)</summary>\n\(content)</details>\n"
+    }
+
     /// A complete document without external resources or scripts.
     package static func document(title: Markup, _ body: Markup) -> Markup {
         """

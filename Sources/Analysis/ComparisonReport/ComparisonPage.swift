@@ -26,12 +26,15 @@ package struct ComparisonPage: Sendable {
         let links = sections.map { section -> Markup in
             "<a href=\"#\(section.anchor)\">\(section.diagnostics.name.shown)</a>\n"
         }
-        let body: Markup = """
-            \(parts.map { OneSettingSection(part: $0).markup })\(choice)<h2>Each detector tuned for each trace</h2>
-            \(Self.announcement)\(summaries)\(Self.legend)<nav>
-            \(links)</nav>
-            \(sections.map(\.markup))
-            """
+        let answers = parts.map { part -> Markup in
+            "<p class=\"answer\">\(parts.count > 1 ? "\(part.title.shown): " : "")\(part.report.conclusion.joined(separator: " "))</p>\n"
+        }
+        let folded: [Markup] = [
+            .folded("Which policy, how fast, how often wrong", choice),
+            .folded("Each detector tuned for each trace", "\(Self.announcement)\(summaries)"),
+            .folded("Trace by trace", "\(Self.legend)<nav>\n\(links)</nav>\n\(sections.map(\.markup))"),
+        ]
+        let body: Markup = "\(answers)\(parts.map { OneSettingSection(part: $0).markup })\(folded)"
         return Markup.document(title: "Failure detectors compared", body).text
     }
 
@@ -55,9 +58,8 @@ package struct ComparisonPage: Sendable {
         }
         guard !rows.isEmpty else { return "" }
         return """
-            <h2>Which policy, how fast, how often wrong</h2>
             <p>If the default does not suit you, choose the last budget of a trace that detects a crash soon enough for you. Rates are for one node, and are \
-            extrapolated from the trace. “Below” and “unknown” mean that it has no false suspicion, and is too short to say more.</p>
+            extrapolated from the trace. “Below” and “unknown” mean that it has too few false suspicions to say more.</p>
             <div class="wide"><table>
             <thead><tr><th scope="col">trace</th><th scope="col" class="words">policy</th><th scope="col">crash detected after, mean</th>\
             <th scope="col">99 %</th><th scope="col">false suspicions a month</th><th scope="col">in the trace</th></tr></thead>
@@ -93,7 +95,6 @@ package struct ComparisonPage: Sendable {
 
     /// Explains the charts of each trace.
     private static let legend: Markup = """
-        <h2>Trace by trace</h2>
         <details>
         <summary>How to read the charts</summary>
         <p><b>Mean timeout and mistake rate.</b> Each dot is a detector with one value of its parameter. Lower and \

@@ -26,7 +26,10 @@ struct OneSettingSection {
             return "<tr><th scope=\"row\">\(cells[0])</th>\(figures)</tr>\n"
         }
         return """
-            \(title)<div class="wide"><table>
+            \(title)\(Self.chart(text.table).figure("Lower and further left is better. Point at a large dot for its setting."))\
+            <details>
+            <summary>The figures of each setting</summary>
+            <div class="wide"><table>
             <thead><tr><th scope="col">setting</th><th scope="col">mean timeout,<br/>in intervals</th>\
             <th scope="col">false suspicions in<br/>10,000 heartbeats</th><th scope="col">best baseline<br/>at that rate</th>\
             <th scope="col">ratio</th><th scope="col">90 % interval</th></tr></thead>
@@ -34,8 +37,8 @@ struct OneSettingSection {
             \(rows)</tbody>
             </table></div>
             <p>\(text.conditions.joined(separator: " "))</p>
-            \(Self.chart(text.table).figure("Lower and further left is better. Point at a large dot for its setting."))\
             <p>\(text.againstFixed)</p>
+            </details>
             <details>
             <summary>Timeout / false suspicions on each trace</summary>
             <div class="wide"><table>

@@ -1,10 +1,16 @@
 import PhiAccrual
+import Tuning
 
 /// The false suspicions of a replay, as `SuspicionEndings` finds them: how long they lasted, and whose they were.
 package struct MistakeTally: Sendable {
     package var counts: SuspicionCounts { earlier + endings.counts }
     /// Without the gaps and the observed time, which only heartbeats show.
     private(set) var sums = MistakeSums()
+
+    /// All suspicions, whatever they turned out to be, also those of nodes that are not judged.
+    package private(set) var suspicions = SuspicionLog()
+    /// From the instants of the present run to those of `suspicions`, in nanoseconds.
+    var clockOffset: Int64 = 0
 
     private var endings: SuspicionEndings
     /// Of the runs of the detector before the present one.
@@ -14,8 +20,9 @@ package struct MistakeTally: Sendable {
     package init(_ endings: SuspicionEndings) { self.endings = endings }
 
     /// - Returns: What the suspicion was that the event ends.
-    mutating func apply(_ event: Event) -> SuspicionEnding? {
-        guard let (start, ending) = endings.apply(event) else { return nil }
+    mutating func apply(_ event: Event, isJudged: Bool = true) -> SuspicionEnding? {
+        suspicions.apply(event, level: endings.level, offset: clockOffset)
+        guard isJudged, let (start, ending) = endings.apply(event) else { return nil }
         guard ending == .mistake, case .transition(let change) = event else { return ending }
         let before = nodes[change.node]
         nodes[change.node] = ((before?.mistakes ?? 0) + 1, start)
@@ -31,8 +38,12 @@ package struct MistakeTally: Sendable {
     /// For a silence whose cause the events do not show.
     mutating func noteOutage(of node: NodeIdentity) { endings.noteOutage(of: node) }
 
+    mutating func noteLong(_ silence: Silence) { endings.noteLong(silence) }
+
     /// Goes on with another run of the detector, whose clock and levels may differ.
-    mutating func beginRun(_ endings: SuspicionEndings) {
+    /// - Parameter end: Of the run before, on the clock of `suspicions`.
+    mutating func beginRun(_ endings: SuspicionEndings, after end: Int64 = 0) {
+        suspicions.closeAll(at: end)
         (earlier, self.endings) = (counts, endings)
         nodes = nodes.mapValues { ($0.mistakes, nil) }
     }

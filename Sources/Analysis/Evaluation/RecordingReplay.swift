@@ -5,13 +5,16 @@ import Recordings
 /// Replays the recorded inputs of a detector, and measures its quality of service.
 ///
 /// The replay produces the same events, at the same instants and with the same φ. With another policy it produces the
-/// events that this policy would have caused. The quality is that of the first level.
+/// events that this policy would have caused.
 package struct RecordingReplay<Model: ArrivalModel> {
     package typealias Step = TraceReplay<Model>.Step
 
     private let choice: String
     private let model: Model.Parameters
-    private let policy: Policy?
+    private let question: ReplayQuestion
+    private var outageJudge: OutageJudge<Model>?
+    /// In Unix nanoseconds.
+    private var period: ClosedRange<Int64>?
     private var judged: ReplayedDetector<Model>?
     private var names: [NodeKey: String] = [:]
     private var accumulator: QualityAccumulator
@@ -23,10 +26,11 @@ package struct RecordingReplay<Model: ArrivalModel> {
 
     /// - Parameters:
     ///   - choice: The detector as written in the recording's header. A recording of another detector is refused.
-    ///   - policy: Replaces the recorded policies of the first level for every node.
     ///   - warmUp: Number of fresh heartbeats per node before judging begins.
-    package init(of choice: String, model: Model.Parameters, policy: Policy? = nil, warmUp: Int = 0) {
-        (self.choice, self.model, self.policy) = (choice, model, policy)
+    package init(
+        of choice: String, model: Model.Parameters, question: ReplayQuestion = ReplayQuestion(), warmUp: Int = 0
+    ) {
+        (self.choice, self.model, self.question) = (choice, model, question)
         accumulator = QualityAccumulator(SuspicionEndings(level: 0, of: 1), warmUp: warmUp)
     }
 
@@ -59,6 +63,11 @@ package struct RecordingReplay<Model: ArrivalModel> {
                 onDamage(damage)
             case .input(let input):
                 recordName(input)
+                accumulator.tally.clockOffset = wallOffset
+                if let now = input.instant?.nanoseconds.addingSaturated(wallOffset) {
+                    period = min(now, period?.lowerBound ?? now)...max(now, period?.upperBound ?? now)
+                }
+                outageJudge?.follow(into: &accumulator.tally) { $0.apply(input, into: &$1) }
                 try judged?.apply(input, by: &accumulator) { heard in
                     let name = names[heard.key] ?? heard.key.description
                     let arrival = heard.at.nanoseconds.addingSaturated(wallOffset)
@@ -77,6 +86,11 @@ package struct RecordingReplay<Model: ArrivalModel> {
 
     package func report() -> QualityReport { accumulator.report() }
 
+    /// Nil if the recording contains no segment start.
+    package var findings: ReplayFindings? {
+        judged.map { ReplayFindings(accumulator.tally.suspicions, in: period, of: $0.detector, question) }
+    }
+
     private mutating func begin(_ header: RecordingHeader, _ checkpoint: [UInt8]) throws {
         guard header.detector == choice else { throw DetectorMismatch(made: header.detector, replayed: choice) }
         var reader = BinaryReader(checkpoint[...])
@@ -84,21 +98,19 @@ package struct RecordingReplay<Model: ArrivalModel> {
         defer { isWhole = true }
         let isContinued = isWhole && judged.map { $0.detector.lastArrival == detector.lastArrival } == true
         // Only the verdicts in a checkpoint depend on policies.
-        if policy != nil, isContinued { return }
+        outageJudge = OutageJudge(detector, for: question)
+        if question.edit != nil, isContinued { return }
+        // A later run of the detector may have fewer levels.
+        let level = min(question.level, detector.levels.count - 1)
         if !isContinued || judged?.detector.levels.count != detector.levels.count {
-            accumulator.tally.beginRun(SuspicionEndings(level: 0, of: detector.levels.count))
+            let endings = SuspicionEndings(
+                level: level, of: detector.levels.count, longSilences: outageJudge == nil ? nil : [])
+            accumulator.tally.beginRun(endings, after: period?.upperBound ?? 0)
         }
-        judged = ReplayedDetector(detector, at: header.start, under: policy == nil ? nil : overridden)
-    }
-
-    /// The policy table with the requested policy at its first level, for all nodes.
-    private func overridden(_ policies: PolicyTable) -> PolicyTable {
-        guard let policy, let first = try? Level(name: policies.levels[0].name, policy: policy) else { return policies }
-        var changed = PolicyTable(levels: [first.set(by: .option)] + policies.levels.dropFirst())
-        for entry in policies.entries where entry.level > 0 {
-            changed.set(entry.policy, level: entry.level, from: entry.origin)
-        }
-        return changed
+        let applied: (PolicyTable) -> PolicyTable = question.applied
+        judged = ReplayedDetector(
+            detector, at: header.start, level: level, under: question.edit == nil ? nil : applied,
+            where: question.judges)
     }
 
     private mutating func recordName(_ input: DetectorInput) {

@@ -17,7 +17,10 @@ package struct ReplayedDetector<Model: ArrivalModel> {
     private let level: Int
     /// Maps the recorded policies to those that apply instead; nil: the recorded ones apply.
     private let policies: ((PolicyTable) -> PolicyTable)?
-    private let isJudged: (NodeKey) -> Bool
+    private let judges: (NodeIdentity?) -> Bool
+    private let judgesUnnamed: Bool
+    /// The nodes for which the opposite holds.
+    private var exceptions: Set<NodeKey> = []
     /// Those that the accumulator has not seen yet.
     private var events: [Event] = []
     private var countedEvents: [Event] = []
@@ -29,17 +32,24 @@ package struct ReplayedDetector<Model: ArrivalModel> {
     ///   - policies: Maps the recorded policies to those that apply instead; nil: the recorded ones apply. Other
     ///     policies set deadlines at other instants than those in the recorded inputs, so the detector then handles
     ///     each deadline at its own instant.
-    ///   - isJudged: Whether the heartbeats and suspicions of a node count.
+    ///   - judges: Whether the heartbeats and suspicions of a node count. It gets nil for a node without a name.
     package init(
         _ detector: Detector<Model>, at start: Instant, level: Int = 0,
         under policies: ((PolicyTable) -> PolicyTable)? = nil,
-        where isJudged: @escaping (NodeKey) -> Bool = { _ in true }
+        where judges: @escaping (NodeIdentity?) -> Bool = { _ in true }
     ) {
         self.detector = detector
-        (self.level, self.policies, self.isJudged) = (level, policies, isJudged)
-        for (key, identity) in detector.inspector.identities { keys[identity] = key }
+        (self.level, self.policies, self.judges) = (level, policies, judges)
+        judgesUnnamed = judges(nil)
+        for (key, identity) in detector.inspector.identities { note(identity, key) }
         if let policies { self.detector.apply(.policies(policies(detector.policies), at: start), into: &events) }
     }
+
+    private mutating func note(_ identity: NodeIdentity, _ key: NodeKey) {
+        if keys.updateValue(key, forKey: identity) == nil, judges(identity) != judgesUnnamed { exceptions.insert(key) }
+    }
+
+    private func isJudged(_ key: NodeKey) -> Bool { exceptions.contains(key) != judgesUnnamed }
 
     /// Returns and clears the events up to the last input.
     package mutating func dequeueEvents() -> [Event] {
@@ -59,7 +69,7 @@ package struct ReplayedDetector<Model: ArrivalModel> {
             detector.apply(
                 .policies(policies?(proposed) ?? proposed, isGradual: isGradual, at: now), into: &events)
         case .announcement(let identity, let key, _), .expectation(let identity, let key, _, _):
-            keys[identity] = key
+            note(identity, key)
             detector.apply(input, into: &events)
         default: detector.apply(input, into: &events)
         }
@@ -71,8 +81,10 @@ package struct ReplayedDetector<Model: ArrivalModel> {
         guard !events.isEmpty else { return nil }
         var ending: SuspicionEnding?
         for event in events {
-            guard let key = event.concernedNode.flatMap({ keys[$0] }), isJudged(key) else { continue }
-            ending = accumulator.count(event, of: key) ?? ending
+            guard let key = event.concernedNode.flatMap({ keys[$0] }) else { continue }
+            ending =
+                (isJudged(key) ? accumulator.count(event, of: key) : accumulator.tally.apply(event, isJudged: false))
+                ?? ending
         }
         countedEvents += events
         events.removeAll(keepingCapacity: true)

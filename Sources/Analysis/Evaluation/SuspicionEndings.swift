@@ -69,16 +69,16 @@ package struct SuspicionEndings: Sendable {
         /// What it is if the same life is trusted next.
         var ending: SuspicionEnding
     }
-    private let level: Int
+    let level: Int
     private let lastLevel: Int?
-    private let longSilences: Set<Silence>?
+    private var longSilences: Set<Silence>?
     private var open: [NodeIdentity: Suspicion] = [:]
     private var pauseEnds: [NodeIdentity: Instant] = [:]
 
     /// - Parameters:
     ///   - levels: The number of the detector's levels.
     ///   - longSilences: The silences that outlast the last level; nil: those that it suspects in these events. A trial of another
-    ///     policy for the last level needs them, or it would be its own judge.
+    ///     policy needs them, or it would be its own judge.
     package init(level: Int, of levels: Int, longSilences: Set<Silence>? = nil) {
         (self.level, self.longSilences) = (level, longSilences)
         lastLevel = longSilences == nil ? SuspicionEnding.lastLevel(of: levels) : nil
@@ -100,6 +100,11 @@ package struct SuspicionEndings: Sendable {
         case .transition, .hold: break
         }
         return nil
+    }
+
+    /// Adds to the long silences while the events arrive.
+    mutating func noteLong(_ silence: Silence) {
+        if open[silence.node] == nil { longSilences?.insert(silence) } else { noteOutage(of: silence.node) }
     }
 
     /// Makes the node's present suspicion an outage, if it has one.

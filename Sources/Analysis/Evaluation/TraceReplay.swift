@@ -21,11 +21,15 @@ package struct TraceReplay<Model: ArrivalModel> {
     private struct Node {
         var lastFresh: Int64?  // sequence number
         var lastArrival: Int64  // ns
+        let isJudged: Bool
         var arrivals = 0
         var restarts: UInt32 = 0
     }
 
     private var detector: Detector<Model>
+    private let question: ReplayQuestion
+    private var outageJudge: OutageJudge<Model>?
+    private var period: ClosedRange<Int64>?  // ns
     private let announcedInterval: Int64?
     private var job: ReplayedJob?
     private let needsSteps: Bool
@@ -48,14 +52,20 @@ package struct TraceReplay<Model: ArrivalModel> {
     ///   - needsSteps: If false, steps have no gap, and may give a φ below 1 as 0. The report stays the same.
     package init(
         levels: [Level], model: Model.Parameters, interval: Duration? = nil, job: ReplayedJob? = nil, warmUp: Int = 0,
-        needsSteps: Bool = true
+        needsSteps: Bool = true, question: ReplayQuestion = ReplayQuestion()
     ) {
         self.job = job
         self.needsSteps = needsSteps
-        detector = Detector(.init(levels: levels, model: model, retention: nil, capacity: Int(Int32.max)))
+        self.question = question
+        func makeDetector(_ levels: [Level]) -> Detector<Model> {
+            Detector(.init(levels: levels, model: model, retention: nil, capacity: Int(Int32.max)))
+        }
+        detector = makeDetector(question.applied(to: PolicyTable(levels: levels)).levels)
+        outageJudge = OutageJudge(makeDetector(levels), for: question)
         announcedInterval = interval?.nanoseconds
         (quality, self.warmUp) = (QualityRecorder(warmUp: warmUp), warmUp)
-        tally = MistakeTally(SuspicionEndings(level: 0, of: levels.count))
+        tally = MistakeTally(
+            SuspicionEndings(level: question.level, of: levels.count, longSilences: outageJudge == nil ? nil : []))
     }
 
     /// Runs the trace to its end. A node that falls silent before the end is suspected. The end of the trace itself
@@ -91,12 +101,12 @@ package struct TraceReplay<Model: ArrivalModel> {
             let key = NodeKey(rawValue: UInt64(row.node))
             if row.node == nodes.count {
                 let identity = Self.identity(ofNode: trace.nodes[row.node], numbered: row.node)
-                nodes.append(Node(lastArrival: row.arrival))
+                nodes.append(Node(lastArrival: row.arrival, isJudged: question.judges(identity)))
                 identities.append(identity)
-                if warmUp > 0 { warmingUp.insert(identity) }
-                detector.announce(identity, key: key, at: now, into: &events)
+                if warmUp > 0, question.judges(identity) { warmingUp.insert(identity) }
+                inBoth(&events) { $0.announce(identity, key: key, at: now, into: &$1) }
             }
-            detector.advanceIdeally(before: now, into: &events)
+            inBoth(&events) { $0.advanceIdeally(before: now, into: &$1) }
             if !events.isEmpty { try emit(&events, to: onEvent) }
             let isExempt = row.silence != .gap || nodes[row.node].lastArrival < lastHole
             if row.silence != .gap { exemptSilence(before: row) }
@@ -106,11 +116,13 @@ package struct TraceReplay<Model: ArrivalModel> {
                 sent: row.sent, announcedInterval: announcedInterval ?? row.announcedInterval)
             if let details = try job?.details(at: now) {
                 heartbeat.isPing = true
-                detector.apply(.pingDetails(details, of: key, at: now), into: &events)
+                inBoth(&events) { $0.apply(.pingDetails(details, of: key, at: now), into: &$1) }
             }
-            let replayed = detector.replay(heartbeat, at: now, needsEveryPhi: needsSteps, into: &events)
+            outageJudge?.follow(into: &tally) { _ = $0.replay(heartbeat, at: now, needsEveryPhi: false, into: &$1) }
+            let replayed = detector.replay(
+                heartbeat, at: now, level: question.level, needsEveryPhi: needsSteps, into: &events)
             let ending = events.isEmpty ? nil : try emit(&events, to: onEvent)
-            guard let replayed else { continue }
+            guard let replayed, nodes[row.node].isJudged else { continue }
 
             let (phi, previousDeadline, deadline) = (
                 heartbeat.isPing ? nil : replayed.phi, replayed.previousDeadline, replayed.deadline?.nanoseconds
@@ -134,6 +146,21 @@ package struct TraceReplay<Model: ArrivalModel> {
                     deadline: deadline, gap: gap))
         }
         try emit(&events, to: onEvent)
+        period = min(first, last)...last
+    }
+
+    /// Takes a step in the judged detector, and in the one that says what an outage is.
+    @inline(__always) private mutating func inBoth(
+        _ events: inout [Event], _ step: (inout Detector<Model>, inout [Event]) -> Void
+    ) {
+        outageJudge?.follow(into: &tally, step)
+        step(&detector, &events)
+    }
+
+    /// The same for a step that causes no events.
+    private mutating func inBoth(_ step: (inout Detector<Model>) -> Void) {
+        var events: [Event] = []
+        inBoth(&events) { detector, _ in step(&detector) }
     }
 
     /// Counts the events, passes them on, and removes them.
@@ -144,7 +171,9 @@ package struct TraceReplay<Model: ArrivalModel> {
     {
         var ending: SuspicionEnding?
         for event in events {
-            if let node = event.concernedNode, !warmingUp.contains(node) { ending = tally.apply(event) ?? ending }
+            if let node = event.concernedNode, !warmingUp.contains(node) {
+                ending = tally.apply(event, isJudged: question.judges(node)) ?? ending
+            }
             try onEvent(event)
         }
         events.removeAll(keepingCapacity: true)
@@ -169,22 +198,24 @@ package struct TraceReplay<Model: ArrivalModel> {
                 key: key(row.node), incarnation: nodes[row.node].restarts,
                 sequence: UInt32(truncatingIfNeeded: row.sequence),
                 announcedInterval: announcedInterval ?? row.announcedInterval, isLeaving: true)
-            detector.receive(goodbye, at: now, into: &events)
+            inBoth(&events) { $0.receive(goodbye, at: now, into: &$1) }
         case .pause(let node, let until, let reason, let time):
             let now = advance(to: time, into: &events)
-            detector.pause(key(node), Pause(until: Instant(nanoseconds: until), reason: reason), at: now, into: &events)
+            inBoth(&events) {
+                $0.pause(key(node), Pause(until: Instant(nanoseconds: until), reason: reason), at: now, into: &$1)
+            }
         case .resumption(let node, let time):
             let now = advance(to: time, into: &events)
-            detector.resume(key(node), at: now, into: &events)
+            inBoth(&events) { $0.resume(key(node), at: now, into: &$1) }
         case .detectorPause(let start, let end):
             let now = advance(to: start, into: &events)
-            detector.ignoreSilence(from: now, to: Instant(nanoseconds: end))
+            inBoth { $0.ignoreSilence(from: now, to: Instant(nanoseconds: end)) }
             return end
         case .downtime(let start, let end):
             _ = advance(to: start, into: &events)
             // Deadlines also move by the time to reconnect. It is added in front, so that gaps after the end are learned.
             let earlier = start.subtractingSaturated(SelfObservation.reconnectionTime.nanoseconds)
-            detector.ignoreSilence(from: Instant(nanoseconds: earlier), to: Instant(nanoseconds: end))
+            inBoth { $0.ignoreSilence(from: Instant(nanoseconds: earlier), to: Instant(nanoseconds: end)) }
             return end
         }
         return nil
@@ -192,7 +223,7 @@ package struct TraceReplay<Model: ArrivalModel> {
 
     private mutating func advance(to time: Int64, into events: inout [Event]) -> Instant {
         let now = Instant(nanoseconds: time)
-        detector.advanceIdeally(before: now, into: &events)
+        inBoth(&events) { $0.advanceIdeally(before: now, into: &$1) }
         return now
     }
 
@@ -201,11 +232,13 @@ package struct TraceReplay<Model: ArrivalModel> {
         if row.silence == .restart {
             nodes[row.node].restarts &+= 1
         } else {
-            detector.exemptSilence(of: NodeKey(rawValue: UInt64(row.node)))
+            inBoth { $0.exemptSilence(of: NodeKey(rawValue: UInt64(row.node))) }
         }
     }
 
     package func report() -> QualityReport { quality.report(with: tally) }
+
+    package var findings: ReplayFindings { ReplayFindings(tally.suspicions, in: period, of: detector, question) }
 
     /// The state of the first nodes at the end of the trace.
     package func statuses(limit: Int) -> [NodeStatus] {
@@ -219,7 +252,7 @@ package struct TraceReplay<Model: ArrivalModel> {
         guard gap > 6 * 3_600_000_000_000, gap / 1000 > meanGap else { return }
         holes.append(.nanoseconds(gap))
         lastHole = next
-        detector.ignoreSilence(from: Instant(nanoseconds: last), to: Instant(nanoseconds: next))
+        inBoth { $0.ignoreSilence(from: Instant(nanoseconds: last), to: Instant(nanoseconds: next)) }
     }
 
     /// A trace may use any node names. A name that is not `group/name` gets the group `trace`; an invalid one is

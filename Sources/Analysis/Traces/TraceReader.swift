@@ -44,6 +44,10 @@ package struct TraceReader: ~Copyable {
             summary.warnings.append(
                 "\(repeated) of \(summary.rows) heartbeats are duplicates or out of order by their sequence numbers: "
                     + "check --sequence-column and --node-column")
+        } else if repeated > 0, let column = summary.guessedSequence {
+            summary.warnings.append(
+                "the column \(quoted(column)) was taken for sequence numbers, which dropped \(repeated) of \(summary.rows) rows "
+                    + "as duplicate or out of order: --sequence-column none keeps them")
         }
         return summary
     }

@@ -30,6 +30,8 @@ package struct TraceSummary: Hashable, Sendable {
     package var dropped: [DropReason: Int] = [:]
     /// Arrivals that are duplicates or out of order, from which detectors learn nothing.
     package var repeated = 0
+    /// The column that was taken for sequence numbers because of its values alone.
+    var guessedSequence: String?
     /// How often a counter started again, other than by turning over.
     package var restarts = 0
     package var wasSorted = false

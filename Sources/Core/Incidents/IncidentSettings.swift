@@ -1,7 +1,9 @@
+import Tuning
+
 /// When incidents open.
 package struct IncidentSettings: Hashable, Sendable {
     /// How long a node must stay suspected, or a group short of nodes.
-    package var after = Duration.seconds(10)
+    package var after = SuspicionLog.usualAlertDelay
     /// The level whose verdicts count; nil: the first.
     package var level: String?
     /// Names of the labels that may form a domain; nil: all. Groups always may.

@@ -9,7 +9,7 @@ import Roles
 struct API: Sendable {
     enum Operation: String, CaseIterable {
         case status, overview, incidents, nodes, node, groups, log, history, availability, policies, configuration
-        case tune, pause, resume, forget
+        case suggest, tune, pause, resume, forget
         case whatIf = "what-if"
 
         var isChange: Bool { [.tune, .pause, .resume, .forget].contains(self) }
@@ -36,7 +36,7 @@ struct API: Sendable {
         }
         let lane =
             switch request {
-            case .availability, .pastIncidents: past
+            case .availability, .pastIncidents, .detector(.suggest): past
             default: operation.isChange ? changes : operation == .whatIf ? whatIfs : reads
             }
         return try await lane.run {
@@ -53,10 +53,10 @@ struct API: Sendable {
 
     static func frame(of operation: Operation, _ parameters: Parameters, _ body: [UInt8]) throws -> ControlFrame {
         var (frame, query) = (ControlFrame(id: 0, action: operation.rawValue), parameters)
-        if [.overview, .nodes, .history, .availability].contains(operation) {
+        if [.overview, .nodes, .history, .availability, .suggest].contains(operation) {
             (frame.group, frame.nodes) = (try query.text("group"), try query.text("node"))
         }
-        if [.overview, .nodes, .availability].contains(operation) { frame.labels = query.all("label") }
+        if [.overview, .nodes, .availability, .suggest].contains(operation) { frame.labels = query.all("label") }
         if [.nodes, .groups, .history, .incidents].contains(operation) { frame.cursor = try query.number("cursor") }
         if [.overview, .nodes, .groups, .log, .incidents, .availability].contains(operation) {
             frame.limit = try query.number("limit")
@@ -67,7 +67,7 @@ struct API: Sendable {
             )
         }
         switch operation {
-        case .status, .incidents, .groups, .history, .configuration: break
+        case .status, .incidents, .groups, .history, .configuration, .suggest: break
         case .overview: frame.order = try query.text("order")
         case .nodes:
             (frame.state, frame.fields) = (

@@ -65,7 +65,8 @@ extension ControlRequest {
         if case .backup = self { return .backup }
         guard case .detector(let request) = self else { return .read }
         switch request {
-        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf: return .read
+        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf, .suggest:
+            return .read
         case .tune: return .tune
         case .pause, .resume: return .pause
         case .forget: return .forget

@@ -47,7 +47,6 @@ package final class StateStore: Sendable {
     package var lastSequence: UInt64 { backlog.withLock { $0.lastSequence } }
     /// Number of events and changes that await a checkpoint.
     package var pendingRows: Int { backlog.withLock { $0.rows } }
-    package var isJournalHalfFull: Bool { backlog.withLock { $0.isJournalHalfFull } }
     /// Number of rows that a checkpoint takes at most, about. Rows that are written together share the pages of the index. But the
     /// history needs each event in the tables before it leaves the log, so they are a small part of that.
     package var rowsPerCheckpoint: Int { Int(min(4096, max(32, capacity / 32))) }

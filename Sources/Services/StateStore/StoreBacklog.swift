@@ -40,7 +40,6 @@ struct StoreBacklog {
 
     var pageCount: Int { pages.count }
     var isJournalFull: Bool { rows >= Self.maxJournal.rows || journal.size >= Self.maxJournal.bytes }
-    var isJournalHalfFull: Bool { 2 * journal.size >= Self.maxJournal.bytes }
     var hasOperatorChanges: Bool { lastOperatorChanges >= records.first?.number ?? .max }
     /// The number of the last record that has changes; 0 if none has.
     var lastChanges: UInt64 { records.last { !$0.changes.isEmpty }?.number ?? 0 }

@@ -51,11 +51,9 @@ final class StoreDatabase: Sendable {
         guard try database.text(of: "PRAGMA journal_mode = WAL") == "wal" else {
             throw DatabaseError(code: SQLITE_IOERR, message: "the file system does not support a write-ahead log")
         }
-        // Debian's SQLite would otherwise overwrite each page of deleted events with zeros.
         try database.execute(
             """
             PRAGMA synchronous = NORMAL;
-            PRAGMA secure_delete = FAST;
             PRAGMA journal_size_limit = 20000000;
             PRAGMA cache_size = -\(cacheSize >> 10);
             """)

@@ -134,7 +134,8 @@ import Testing
 
         mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws -> [Event]
         {
-            var replay = RecordingReplay<Model>(of: choice.description, model: parameters, policy: policy)
+            var replay = RecordingReplay<Model>(
+                of: choice.description, model: parameters, question: ReplayQuestion(edit: policy.map { .whole($0) }))
             var (events, damages) = ([Event](), [RecordingDamage]())
             try replay.run(RecordingReader(paths)) { event, _, _ in
                 events.append(event)
@@ -210,7 +211,7 @@ import Testing
             buffer.append(.heartbeats(burst, at: Instant(nanoseconds: .seconds(second))))
         }
         try writer.write(buffer)
-        var replay = RecordingReplay<NormalModel>(of: service.choice.description, model: .init(), policy: nil)
+        var replay = RecordingReplay<NormalModel>(of: service.choice.description, model: .init())
         try replay.run(RecordingReader([folder])) { _, _, _ in
         } onDamage: { _ in
         } onStep: { _ in

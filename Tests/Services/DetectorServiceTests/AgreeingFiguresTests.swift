@@ -7,6 +7,7 @@ import PhiAccrual
 import Recordings
 import TestSupport
 import Testing
+import Tuning
 
 @testable import DetectorService
 
@@ -61,14 +62,14 @@ import Testing
     private func records(_ inputs: some Sequence<DetectorInput>) -> RecordBuffer {
         inputs.reduce(into: RecordBuffer()) { $0.append($1) }
     }
-    private func whatIf(_ policy: Policy, level: Int = 0) -> WhatIfAnswer {
-        var (recent, proposed) = (RecentInputs(from: first, at: start), policies)
+    private func whatIf(_ policy: Policy, level: Int = 0) throws -> WhatIfAnswer {
+        var recent = RecentInputs(from: first, at: start)
         for input in inputs { recent.append(input) }
-        proposed.set(policy, level: level, from: Origin(.tune, for: .everyone))
-        return WhatIf(
-            recent: recent, request: WhatIfRequest(policy: policy), level: level, policies: policies,
-            proposed: proposed, now: end
-        ).answer()
+        let question = WhatIf(
+            recent: recent, request: WhatIfRequest(policy: policy), level: level, policies: policies, nodes: [],
+            now: end)
+        return try question.replay().answer(
+            after: FleetPast(SuspicionLog(), from: 0, to: 0, alertDelay: nil), AlertRule(.init()))
     }
     /// The second file begins while four nodes are suspected.
     private func record(in folder: String) throws {
@@ -105,14 +106,15 @@ import Testing
         overview.summarize()
         #expect(overview.summary.hasSuffix("; 5 outages and 3 false suspicions in 2 min"))
 
-        let answer = whatIf(try Self.timeout(3))
+        let answer = try whatIf(try Self.timeout(3))
         #expect(answer.before.mistakes == 3 && answer.before.outages == 5 && answer.after == answer.before)
 
         let folder = temporaryPath()
         defer { try? FileManager.default.removeItem(atPath: folder) }
         try record(in: folder)
         for policy in [nil, try Self.timeout(3)] {
-            var replay = RecordingReplay<AdaptiveModel>(of: Self.spec.description, model: .init(), policy: policy)
+            var replay = RecordingReplay<AdaptiveModel>(
+                of: Self.spec.description, model: .init(), question: ReplayQuestion(edit: policy.map { .whole($0) }))
             var digest = ReplayDigest()
             try replay.run(RecordingReader([folder])) { damage in
                 Issue.record("\(damage)")
@@ -122,8 +124,9 @@ import Testing
             let report = replay.report()
             #expect(counts(report) == Self.expected && report.mistakeDuration == 11.0 / 3)
             let html = ReplayPage(facts: [], report, digest).html
-            #expect(html.contains("false suspicions</dt><dd>3<") && html.contains("outages</dt><dd>5<"))
-            let listed = html.split(separator: "<h2>False suspicions").last ?? ""
+            #expect(
+                replay.findings?.costs == PolicyCosts(suspicions: 8, alerts: 2) && answer.effect?.after.suspicions == 8)
+            let listed = html.split(separator: "<summary>False suspicions").last ?? ""
             let ofNodes = html.matches(of: /<\/th><td>(\d+)<\/td><td>/)
             #expect(ofNodes.compactMap { Int($0.1) }.reduce(0, +) == 3)
             #expect(listed.ranges(of: "<th scope=\"row\">lab/").count == 3)
@@ -154,7 +157,7 @@ import Testing
     }
 
     @Test func `name the nodes with the most mistakes`() throws {
-        let answer = whatIf(try Self.timeout(10))
+        let answer = try whatIf(try Self.timeout(10))
         #expect(
             answer.before.mostMistakes == [.init(node: "lab/twice", mistakes: 2), .init(node: "lab/once", mistakes: 1)])
         #expect(answer.after.mostMistakes == [])
@@ -163,7 +166,7 @@ import Testing
     }
 
     @Test func `judge a new policy of the last level by the present one`() throws {
-        let answer = whatIf(try Self.timeout(4), level: 1)
+        let answer = try whatIf(try Self.timeout(4), level: 1)
         #expect(answer.before.mistakes == 0 && answer.before.outages == 2)
         #expect(answer.after.mistakes == 3 && answer.after.outages == 5)
     }

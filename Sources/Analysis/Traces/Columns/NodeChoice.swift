@@ -39,6 +39,17 @@ struct NodeChoice {
         }
         if options.nodeColumn == nil, warnings.isEmpty, Set(codes ?? []).count <= 1 { warnOfWords(sample, time) }
         if isGuess, warnings.isEmpty, nodes == .cells([]) { warnOfNames(sample, time) }
+        if options.nodeColumn == nil, warnings.isEmpty { warnOfOneSender(sample, time) }
+    }
+
+    /// Checks the choice against its result. One sender whose address changes looks like several irregular nodes.
+    private mutating func warnOfOneSender(_ sample: TableSample, _ time: TimeChoice) {
+        guard let codes, let column = nodes.columns.first, Set(codes).count > 1, codes.count >= 20 else { return }
+        let rhythm = SampleTimes(time.times, of: sample).rhythm(nodes: codes)
+        guard rhythm.irregularityTogether <= 0.1, rhythm.irregularity > 0.3 else { return }
+        warnings.append(
+            "the nodes were read from the column \(quoted(sample.title(of: column))), but all rows together are far more regular: "
+                + "if they come from one sender whose name or address changes, use --node-column none")
     }
 
     /// `message:3` is the third word of the column `message`.
@@ -54,7 +65,8 @@ struct NodeChoice {
     private mutating func warnOfWords(_ sample: TableSample, _ time: TimeChoice) {
         guard
             let cells = sample.guessable.first(where: {
-                $0.name.isMessage && $0.values.count > 1 && !time.taken.contains($0.index)
+                ($0.name.isMessage || $0.name.isAnonymous && $0.share { $0.wordCount > 2 } > 0.5) && $0.values.count > 1
+                    && !time.taken.contains($0.index)
             })
         else { return }
         let rows = SampleTimes(time.times, of: sample)

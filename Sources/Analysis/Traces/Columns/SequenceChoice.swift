@@ -1,6 +1,8 @@
 /// Chooses the column of sequence numbers: they rise by about one for each node, and by more only after a longer gap.
 struct SequenceChoice {
     private(set) var column: Int?
+    /// That of the column, if only its values speak for it.
+    private(set) var guessedTitle: String?
     private(set) var warnings: [String] = []
 
     init(_ sample: TableSample, time: TimeChoice, node: NodeChoice, options: TraceOptions) throws(MalformedLine) {
@@ -20,11 +22,23 @@ struct SequenceChoice {
         let candidates = free.filter { $0.share { NumberStyle.wholeNumber($0) != nil } >= 0.5 }
             .sorted { $0.name.sequence > $1.name.sequence }
         column = candidates.first { Steps($0, rows, nodes: node.codes).fit($0.name) }?.index
+        if let cells = candidates.first(where: { $0.index == column }), cells.name.sequence != .plain {
+            check(cells, Steps(cells, rows, nodes: node.codes))
+        }
         if column == nil, let named = free.first(where: { $0.name.sequence == .plain }) {
             warnings.append(
                 "the column \(quoted(named.title)) does not rise by one for each node, so it was ignored and losses are not "
                     + "visible: if it has the sequence numbers, say so with --sequence-column")
         }
+    }
+
+    /// Checks a guess against its result. A row whose number does not rise is dropped, or starts its node anew.
+    private mutating func check(_ cells: TableSample.Column, _ steps: Steps) {
+        guard steps.oftenFallsInTime else { return guessedTitle = cells.title }
+        column = nil
+        warnings.append(
+            "the column \(quoted(cells.title)) often falls although the rows stay regular, so it was ignored: "
+                + "if it has the sequence numbers, say so with --sequence-column")
     }
 }
 
@@ -56,6 +70,13 @@ private struct Steps {
         countsAllNodes = changes >= max(8, 2 * last.count) && rising * 20 >= changes * 19
         let first = numbers.prefix(rows.count)
         countsLines = zip(first, first.dropFirst()).allSatisfy { $0.map { $0 + 1 } == $1 }
+    }
+
+    /// Whether the number often falls in a row that comes after the usual gap. A restart takes longer, and a late row comes sooner.
+    var oftenFallsInTime: Bool {
+        guard let usual = steps.map(\.gap).middleValue else { return false }
+        let falls = steps.count { $0.size < 0 && abs($0.gap - usual) <= usual / 4 }
+        return falls >= 3 && falls * 20 > steps.count
     }
 
     func fit(_ name: ColumnName) -> Bool {

@@ -10,6 +10,7 @@ struct TableColumns {
     private let titles: [String]
     private let headers: [[UInt8]]
     private let isNodeGuessed: Bool
+    private let guessedSequence: String?
     private var doubts: [String]
     private var joined: [UInt8] = []
 
@@ -30,6 +31,7 @@ struct TableColumns {
         (time, sent, nodes, sequence) = (times.arrival, times.sent, node.nodes, numbers.column)
         doubts = times.warnings + node.warnings + numbers.warnings
         isNodeGuessed = node.isGuess
+        guessedSequence = numbers.guessedTitle
         titles = sample.fields.names.indices.map(sample.title)
         headers = sample.fields.names.map { Array($0.utf8) }
         let taken = times.taken.union(nodes.columns + [sequence].compactMap(\.self))
@@ -130,6 +132,7 @@ struct TableColumns {
             sequence: sequence.map { titles[$0] },
             sent: sent.map { titles[$0.column] }, status: status.map { titles[$0.column] },
             ignored: titles.indices.filter { !used.contains($0) }.map { titles[$0] })
+        summary.guessedSequence = guessedSequence
         summary.unit = time.unit
         summary.warnings += doubts + time.warnings + [status?.warning, outcomes.warning].compactMap(\.self)
     }

@@ -54,7 +54,7 @@ struct StatusChoice {
         let named = columns.filter { $0.name.isStatus || $0.hasOnlyOutcomes } + columns.filter(\.hasOnlyLevels)
         let sentences = columns.filter { cells in
             (cells.name.isMessage || cells.name.isAnonymous) && !sample.fields.words.contains(cells.index)
-                && cells.values.allSatisfy { $0.withUnsafeBytes(StatusWords.outcome(ofSentence:)) != nil }
+                && cells.hasOnlyReports
         }
         let roundTrips = columns.filter { $0.name.isRoundTrip && $0.share(where: NumberStyle.isNumber) >= 0.5 }
         for cells in named + (named.contains(where: \.hasOnlyOutcomes) ? [] : roundTrips) + sentences {
@@ -116,6 +116,12 @@ extension TableSample.Column {
         guard values.count <= 8 else { return false }
         return share { StatusWords.successes.contains($0) } > 0
             && share { StatusWords.successes.contains($0) || StatusWords.isFailure($0) } == 1
+    }
+
+    /// Whether each of its sentences reports a success or a failure. A check that returns its message may return false instead.
+    fileprivate var hasOnlyReports: Bool {
+        let others = values.filter { $0.withUnsafeBytes(StatusWords.outcome(ofSentence:)) == nil }
+        return others.count < values.count && others.allSatisfy { $0.withUnsafeBytes { $0.isIgnoringCase("FALSE") } }
     }
 
     var isMostlySuccess: Bool { map { StatusWords.successes.contains($0) }.count { $0 == true } * 2 > filled }

@@ -19,6 +19,13 @@ enum StatusWords {
     /// After a word of failure, these words show that it names a quantity or a setting.
     private static let quantities = WordList("rate count ratio")
 
+    /// After these words, a number is the code of an answer.
+    private static let codeNames = WordList("http status code")
+
+    private static func isHTTPError(_ word: UnsafeRawBufferPointer) -> Bool {
+        word.count == 3 && word[0].isOne(of: "45") && word.allSatisfy(\.isDecimalDigit)
+    }
+
     /// Whether a word reports a failure if it is the status itself.
     static func isFailure(_ word: UnsafeRawBufferPointer) -> Bool {
         failures.contains(word) || failuresOutsideSentences.contains(word)
@@ -33,9 +40,12 @@ enum StatusWords {
             // “Not ready” is a failure, and “no active users” is none.
             return answers.contains(word) || (before.isIgnoringCase("NOT") && successes.contains(word))
         }
+        if isHTTPError(word), codeNames.contains(before) || before.starts(with: "HTTP/") { return true }
         guard failures.contains(word), !before.spells("0"), !before.spells("0%") else { return false }
         var rest = LineScanner(rest)
         guard let next = rest.parseWord() else { return true }
+        // “Error 502” names a code, and “timeout 500” a setting.
+        if isHTTPError(LogMessage.bare(next)), !word.isIgnoringCase("TIMEOUT") { return true }
         let isAddress = next.count { $0 == UInt8(ascii: ".") } > 1
         return next[0].isDecimalDigit ? isAddress : !quantities.contains(LogMessage.bare(next))
     }

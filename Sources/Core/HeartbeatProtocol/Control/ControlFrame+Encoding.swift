@@ -45,8 +45,13 @@ extension ControlFrame {
             (level, policy) = (tuning.level, tuning.edit?.description)
             if tuning.edit == nil { unset = true }
         case .whatIf(let question):
-            self.init(id: id, do: .whatIf, about: question.scope)
+            if let nodes = question.nodes {
+                self.init(id: id, do: .whatIf, to: .all(nodes))
+            } else {
+                self.init(id: id, do: .whatIf, about: question.scope)
+            }
             (level, policy) = (question.level, question.edit.description)
+        case .suggest(let nodes): self.init(id: id, do: .suggest, to: .all(nodes))
         case .pause(let pause):
             self.init(id: id, do: .pause, to: pause.target)
             if pause.endsWhenHeard { untilHeard = true }

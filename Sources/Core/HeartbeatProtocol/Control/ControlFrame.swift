@@ -6,7 +6,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package enum Action: String, Hashable, Sendable, CaseIterable {
         case status, nodes, events, snapshot, explain, tune
         case whatIf = "what-if"
-        case pause, resume, forget, record, history, overview, groups, incidents, availability, backup, wait
+        case pause, resume, forget, record, history, overview, groups, incidents, availability, backup, wait, suggest
     }
     /// An integer that is returned with the reply; 0 if the request has none.
     package var id: Int64

@@ -31,6 +31,7 @@ package enum DetectorRequest: Hashable, Sendable {
     case policies(of: NodeIdentity?)
     case tune(TuneRequest)
     case whatIf(WhatIfRequest)
+    case suggest(NodeSelection)
     case pause(PauseRequest)
     case resume(NodeTarget)
     case forget(NodeTarget)
@@ -106,6 +107,8 @@ package struct WhatIfRequest: Hashable, Sendable {
     /// Name of the level whose policy is the comparison; nil for the first level.
     package var level: String?
     package var scope: PolicyScope
+    /// If it is set, each of these nodes gets a policy of its own, and the scope does not apply.
+    package var nodes: NodeSelection?
 
     package init(edit: PolicyEdit, level: String? = nil, scope: PolicyScope = .everyone) {
         (self.edit, self.level, self.scope) = (edit, level, scope)
@@ -197,7 +200,8 @@ extension ControlFrame.Action {
         case .history: ["from", "to", "nodes", "group", "level", "cursor"]
         case .explain: ["node"]
         case .tune: ["level", "policy", "unset", "group", "node"]
-        case .whatIf: ["policy", "level", "group", "node"]
+        case .whatIf: ["policy", "level", "group", "node", "nodes", "labels"]
+        case .suggest: ["nodes", "group", "labels"]
         case .pause: ["node", "nodes", "group", "labels", "seconds", "until_heard", "reason"]
         case .resume, .forget: ["node", "nodes", "group", "labels"]
         case .record: ["on"]
@@ -244,8 +248,10 @@ extension ControlFrame {
         case .tune: return .detector(try tuning())
         case .whatIf:
             guard let policy else { throw missing("policy", "\"policy\": \"mistakes=1/7d\"") }
-            return .detector(
-                .whatIf(WhatIfRequest(edit: try PolicyEdit(parsing: policy), level: level, scope: try scope())))
+            var request = WhatIfRequest(edit: try PolicyEdit(parsing: policy), level: level, scope: try scope())
+            if node == nil, nodes != nil || labels != nil { request.nodes = try selection(labels: labels ?? []) }
+            return .detector(.whatIf(request))
+        case .suggest: return .detector(.suggest(try selection(labels: labels ?? [])))
         case .pause:
             guard let seconds else { throw missing("seconds", "\"seconds\": 7200") }
             // `PauseRequest` rejects NaN and infinity as impossible durations.

@@ -1,3 +1,4 @@
+import PhiAccrual
 import Platform
 
 /// Selects nodes by group, name, and labels. A node must match each of the three that is not empty.
@@ -19,6 +20,20 @@ package struct NodeSelection: Hashable, Sendable, CustomStringConvertible {
         self.init(
             groups: groups, patterns: try nodes.map { text throws(ControlError) in try NodePattern(text) },
             labels: try labels.map { text throws(ControlError) in try LabelPattern(text) })
+    }
+
+    package init(_ scope: PolicyScope) {
+        switch scope {
+        case .everyone: self.init()
+        case .group(let name): self.init(groups: [name])
+        case .node(let identity): self.init(patterns: [NodePattern(only: identity)])
+        }
+    }
+
+    /// Whether a node of this group could match.
+    package func admits(group: String) -> Bool {
+        (groups.isEmpty || groups.contains(group))
+            && (patterns.isEmpty || patterns.contains { $0.admits(group: group) })
     }
 
     /// For messages.
@@ -69,8 +84,21 @@ package struct NodePattern: Hashable, Sendable, CustomStringConvertible {
 
     package func matches(group: String?, node: String?) -> Bool {
         guard let node, let group else { return false }
-        return fnmatch(name, node, 0) == 0 && (self.group.map { fnmatch($0, group, 0) == 0 } ?? true)
+        return fnmatch(name, node, 0) == 0 && admits(group: group)
     }
+
+    /// The pattern that matches only this node.
+    package init(only node: NodeIdentity) {
+        func escaped(_ name: String) -> String {
+            name.unicodeScalars.map { "*?[\\".unicodeScalars.contains($0) ? "\\\($0)" : String($0) }.joined()
+        }
+        group = escaped(node.group)
+        name = escaped(node.name)
+        description = "\(escaped(node.group))/\(name)"
+    }
+
+    /// Whether a node of this group could match.
+    package func admits(group: String) -> Bool { self.group.map { fnmatch($0, group, 0) == 0 } ?? true }
 
     /// Whether the text has a wildcard.
     package static func hasWildcard(_ text: String) -> Bool { text.contains { "*?[".contains($0) } }

@@ -50,3 +50,14 @@ package enum PolicyEdit: Hashable, Sendable, CustomStringConvertible {
         }
     }
 }
+
+extension TimeoutBound {
+    /// - Parameter interval: That of a node, in seconds.
+    package func seconds(atInterval interval: Double) -> Double {
+        switch self {
+        case .time(let time): time.seconds
+        case .intervals(let count): count * interval
+        case .never: .infinity
+        }
+    }
+}

@@ -11,12 +11,31 @@ package struct TimeoutSummary: Sendable {
     /// Nodes whose timeout is known, and not provisional.
     private var settled = (all: 0, atMaximum: 0, asLevelBefore: 0)
 
+    /// The next level with the least timeout that it has by itself, and the number of nodes whose minimum timeout reaches that.
+    private var next: (name: String, bound: TimeoutBound, minimum: TimeoutBound)?
+    private var reachingNext = 0
+
     package init() {}
+
+    /// For the nodes that have the policy of a scope at a level.
+    package init(of scope: PolicyScope, level: Int, in policies: PolicyTable) {
+        let all = TimeoutRule.completePolicies(
+            policies.levels.indices.map { policies.effectivePolicy(within: scope, level: $0).policy })
+        guard level + 1 < all.count, let minimum = all[level].bounds.after,
+            let bound = all[level + 1].bounds.after ?? all[level + 1].bounds.within
+        else { return }
+        next = (policies.levels[level + 1].name, bound, minimum)
+    }
 
     package mutating func add(_ node: NodeTimeout) {
         nodes += 1
         if node.basis == .maximum { atMaximum += 1 }
         if let interval = node.interval { longestInterval = max(longestInterval ?? 0, interval) }
+        if let next, let interval = node.interval?.seconds,
+            next.minimum.seconds(atInterval: interval) >= next.bound.seconds(atInterval: interval)
+        {
+            reachingNext += 1
+        }
         guard let timeout = node.timeout else { return }
         timeouts.append(timeout)
         if let interval = node.interval, timeout > Self.shortTimeout {
@@ -48,6 +67,11 @@ package struct TimeoutSummary: Sendable {
         if mostIntervals > Self.manyIntervals {
             warnings.append(
                 "a node is suspected only after up to \(mostIntervals.formattedToThreeDigits) intervals of silence")
+        }
+        if let next, reachingNext > 0 {
+            warnings.append(
+                "the levels \(level) and \(next.name) now expire together for \(counted(reachingNext, "node")); "
+                    + "to keep them apart, give \(next.name) a longer timeout too")
         }
         if settled.all > 0, settled.atMaximum == settled.all {
             warnings.append("all nodes have the longest timeout that the policy allows, so their timeouts do not adapt")
@@ -156,74 +180,6 @@ public struct TuneAnswer: Codable, Hashable, Sendable {
     }
 }
 
-/// Answer to `what-if`: the service's recent arrivals replayed under the effective policy and under the proposed one.
-package struct WhatIfAnswer: Codable, Hashable, Sendable {
-    package struct NodeMistakes: Codable, Hashable, Sendable {
-        /// As `group/name`.
-        package var node: String
-        package var mistakes: Int
-        package init(node: String, mistakes: Int) { (self.node, self.mistakes) = (node, mistakes) }
-    }
-    package struct Outcome: Codable, Hashable, Sendable {
-        package var policy: String
-        /// False suspicions.
-        package var mistakes: Int
-        /// Nil from a detector that does not count them.
-        package var outages: Int?
-        /// The few nodes with the most false suspicions, in descending order; nil from a detector that does not name them.
-        package var mostMistakes: [NodeMistakes]?
-        /// Number of heartbeats evaluated.
-        package var heartbeats: Int
-        /// Mean time from a crash to its suspicion, over crashes of any node at any instant; nil if nothing was evaluated.
-        package var meanDetectionSeconds: Double?
-        // Detection times that half of the crashes, 90 of 100, and 99 of 100 would not exceed.
-        package var medianDetectionSeconds: Double?
-        package var p90DetectionSeconds: Double?
-        package var p99DetectionSeconds: Double?
-
-        package init(
-            policy: String, mistakes: Int, heartbeats: Int, meanDetectionSeconds: Double?,
-            medianDetectionSeconds: Double?, p90DetectionSeconds: Double?, p99DetectionSeconds: Double?
-        ) {
-            (self.policy, self.mistakes, self.heartbeats) = (policy, mistakes, heartbeats)
-            (self.medianDetectionSeconds, self.p90DetectionSeconds) = (medianDetectionSeconds, p90DetectionSeconds)
-            (self.meanDetectionSeconds, self.p99DetectionSeconds) = (meanDetectionSeconds, p99DetectionSeconds)
-        }
-        private enum CodingKeys: String, CodingKey {
-            case policy, mistakes, outages, heartbeats
-            case mostMistakes = "most_mistakes"
-            case meanDetectionSeconds = "mean_detection_seconds"
-            case medianDetectionSeconds = "median_detection_seconds"
-            case p90DetectionSeconds = "p90_detection_seconds"
-            case p99DetectionSeconds = "p99_detection_seconds"
-        }
-    }
-    package var level: String
-    package var before: Outcome
-    package var after: Outcome
-    /// False suspicions after closed connections. They do not depend on the policy and are not in the outcomes. Nil from
-    /// a detector that does not count them.
-    package var closingMistakes: Int?
-    /// Length of the replayed time span.
-    package var seconds: Double
-    package var nodes: Int
-    /// Number of selected jobs that follow their own rule at present; nil if there are none.
-    package var jobs: Int?
-    /// The rule of the job in words, if one job was asked about.
-    package var job: String?
-
-    package init(
-        level: String, before: Outcome, after: Outcome, closingMistakes: Int? = nil, seconds: Double, nodes: Int
-    ) {
-        (self.level, self.before, self.after) = (level, before, after)
-        (self.closingMistakes, self.seconds, self.nodes) = (closingMistakes, seconds, nodes)
-    }
-    private enum CodingKeys: String, CodingKey {
-        case level, before, after, seconds, nodes, jobs, job
-        case closingMistakes = "closing_mistakes"
-    }
-}
-
 // MARK: For people
 
 extension TimeoutRange: CustomStringConvertible {
@@ -247,64 +203,5 @@ extension TuneAnswer {
         "Level \(level): the effective policy is now \(policy) (\(origin)). Timeout: \(allows)."
             + (jobs.map { " " + Explanation.ownRule(ofJobs: $0) } ?? "")
             + (warning.map { " Warning: \($0)." } ?? "")
-    }
-}
-
-extension WhatIfAnswer {
-    private static let minHeartbeatsPerNode = 100
-
-    /// What the proposed policy would change, in one sentence.
-    private var summary: String {
-        let mistakes = counted(after.mistakes, "false suspicion")
-        let comparison = after.mistakes == before.mistakes ? ", as now" : " instead of \(before.mistakes)"
-        let start = "The last \(seconds.formattedDuration) would have had \(mistakes)\(comparison)"
-        guard let old = before.medianDetectionSeconds, let new = after.medianDetectionSeconds else {
-            return "\(start)."
-        }
-        // Smaller differences come from rounding.
-        guard abs(new - old) > old / 100 else { return "\(start), and a crash would be found just as quickly." }
-        let difference = "\(abs(new - old).formattedDuration) \(new > old ? "later" : "sooner")"
-        return "\(start), and a crash would typically be found \(difference): after \(new.formattedDuration)."
-    }
-
-    package var sentences: [String] {
-        func detection(_ outcome: Outcome) -> String {
-            guard let median = outcome.medianDetectionSeconds, let p90 = outcome.p90DetectionSeconds else {
-                return "detection time unknown"
-            }
-            return
-                "half of all silent nodes would be suspected within \(median.formattedDuration), "
-                + "90 % of them within \(p90.formattedDuration)"
-        }
-        func line(_ label: String, _ outcome: Outcome) -> String {
-            let outages = outcome.outages.flatMap { $0 > 0 ? " and \(counted($0, "outage"))" : nil } ?? ""
-            return "\(label) \(outcome.policy): \(counted(outcome.mistakes, "false suspicion"))\(outages) in "
-                + "\(counted(outcome.heartbeats, "heartbeat")), \(detection(outcome))"
-        }
-        var lines = [
-            summary, "Level \(level), for the \(counted(nodes, "node")) that would change:",
-            line("current policy ", before), line("proposed policy", after),
-        ]
-        for (name, outcome) in [("current", before), ("proposed", after)] {
-            guard let most = outcome.mostMistakes, !most.isEmpty else { continue }
-            let list = most.map { "\($0.node.escapingControls) (\($0.mistakes))" }.joined(separator: ", ")
-            lines.append("Most false suspicions under the \(name) policy: \(list).")
-        }
-        if let job {
-            lines.append("The node is a job, and follows its own rule at present: \(job).")
-        } else if let jobs {
-            lines.append(Explanation.ownRule(ofJobs: jobs))
-        }
-        if before.heartbeats < nodes * Self.minHeartbeatsPerNode {
-            lines.append(
-                "Too few to decide: a node needs about \(Self.minHeartbeatsPerNode) heartbeats before its timeouts say much. "
-                    + "Ask again later.")
-        }
-        if let closingMistakes, closingMistakes > 0 {
-            lines.append(
-                "Not counted: \(counted(closingMistakes, "false suspicion")) after closed connections, which either policy has."
-            )
-        }
-        return lines
     }
 }

@@ -1,6 +1,7 @@
 import HeartbeatProtocol
 import OrderedCollections
 import PhiAccrual
+import Tuning
 
 /// What the published events say of each node's past, in 16 bytes for each change. `AvailabilitySurvey` makes figures of it.
 ///
@@ -25,6 +26,8 @@ package struct AvailabilityBook: Sendable {
     private var hasEarlierLog = false
     private var eventsSinceTrim = 0
     package private(set) var incidents = PastIncidents()
+    /// Those of the first level, for tuning.
+    private var suspicions = SuspicionLog()
 
     /// - Parameters:
     ///   - levels: Transitions of other levels are ignored.
@@ -35,6 +38,13 @@ package struct AvailabilityBook: Sendable {
 
     /// Nothing is known of earlier times.
     func knownSince(at now: Int64) -> Int64 { max(0, min(now, max(horizon, now.subtractingSaturated(maxAge)))) }
+
+    /// - Parameter alertDelay: Nil if alerts do not follow the first level.
+    package func past(alertDelay: Duration?, at now: Timestamp) -> FleetPast {
+        let now = max(0, now.unixNanoseconds)
+        let start = max(knownSince(at: now), now - FleetPast.maxPeriod.nanoseconds)
+        return FleetPast(suspicions, from: start, to: now, alertDelay: alertDelay)
+    }
 
     func index(ofLevel name: String) -> UInt8? {
         levels.firstIndex { $0.utf8.elementsEqual(name.utf8) }.map(UInt8.init(clamping:))
@@ -60,6 +70,7 @@ package struct AvailabilityBook: Sendable {
             if nodes[node] == nil { missing.noteRestart(of: node, from: incarnation) }
             if let labels = event.labels { nodes[node]?.labels = labels }
         case .paused(let node, let length):
+            suspicions.apply(.closed, of: node, at: time)
             nodes[node, default: NodeTimeline()].pauses.remove(from: time)
             nodes[node]?.pauses.add(from: time, to: time.addingSaturated(length))
         case .resumed(let node):
@@ -80,6 +91,8 @@ package struct AvailabilityBook: Sendable {
 
     private mutating func apply(_ transition: AvailabilityEvent.Transition, of event: AvailabilityEvent) {
         guard let level = index(ofLevel: transition.level), level == 0 || !transition.isJob else { return }
+        if level == 0, let change = transition.suspicion { suspicions.apply(change, of: transition.node, at: event.at) }
+        if transition.to == .forgotten { suspicions.forget(transition.node) }
         // Taken out, so that its changes are not copied.
         var timeline = exchange(&nodes[transition.node, default: NodeTimeline()], with: NodeTimeline())
         // A job is down when its first level suspects it, as it is for incidents.
@@ -137,6 +150,7 @@ package struct AvailabilityBook: Sendable {
     private mutating func beginLog(at time: Int64, after end: Int64) {
         endOfEarlierLog = end
         hasEarlierLog = true
+        suspicions.closeAll(at: end)
         for index in nodes.values.indices {
             for level in levels.indices.map(UInt8.init(clamping:)) {
                 if nodes.values[index].last(at: level)?.condition == .suspected {
@@ -205,6 +219,7 @@ package struct AvailabilityBook: Sendable {
         let now = max(0, now.unixNanoseconds)
         horizon = knownSince(at: now)
         while drop(before: horizon) > maxChanges, horizon < now { horizon += (now - horizon) / 4 + 1 }
+        suspicions.drop(before: now - FleetPast.maxPeriod.nanoseconds)
         incidents.remove(before: now.subtractingSaturated(maxAge))
     }
 

@@ -1,5 +1,6 @@
 import HeartbeatProtocol
 import PhiAccrual
+import Tuning
 
 /// What availability needs of a published event. Times are Unix nanoseconds.
 package struct AvailabilityEvent: Hashable, Sendable {
@@ -16,6 +17,7 @@ package struct AvailabilityEvent: Hashable, Sendable {
         var dropsNode = false
         /// For how long a hold delayed this suspicion.
         var held: Int64 = 0
+        var suspicion: SuspicionChange?
     }
     /// Why the detector cannot judge, until a further event ends that.
     enum Blindness: Hashable, Sendable {
@@ -61,7 +63,7 @@ package struct AvailabilityEvent: Hashable, Sendable {
         labels = message.labels
     }
 
-    /// Reads an event of the state store. A month may have a million, so only the rare ones are parsed in full.
+    /// Reads an event of the state store. A month may have a million, so routine ones are not parsed in full.
     ///
     /// - Parameter labels: Gives the present labels of a node.
     /// - Returns: Nil if it is no event.
@@ -77,10 +79,9 @@ package struct AvailabilityEvent: Hashable, Sendable {
         let node = NodeIdentity(group, name)
         if let level, let node {
             guard let transition = Transition(fields, of: node, at: level) else { return nil }
-            let isRare =
-                transition.to == .forgotten
-                || transition.to == .suspected && fields.initial(first: "hold") == UInt8(ascii: "{")
-            let message = isRare ? Self.message(json) : nil
+            let needsDetails =
+                transition.to == .forgotten || transition.to == .suspected || transition.from == .suspected
+            let message = needsDetails ? Self.message(json) : nil
             content = if case .transition(let whole)? = message { Content(whole) } else { .transition(transition) }
             self.labels = transition.to == .forgotten ? message?.labels : labels(node)
             return
@@ -124,7 +125,7 @@ extension AvailabilityEvent.Content {
                 node: node, level: message.level, from: message.from, to: message.to, previous: message.place.previous,
                 incarnation: message.incarnation, isJob: message.isJob,
                 dropsNode: message.from == .suspected && message.to == .forgotten && message.cause != nil,
-                held: Duration(bounding: message.hold?.heldSeconds).nanoseconds))
+                held: Duration(bounding: message.hold?.heldSeconds).nanoseconds, suspicion: SuspicionChange(message)))
     }
 
     fileprivate init(_ notice: NoticeMessage, json: [UInt8]) {

@@ -88,7 +88,7 @@ public struct Policy: Hashable, Sendable {
     package var phi: Double? { if case .phi(let phi) = rule { phi } else { nil } }
 
     /// The stated bounds on the timeout. A plain timeout is both.
-    var bounds: (after: TimeoutBound?, within: TimeoutBound?) {
+    package var bounds: (after: TimeoutBound?, within: TimeoutBound?) {
         if case .timeout(let timeout) = rule { (timeout, timeout) } else { (after, within) }
     }
 }

@@ -63,6 +63,7 @@ struct CompareCommand: AsyncParsableCommand {
     @Flag(help: "Print one JSON object.")
     var json = false
     @Option(
+        name: [.long, .customLong("report")],
         help: ArgumentHelp(
             """
             Also write a self-contained HTML page to this file: the comparison tables, and for each trace charts of \
@@ -192,6 +193,7 @@ struct CompareCommand: AsyncParsableCommand {
         if synthetic {
             outcome.synthetic = .init(seed: seed, comparison: made, referenceScenario: ReferenceScenario(seed: seed))
         }
+        if !json { for line in (traces.isEmpty ? made : report).conclusion + [""] { Console.print(line) } }
         try show(outcome, work.notes) { outcome in
             var lines = traces.isEmpty ? [] : table(report)
             if let synthetic = outcome.synthetic {

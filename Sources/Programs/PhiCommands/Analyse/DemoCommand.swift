@@ -9,11 +9,12 @@ import Synchronization
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
-        abstract: "Show a detector and five nodes on this machine, in one terminal.",
+        abstract: "Show events, tuning, and a replay on this machine, in one terminal.",
         discussion: """
-            The demo runs a detector and five nodes, which communicate over real sockets. After a few seconds, it kills one \
-            node (SIGKILL), and restarts it later. The exit status is 0 if the detector reported the crash and the recovery, \
-            and suspected no other node. The first line is the address of the detector's live page.
+            The demo runs a detector, five steady nodes, and a jittery one, which communicate over real sockets. It kills a \
+            node (SIGKILL) and restarts it, tunes the jittery node, and replays the recording. It prints the command for each \
+            step. The exit status is 0 if the detector reported the crash and the recovery, suspected no other steady node, and \
+            the replay gave the same verdicts. The first line is the address of the detector's live page.
             """)
 
     @Option(
@@ -33,6 +34,9 @@ struct DemoCommand: AsyncParsableCommand {
         configuration.control = ["tcp://127.0.0.1:*"]
         // Of the default levels the first: the second one would suspect the killed node after its restart.
         configuration.policies = PolicyTable(levels: Array(configuration.levels.prefix(1)))
+        let folder = try DemoFolder()
+        defer { folder.remove() }
+        if !keepRunning { configuration.record = RecordingBounds(folder: folder.recording) }
         let http = try await HTTPServer(at: .anyPort, access: .localOnly)
         defer { http.stop() }
         let detector = try DetectorService(
@@ -63,8 +67,11 @@ struct DemoCommand: AsyncParsableCommand {
             if keepRunning { return }
             throw Unfinished()
         }
+        let isSame = try folder.replay().map(DemoVerdict.init) == play.verdicts
         for line in report.summary { Console.print(line) }
-        if !report.isGood { throw ExitCode(1) }
+        Console.print(
+            "replay           \(isSame ? "the same" : "differs from the") \(counted(play.verdicts.count, "verdict"))")
+        if !report.isGood || !isSame { throw ExitCode(1) }
     }
 
     private struct Unfinished: Error, CustomStringConvertible {

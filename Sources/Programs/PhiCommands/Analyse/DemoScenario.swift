@@ -1,3 +1,4 @@
+import ArgumentParser
 import ChildProcesses
 import CommandSupport
 import DetectorService
@@ -11,7 +12,7 @@ import Synchronization
 import Watching
 import ZeroMQ
 
-/// The demo: five nodes join, one is killed and restarted, and all leave.
+/// The demo: nodes join, one is killed and restarted, a jittery one is tuned, and all leave.
 final class DemoScenario: Sendable {
     struct Report: Sendable {
         var killedAt: Timestamp
@@ -33,7 +34,7 @@ final class DemoScenario: Sendable {
                     + "(\(reason))",
                 "event            received \(event.formattedDuration) after the suspicion",
                 "recovery         \(recovery.formattedDuration) from restart to trust",
-                "mistakes         \(counted(otherSuspicions, "false suspicion"))",
+                "mistakes         \(counted(otherSuspicions, "false suspicion")) of steady nodes",
                 "goodbyes         \(goodbyes) of \(DemoScenario.names.count) nodes left without being suspected",
             ]
         }
@@ -50,7 +51,15 @@ final class DemoScenario: Sendable {
     static let names = (1...5).map { "node-\($0)" }
     private static let victim = "node-3"
 
+    /// It is the only node of its group, so that the steady nodes learn nothing from it.
+    private static let jitteryGroup = "jittery"
+    private static let jittery = "\(jitteryGroup)/node-1"
+
     private let heartbeats: String
+    private let control: Endpoint
+    private let allVerdicts = Mutex<[DemoVerdict]>([])
+    /// Those of a scenario that has ended.
+    var verdicts: [DemoVerdict] { allVerdicts.withLock { $0 } }
     private let every: Duration
     private let program: String
     private let subscriber: SubscriberThread
@@ -59,6 +68,10 @@ final class DemoScenario: Sendable {
 
     init(endpoints: ServiceEndpoints, every: Duration) throws {
         heartbeats = endpoints.heartbeats.joined()
+        control = endpoints.control[0]
+        Console.note("detector at \(endpoints.heartbeats.joined()), events at \(endpoints.events.joined())")
+        Self.announce(
+            "1. Subscribe: events arrive as they happen.", "watch --from \(endpoints.events[0]) --control \(control)")
         (self.every, program) = (every, try ChildProcess.ownProgram)
         let text = EventText(times: TimeText(isUTC: false, today: .now))
         let (seen, sight) = AsyncStream<SeenTransition>.makeStream()
@@ -71,24 +84,52 @@ final class DemoScenario: Sendable {
             guard case .transition(let transition) = message else { return }
             sight.yield(SeenTransition(message: transition, at: Timestamp(unixNanoseconds: WallClock.now)))
         }
-        Console.note("detector at \(endpoints.heartbeats.joined()), events at \(endpoints.events.joined())")
+    }
+
+    static func announce(_ step: String?, _ command: String) {
+        Console.print((step.map { "\n\($0)" } ?? "") + "\n$ phi \(command)")
     }
 
     /// - Parameter repeating: Whether to go on until the task is cancelled.
     func perform(repeating: Bool) async throws -> Report {
         var audience = TransitionWaiter(seen)
         for name in Self.names { try start(name) }
+        if !repeating { try startJittery() }
         for name in Self.names { _ = try await audience.sees(name, becoming: .trusted) }
         while repeating {
             _ = try await crash(&audience, slowly: true)
         }
         var report = try await crash(&audience, slowly: false)
+        _ = try await audience.sees("node-1", of: Self.jitteryGroup, becoming: .trusted)
+        try await tune()
 
         Console.note("-- stopping the nodes of the demo")
         for name in Self.names { process(name)?.terminate() }
         for name in Self.names { _ = try await audience.sees(name, becoming: .left) }
+        process(Self.jittery)?.terminate()
+        _ = try await audience.sees("node-1", of: Self.jitteryGroup, becoming: .left)
+        allVerdicts.withLock { [all = audience.all] in $0 = all.map { DemoVerdict($0.message) } }
         (report.otherSuspicions, report.goodbyes) = (audience.count(of: .suspected) - 1, audience.count(of: .left))
         return report
+    }
+
+    /// Shows the timeouts of a steady node and of the jittery one, and gives the jittery one a longer timeout.
+    private func tune() async throws {
+        let client = try DetectorClient(at: control)
+        var step: String? = "2. Tune: each node has learned its own timeout and its own threshold of φ."
+        for name in ["demo/node-1", Self.jittery] {
+            Self.announce(step.take(), "explain \(name) --control \(control)")
+            for sentence in try await client.explain(NodeIdentity(writtenAs: name)).sentences {
+                Console.print(sentence)
+            }
+        }
+        let setting = "after=\(TimeoutBound.time((every * 20).nanoseconds))"
+        let arguments = [setting, "--node", Self.jittery, "--control", control.description]
+        Self.announce(nil, "tune " + arguments.joined(separator: " "))
+        let request = TuneRequest(
+            level: Level.suspect().name, edit: try PolicyEdit(parsing: setting),
+            scope: .node(try NodeIdentity(writtenAs: Self.jittery)))
+        Console.print((try await client.request(.tune(request), within: .seconds(60)) as TuneAnswer).sentence + "\n")
     }
 
     /// Kills a node, and restarts it.
@@ -131,6 +172,17 @@ final class DemoScenario: Sendable {
         processes.withLock { $0[name] = process }
     }
 
+    private func startJittery() throws {
+        let interval = "\(every.nanoseconds)ns"
+        // The time limit ends it if this process is killed.
+        let limit = "\((every * 60 + .seconds(60)).nanoseconds)ns"
+        let options = [
+            "--group", Self.jitteryGroup, "--nodes", "1", "--every", interval, "--jitter", interval, "--loss", "0.3",
+        ]
+        let process = try ChildProcess(program, ["swarm", "--to", heartbeats, "--for", limit] + options)
+        processes.withLock { $0[Self.jittery] = process }
+    }
+
     private func process(_ name: String) -> ChildProcess? { processes.withLock { $0[name] } }
 }
 
@@ -142,16 +194,19 @@ struct SeenTransition: Sendable {
 /// Waits for the transitions that the demo needs. It keeps transitions that arrive before they are waited for.
 private struct TransitionWaiter {
     private var sights: AsyncStream<SeenTransition>.Iterator
-    private var all: [SeenTransition] = []
+    private(set) var all: [SeenTransition] = []
     private var isTaken: [Bool] = []
 
     init(_ seen: AsyncStream<SeenTransition>) { sights = seen.makeAsyncIterator() }
 
-    func count(of verdict: Verdict) -> Int { all.count { $0.message.to == verdict } }
+    /// Among the steady nodes.
+    func count(of verdict: Verdict) -> Int { all.count { $0.message.to == verdict && $0.message.group == "demo" } }
 
     /// The first unused transition of a node to `verdict`.
     /// - Throws: If the task is cancelled before the transition arrives.
-    mutating func sees(_ node: String, becoming verdict: Verdict) async throws -> SeenTransition {
+    mutating func sees(_ node: String, of group: String = "demo", becoming verdict: Verdict) async throws
+        -> SeenTransition
+    {
         var index = 0
         while true {
             if index == all.count {
@@ -159,7 +214,9 @@ private struct TransitionWaiter {
                 all.append(next)
                 isTaken.append(false)
             }
-            if !isTaken[index], all[index].message.node == node, all[index].message.to == verdict {
+            if !isTaken[index], all[index].message.group == group, all[index].message.node == node,
+                all[index].message.to == verdict
+            {
                 isTaken[index] = true
                 return all[index]
             }

@@ -1,3 +1,4 @@
+import ArrivalReport
 import CommandSupport
 import Evaluation
 import HeartbeatProtocol
@@ -12,13 +13,16 @@ struct ReplayReport: Encodable {
     }
     var trace: String
     /// How the trace was read; none for a recording.
-    var inputs: [TraceSummary]
+    var inputs: [TraceSummary] = []
     var detector: String
     /// Nil for a detector that is configured by its parameters alone.
     var policy: String?
     /// Name of the profile that the groups started with; nil: none.
     var profile: String?
     var quality: QualityReport
+    var findings: ReplayFindings
+    /// Nil unless it was asked for.
+    var advice: SuggestAnswer?
     /// Why closed connections had no effect; nil if they were replayed.
     var withoutConnections: String?
     var timing: Timing?
@@ -27,6 +31,8 @@ struct ReplayReport: Encodable {
 
     private enum Keys: String, CodingKey {
         case trace, inputs, detector, policy, profile, samples, nodes, losses, mistakes, outages, calibration
+        case suspicions, alerts, suggestions
+        case suggestionNotes = "suggestion_notes"
         case jobRule = "job_rule"
         case closingMistakes = "closing_mistakes"
         case interval = "interval_seconds"
@@ -76,6 +82,10 @@ struct ReplayReport: Encodable {
         try object.encode(quality.losses, forKey: .losses)
         try object.encode(quality.observedTime, forKey: .observed)
         try object.encode(quality.undefinedDeadlines, forKey: .undefinedDeadlines)
+        try object.encode(findings.costs.suspicions, forKey: .suspicions)
+        try object.encode(findings.costs.alerts, forKey: .alerts)
+        try object.encodeIfPresent(advice?.suggestions, forKey: .suggestions)
+        try object.encodeIfPresent(advice?.notes, forKey: .suggestionNotes)
         try object.encode(quality.mistakes, forKey: .mistakes)
         try object.encode(quality.closingMistakes, forKey: .closingMistakes)
         try object.encode(quality.outages, forKey: .outages)
@@ -95,6 +105,20 @@ struct ReplayReport: Encodable {
             try object.encode(timing.seconds, forKey: .elapsed)
             try object.encode(Double(timing.heartbeats) / max(1e-9, timing.seconds), forKey: .heartbeatsPerSecond)
         }
+    }
+
+    /// What was read, what would have happened, and which nodes were the worst.
+    var answer: [String] {
+        let read =
+            "Phi replayed \(counted(quality.samples, "heartbeat")) of \(counted(quality.nodes, "node")) over \(findings.seconds.formattedDuration)."
+        var outcome = "It would have raised \(PolicyCosts.phrase(findings.costs.suspicions, "suspicion"))"
+        if let alerts = findings.costs.alerts, findings.costs.suspicions > 0 {
+            outcome += ", of which \(alerts == 0 ? "none" : "\(alerts)") lasted long enough to alert"
+        }
+        outcome += quality.medianTimeout.map { ", and found a crash after \($0.formattedDuration)." } ?? "."
+        guard quality.nodes > 1, !findings.worstNodes.isEmpty else { return [read, outcome] }
+        let worst = findings.worstNodes.map { "\($0.node.escapingControls) (\($0.suspicions))" }
+        return [read, outcome, "It suspected these nodes most often: \(worst.joined(separator: ", "))."]
     }
 
     var table: [String] { rows.map { "\($0.name.padded(to: 18))\($0.value)" } }
@@ -136,7 +160,9 @@ struct ReplayReport: Encodable {
     private func seconds(_ value: Double?) -> String { value?.formattedDuration ?? "-" }
     private var mistakes: String {
         var text = counted(quality.mistakes, "false suspicion")
-        if let rate = quality.mistakesPerHeartbeat, rate > 0 { text += ", 1 in \((1 / rate).decimals(0)) heartbeats" }
+        if let rate = quality.mistakesPerHeartbeat, quality.mistakes >= NumberFormatting.minEventsForRate {
+            text += ", 1 in \((1 / rate).decimals(0)) heartbeats"
+        }
         if quality.closingMistakes > 0 { text += " (and \(quality.closingMistakes) after closed connections)" }
         return text
     }

@@ -9,7 +9,8 @@ struct ExplainCommand: ParsableCommand {
         commandName: "explain",
         abstract: "Explain why a node is trusted or suspected.",
         discussion: """
-            Prints the current state of the node, its timeout at each level, and its last verdicts with their reasons.
+            Prints the current state of the node, its timeout at each level, and its last verdicts with their reasons. \
+            If 'phi tune --suggest' has a setting for the node, that follows.
 
             Example: phi explain edge/edge-1
             """)
@@ -21,9 +22,24 @@ struct ExplainCommand: ParsableCommand {
 
     func run() throws {
         let text = EventText(times: times.text())
-        try service.answer(.explain(node.identity(at: service))) { (answer: ExplainAnswer) in
+        let identity = try node.identity(at: service)
+        try service.answer(.explain(identity)) { (answer: ExplainAnswer) in
             answer.sentences
                 + (answer.verdicts.isEmpty ? [] : [""] + answer.verdicts.map { text.line($0, namesNode: false) })
+                + suggestion(for: identity)
+        }
+    }
+
+    /// The explanation does without it if the detector is too old, or is still reading its history.
+    private func suggestion(for node: NodeIdentity) -> [String] {
+        do {
+            var client = try service.makeClient()
+            let answer: SuggestAnswer = try client.request(
+                .suggest(NodeSelection(.node(node))), within: service.timeout ?? .seconds(3))
+            let lines = answer.suggestions.flatMap(\.lines) + answer.notes
+            return lines.isEmpty ? [] : [""] + lines
+        } catch {
+            return []
         }
     }
 }

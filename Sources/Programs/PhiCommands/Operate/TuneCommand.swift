@@ -16,10 +16,14 @@ struct TuneCommand: ParsableCommand {
             another. It overrides the configuration for the same nodes. A setting for a node overrides that for its \
             group, which overrides that for all nodes.
 
-            --what-if changes nothing. The detector replays its recent heartbeats, and says how many false suspicions \
-            the setting would have caused, and how much sooner or later it would find a crash.
+            --suggest and --what-if change nothing. --suggest finds nodes that were often suspected and came back by \
+            themselves, and prints a command for each. --what-if says how many suspicions and alerts a setting would have \
+            caused, and how soon it would find a crash.
+
+            A pattern or a label gives the setting to each node that matches now. --group alone also covers later nodes.
 
             Examples:
+            phi tune --suggest
             phi tune --what-if after=7s --group edge
             phi tune after=7s --group edge
             phi tune evict=timeout=1m
@@ -38,12 +42,9 @@ struct TuneCommand: ParsableCommand {
             """, valueName: "policy"),
         transform: PolicySetting.init)
     var whatIf: PolicySetting?
-    @Option(help: "Set, remove, or evaluate the policy only for this group.", transform: Parsing.group)
-    var group: PolicyScope?
-    @Option(
-        help: "Set, remove, evaluate, or show policies only for this node, as group/name or as a unique name.",
-        transform: NodeName.parse)
-    var node: NodeName?
+    @Flag(help: "Suggest settings from the suspicions of the last seven days.")
+    var suggest = false
+    @OptionGroup var nodes: TunedNodeOptions
     @OptionGroup var service: RequestOptions
 
     /// The detector replays all of its recent arrivals twice, which takes longer than other requests.
@@ -52,33 +53,53 @@ struct TuneCommand: ParsableCommand {
     private static let tuneTimeout: Duration = .seconds(60)
 
     func validate() throws {
-        guard [setting != nil, unset != nil, whatIf != nil].count(where: \.self) <= 1 else {
-            throw ValidationError("a setting, --unset, and --what-if cannot be combined: use one of them")
+        guard [setting != nil, unset != nil, whatIf != nil, suggest].count(where: \.self) <= 1 else {
+            throw ValidationError("a setting, --unset, --what-if, and --suggest cannot be combined: use one of them")
         }
-        guard group == nil || node == nil else {
-            throw ValidationError("--group and --node cannot be combined: use one of them")
-        }
-        guard group == nil || setting != nil || unset != nil || whatIf != nil else {
-            throw ValidationError("--group needs a setting such as after=7s, --unset, or --what-if")
+        guard !nodes.isWholeGroup || setting != nil || unset != nil || whatIf != nil || suggest else {
+            throw ValidationError("--group needs a setting such as after=7s, --unset, --what-if, or --suggest")
         }
     }
 
     func run() throws {
-        let node = try node?.identity(at: service)
-        let scope = node.map { .node($0) } ?? group ?? .everyone
-        if let setting {
-            try tune(try setting.level ?? firstLevel(), setting.edit, for: scope)
-        } else if let unset {
-            try tune(unset, nil, for: scope)
+        let scope = try nodes.scope(at: service)
+        if suggest {
+            let selection = try scope.map(NodeSelection.init) ?? nodes.selection
+            try service.answer(.suggest(selection), defaultTimeout: Self.tuneTimeout) { (answer: SuggestAnswer) in
+                answer.lines(from: "history")
+            }
         } else if let whatIf {
-            var request = WhatIfRequest(edit: whatIf.edit, level: whatIf.level)
-            request.scope = scope
+            var request = WhatIfRequest(edit: whatIf.edit, level: whatIf.level, scope: scope ?? .everyone)
+            if scope == nil { request.nodes = try nodes.selection }
             try service.answer(.whatIf(request), defaultTimeout: Self.whatIfTimeout) { (answer: WhatIfAnswer) in
                 answer.sentences
             }
+        } else if let scope {
+            try changeOrShow(scope)
         } else {
-            try service.answer(.policies(of: node), defaultTimeout: Self.tuneTimeout, asText: Self.table)
+            try changeOrShow(each: nodes.matches(at: service))
         }
+    }
+
+    /// A node that is refused does not keep the setting from the others.
+    private func changeOrShow(each nodes: [NodeIdentity]) throws {
+        var hasRefusal = false
+        for node in nodes {
+            do { try changeOrShow(.node(node)) } catch let error as ControlError
+                where [.refused, .invalidPolicy].contains(error.code)
+            {
+                Console.error("\(node): \(error.message)")
+                hasRefusal = true
+            }
+        }
+        if hasRefusal { throw ExitCode(1) }
+    }
+
+    private func changeOrShow(_ scope: PolicyScope) throws {
+        if let setting { return try tune(try setting.level ?? firstLevel(), setting.edit, for: scope) }
+        if let unset { return try tune(unset, nil, for: scope) }
+        let node: NodeIdentity? = if case .node(let identity) = scope { identity } else { nil }
+        try service.answer(.policies(of: node), defaultTimeout: Self.tuneTimeout, asText: Self.table)
     }
 
     private func firstLevel() throws -> String {
@@ -137,6 +158,8 @@ struct PolicySetting {
     /// Nil for the first level.
     let level: String?
     let edit: PolicyEdit
+    /// Nil if only bounds change.
+    var whole: Policy? { if case .whole(let policy) = edit { policy } else { nil } }
 
     init(_ text: String) throws {
         var policy = text[...]

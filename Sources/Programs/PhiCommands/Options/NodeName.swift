@@ -24,7 +24,9 @@ enum NodeName: Hashable, Sendable {
         case .whole(let identity): return identity
         case .withoutGroup(let name):
             let found: [NodeIdentity]
-            do { found = try Self.nodes(named: name, at: service) } catch let error as ControlError
+            do {
+                found = try service.nodes(matching: NodeSelection(groups: [], nodes: [name]), limit: Self.maxListed + 1)
+            } catch let error as ControlError
                 where error.code == .forbidden
             {
                 throw ControlError(.forbidden, "this key may not look up the group of a node: write GROUP/\(name)")
@@ -41,14 +43,19 @@ enum NodeName: Hashable, Sendable {
             )
         }
     }
+}
 
-    private static func nodes(named name: String, at service: RequestOptions) throws -> [NodeIdentity] {
-        var client = try service.makeClient()
-        var search = ControlFrame(.detector(.nodes(from: 0, limit: maxListed + 1)))
-        search.nodes = name
+extension RequestOptions {
+    /// The watched nodes of a selection, in order. It stops asking once it has `limit` of them.
+    func nodes(matching selection: NodeSelection, limit: Int) throws -> [NodeIdentity] {
+        var client = try makeClient()
+        var search = ControlFrame(.detector(.nodes(from: 0, limit: limit)))
+        search.nodes = selection.patterns.first?.description
+        search.group = selection.groups.first
+        if !selection.labels.isEmpty { search.labels = selection.labels.map(\.description) }
         var found: [NodeIdentity] = []
-        while search.cursor != nil, found.count <= maxListed {
-            let answer: NodesAnswer = try client.request(search, within: service.timeout ?? .seconds(3))
+        while search.cursor != nil, found.count < limit {
+            let answer: NodesAnswer = try client.request(search, within: timeout ?? .seconds(3))
             found += answer.nodes.compactMap { try? NodeIdentity(group: $0.group ?? "", name: $0.node ?? "") }
             search.cursor = answer.cursor
         }

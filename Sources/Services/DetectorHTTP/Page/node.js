@@ -1,6 +1,6 @@
 // One node: why it is trusted or suspected, and what another threshold would do.
 import { may } from './access.js';
-import { post } from './api.js';
+import { get, post } from './api.js';
 import { duration, now, time } from './clock.js';
 import { $, badge, counted, element, marked, nodeName, onSubmit, paragraph, update, updateList, withQuery } from './dom.js';
 import { changeID, eventRow, fold, literally } from './events.js';
@@ -16,13 +16,13 @@ const STOPS = {
 // The only markup that the page takes from the detector, whose module `Charts` escapes every text in it.
 const markup = globalThis.trustedTypes?.createPolicy('charts', { createHTML: (text) => text });
 const fields = $('what-if').elements;
-let name, levels;
+let name, levels, suggestedFor;
 
 export function open(wanted) {
-  [name, levels] = [wanted, null];
+  [name, levels, suggestedFor] = [wanted, null, null];
   update($('node-title'), marked(name));
   update($('node-note'), 'Reading its recent heartbeats…');
-  for (const id of ['outcome', 'maintained']) update($(id));
+  for (const id of ['outcome', 'maintained', 'suggestion']) update($(id));
   for (const id of ['what-if', 'maintain']) $(id).reset();
   $('node-body').hidden = true;
   $('node-history').href = withQuery('#history', { node: literally(name) });
@@ -56,6 +56,17 @@ function facts({ node, levels: [first], job: runs }) {
   return [...state, ...(runs ? [] : heartbeats)].filter(Boolean).join(' ');
 }
 
+/** Asks again only after a new verdict or another policy. The page does without the suggestion if the request fails. */
+async function showSuggestion({ verdicts, levels: [first] }) {
+  const state = JSON.stringify([name, first.policy, verdicts.map((verdict) => verdict.sequence)]);
+  if (state === suggestedFor) return;
+  suggestedFor = state;
+  const { suggestions = [], notes = [] } = await get('suggest', { node: literally(name) }).catch(() => ({}));
+  if (state !== suggestedFor) return;
+  const parts = suggestions.flatMap(({ sentences, command }) => [paragraph(sentences.join(' ')), element('p', {}, element('code', {}, marked(command)))]);
+  update($('suggestion'), ...parts, ...notes.map((note) => paragraph(note)));
+}
+
 export function show(answer) {
   if (answer.error) {
     const isUnknown = answer.error.code === 'unknown-node';
@@ -68,6 +79,7 @@ export function show(answer) {
   const failure = answer.failure && !answer.job ? [element('q', {}, marked(answer.failure))] : [];
   update($('node-facts'), ...[facts(answer)].filter(Boolean).map(marked), ...failure);
   job.show(name, answer.job);
+  showSuggestion(answer);
   $('statistics').hidden = answer.levels[0].origin === 'job';
   update($('node-note'), ...Object.entries(answer.node.labels).flatMap(([key, value]) => [element('span', { class: 'label' }, marked(`${key}=${value}`)), ' ']));
   const notes = !answer.has_earlier_arrivals ? ['The fleet is too large to keep all arrivals. The charts begin when this page was opened.']
@@ -110,7 +122,8 @@ let lastTrial = 0;
 /** The detector replays for one request at a time. Of those that wait, only the last one is sent. */
 function tryPolicy() {
   const number = ++lastTrial;
-  trials = trials.then(() => number === lastTrial && report('outcome', 'what-if', { ...scope(), policy: fields.policy.value }, (answer) => [
+  trials = trials.then(() => number === lastTrial && report('outcome', 'what-if', { ...scope(), policy: fields.policy.value }, (answer) => answer.effect.estimate ? [answer.summary] : [
+    answer.summary,
     `${answer.after.policy}: ${outcome(answer.after)} on your last ${duration(answer.seconds)} (${counted(answer.nodes, 'node')}).${worst(answer.after, answer.nodes)}`,
     answer.job && `The node is a job, and follows its own rule at present: ${answer.job}.`,
     `At present, with ${answer.job ? 'that rule' : answer.before.policy}: ${outcome(answer.before)}.${worst(answer.before, answer.nodes)}`,

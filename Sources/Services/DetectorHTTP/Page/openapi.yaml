@@ -263,10 +263,42 @@ paths:
                   yaml: {type: string}
                   pending: {$ref: "#/components/schemas/Texts", description: Its changes that need a restart}
         default: {$ref: "#/components/responses/Error"}
+  /suggest:
+    get:
+      operationId: suggest
+      summary: Settings for nodes that were often suspected and came back by themselves
+      parameters:
+        - $ref: "#/components/parameters/group"
+        - $ref: "#/components/parameters/pattern"
+        - $ref: "#/components/parameters/label"
+      responses:
+        "200":
+          description: At most 100 suggestions, from at most seven days
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [seconds, suggestions, notes]
+                properties:
+                  seconds: {type: number}
+                  notes: {$ref: "#/components/schemas/Texts"}
+                  suggestions:
+                    type: array
+                    items:
+                      type: object
+                      required: [setting, command, effect, sentences]
+                      properties:
+                        group: {type: string}
+                        node: {$ref: "#/components/schemas/NodeName"}
+                        setting: {$ref: "#/components/schemas/Policy"}
+                        command: {type: string}
+                        effect: {$ref: "#/components/schemas/TuningEffect"}
+                        sentences: {$ref: "#/components/schemas/Texts"}
+        default: {$ref: "#/components/responses/Error"}
   /what-if:
     post:
       operationId: whatIf
-      summary: Replay up to twenty minutes of heartbeats under another policy
+      summary: What another policy would have changed
       description: It changes nothing. While one runs, others get 429.
       requestBody:
         required: true
@@ -281,6 +313,8 @@ paths:
                 level: {type: string}
                 group: {type: string}
                 node: {$ref: "#/components/schemas/NodeName"}
+                nodes: {type: string}
+                labels: {$ref: "#/components/schemas/Texts"}
             example: {policy: mistakes=1/7d}
       responses:
         "200":
@@ -291,6 +325,8 @@ paths:
                 type: object
                 required: [level, before, after, seconds, nodes]
                 properties:
+                  summary: {type: string}
+                  effect: {$ref: "#/components/schemas/TuningEffect"}
                   level: {type: string}
                   before: {$ref: "#/components/schemas/Outcome"}
                   after: {$ref: "#/components/schemas/Outcome"}
@@ -544,6 +580,21 @@ components:
               until: {$ref: "#/components/schemas/Time"}
               was_paused: {type: boolean}
   schemas:
+    PolicyCosts:
+      type: object
+      required: [suspicions]
+      properties:
+        suspicions: {type: integer}
+        alerts: {type: integer, description: The suspicions that lasted long enough to alert}
+        timeout_seconds: {type: number, description: That of the median node}
+    TuningEffect:
+      type: object
+      required: [before, after, seconds, estimate]
+      properties:
+        before: {$ref: "#/components/schemas/PolicyCosts"}
+        after: {$ref: "#/components/schemas/PolicyCosts"}
+        seconds: {type: number}
+        estimate: {type: boolean}
     Name: {type: string, minLength: 1, maxLength: 64, pattern: "^[^/]+$"}
     Time: {type: string, format: date-time}
     Texts: {type: array, items: {type: string}}

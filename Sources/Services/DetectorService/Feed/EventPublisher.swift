@@ -19,8 +19,9 @@ struct EventPublisher: ~Copyable {
     /// Requests per turn, so that events get their share.
     private static let requestsPerTurn = 64
     private static let requestTimePerTurn: Duration = .milliseconds(5)
-    /// Events per turn, so that beacons and requests get their share.
-    static let eventsPerTurn = 4096
+    /// Events per turn, so that beacons and requests get their share. A subscriber that fetches its events gets one page in each turn,
+    /// and would fall behind if a turn had more events than a page.
+    static let eventsPerTurn = 512
     /// Maximum number of events per commit: they wait for each other.
     private static let eventsPerCommit = 256
     /// Time for storing learned state when the service stops.
@@ -167,6 +168,7 @@ struct EventPublisher: ~Copyable {
                 })
         case .request(let request): answer(request)
         case .reply(let reply): reply.deliver()
+        case .past(let question, let sink): incidents.link.availability.ask(question, to: sink)
         }
     }
 

@@ -37,6 +37,8 @@ enum EventPublisherInput: Sendable {
         /// From HTTP.
         case request(ReceivedRequest)
         case reply(Reply)
+        /// Goes on to the thread that knows the past.
+        case past(AvailabilityLink.Question, to: ReplySink)
     }
     case events(DetectorEvents)
     case numbered(Numbered)

@@ -64,7 +64,7 @@ struct OperatorLog {
             metadata["seconds"] = "\(pause.duration.nanoseconds.seconds)"
         case .resume(let target), .forget(let target): metadata["nodes"] = "\(target)"
         case .record(let isOn): metadata["on"] = "\(isOn)"
-        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf: return
+        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf, .suggest: return
         }
         metadata["from"] = address.map { "\($0)" }
         logger.info("operator request", metadata: metadata)

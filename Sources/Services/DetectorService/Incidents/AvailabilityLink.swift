@@ -3,6 +3,7 @@ import HeartbeatProtocol
 import Incidents
 import PhiAccrual
 import Synchronization
+import Tuning
 
 /// What the event publisher passes to `AvailabilityLoop`. It never waits for that thread, and single events do not wake it.
 final class AvailabilityLink: Sendable {
@@ -10,13 +11,14 @@ final class AvailabilityLink: Sendable {
         case availability(AvailabilityRequest)
         /// - Parameter present: The JSON of an `IncidentsAnswer`, whose ended incidents are to be replaced.
         case pastIncidents(before: Int?, limit: Int, present: [UInt8])
+        /// Makes the JSON of an answer from the past suspicions.
+        case tuning(@Sendable (FleetPast, AlertRule) throws -> [UInt8])
     }
     enum Input: Sendable {
         /// Comes before all events.
         case past(EarlierEvents)
         case manyEvents
-        /// The level for requests that name none.
-        case defaultLevel(String)
+        case alertRule(AlertRule)
         case request(Question, ReplySink)
     }
     private static let maxWaitingRequests = 64

@@ -21,7 +21,9 @@ struct AvailabilityLoop: ~Copyable {
     private var loop: EventLoop
     private let stop: WakeUp
     private var book: AvailabilityBook
-    private var defaultLevel: String
+    /// Its level is also that of requests that name none.
+    private var alertRule: AlertRule
+    private let firstLevel: String
     /// Nil once the earlier events are read.
     private var restored: Restored?
     private var store: StoreWriter?
@@ -35,7 +37,8 @@ struct AvailabilityLoop: ~Copyable {
         loop = EventLoop(until: stop, clock: links.clocks.monotonic)
         loop.add(link.inputs)
         book = AvailabilityBook(levels: configuration.levels.map(\.name), maxAge: configuration.limits.history)
-        defaultLevel = configuration.levelOfIncidents
+        alertRule = AlertRule(configuration)
+        firstLevel = configuration.levels[0].name
         (self.restored, self.link, self.links, self.stop) = (restored, link, links, stop)
     }
 
@@ -65,7 +68,7 @@ struct AvailabilityLoop: ~Copyable {
         switch input {
         case .past(let earlier): read(earlier)
         case .manyEvents: applyEvents()
-        case .defaultLevel(let level): defaultLevel = level
+        case .alertRule(let rule): alertRule = rule
         case .request(let question, let sink):
             applyEvents()
             links.publisher.put(.reply(Reply(content: answer(question), sink: sink)))
@@ -94,15 +97,31 @@ struct AvailabilityLoop: ~Copyable {
     private func json(answering question: AvailabilityLink.Question) throws -> [UInt8] {
         switch question {
         case .availability(let request):
-            var answer = try book.answer(request, defaultLevel: defaultLevel, at: now)
+            var answer = try book.answer(request, defaultLevel: alertRule.level, at: now)
             answer.isMemoryOnly = store.map { $0.loss != nil } ?? true
             return try WireJSON.encode(answer)
+        case .tuning(let answer):
+            return try answer(book.past(alertDelay: alertRule.delay(at: firstLevel), at: now), alertRule)
         case .pastIncidents(let cursor, let limit, let present):
             var answer = try WireJSON.decode(IncidentsAnswer.self, from: present)
             (answer.closed, answer.next) = book.incidents.page(before: cursor, limit: limit)
             return try WireJSON.encode(answer)
         }
     }
+}
+
+/// Which suspicions cause an alert.
+struct AlertRule: Sendable {
+    let level: String
+    private let after: Duration
+
+    init(_ configuration: ServiceConfiguration) {
+        level = configuration.levelOfIncidents
+        after = configuration.incidents.after
+    }
+
+    /// How long a suspicion at this level must last; nil if it causes no alert.
+    func delay(at level: String) -> Duration? { level == self.level ? after : nil }
 }
 
 extension ServiceConfiguration {

@@ -70,7 +70,7 @@ struct IncidentService: Sendable {
         setOrigin(configuration)
         link.notifier.reload(configuration.notify)
         link.put(.settings(configuration.incidentsOfDetector))
-        link.availability.inputs.put(.defaultLevel(configuration.levelOfIncidents))
+        link.availability.inputs.put(.alertRule(AlertRule(configuration)))
     }
 
     /// Shards often share one configuration file, so a name from the file gets the shard too.

@@ -123,6 +123,8 @@ final class StoreWriter: Sendable {
 struct StoreSchedule {
     /// Interval between checkpoints while few events are pending: a checkpoint of several is cheaper for each.
     private static let checkpointInterval: Duration = .seconds(1)
+    /// From this number of rows on, a checkpoint takes so long that more come meanwhile.
+    private static let manyRows = 32
 
     private var nextCheckpoint = Instant(nanoseconds: 0)
 
@@ -135,10 +137,10 @@ struct StoreSchedule {
     /// - Returns: When the next step is due, unless more work comes.
     mutating func step(_ store: StateStore, at now: Instant) -> Instant {
         if now >= nextCheckpoint || Self.mustCheckpointAtOnce(store) {
+            let wereMany = store.pendingRows >= Self.manyRows
             do { try store.checkpoint() } catch { store.noteLoss() }
             // The journal is emptied only when the tables have caught up. Once it is full, events wait for that.
-            // Catching up earlier would take many small checkpoints, which write the same pages again and again.
-            let isCatchingUp = store.isJournalHalfFull && store.pendingRows > 0 && store.loss == nil
+            let isCatchingUp = wereMany && store.pendingRows > 0 && store.loss == nil
             nextCheckpoint = isCatchingUp ? now : now + Self.checkpointInterval
         }
         try? store.storeNextPage()

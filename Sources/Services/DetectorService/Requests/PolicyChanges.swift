@@ -30,18 +30,18 @@ extension WatchedFleet {
         return (policies, level)
     }
 
-    /// The same for a question of `phi tune --what-if`.
-    func policies(after request: WhatIfRequest, at now: Instant) throws(ControlError) -> (
-        policies: PolicyTable, level: Int
-    ) {
+    /// The index of the level that a question of `phi tune --what-if` is about.
+    /// - Throws: If its setting is not valid for its scope.
+    func level(of request: WhatIfRequest, at now: Instant) throws(ControlError) -> Int {
         var policies = detector.policies
         let level =
             try request.level.map { name throws(ControlError) in try self.level(named: name, in: policies) } ?? 0
+        guard request.nodes == nil else { return level }
         try check(request.scope)
         let policy = try policy(after: request.edit, for: request.scope, level: level, at: now)
         policies.set(policy, level: level, from: Origin(.tune, for: request.scope))
         try check(policies)
-        return (policies, level)
+        return level
     }
 
     private func policy(after edit: PolicyEdit, for scope: PolicyScope, level: Int, at now: Instant)
@@ -104,5 +104,37 @@ extension WatchedFleet {
         let known = policies.levels.map(\.name).joined(separator: ", ")
         throw ControlError(
             .unknownLevel, "unknown level \"\(name.escapingControls)\": expected one of \(known)")
+    }
+}
+
+extension PolicyTable {
+    private static let maxHiddenChanges = 5
+
+    /// A sentence for each tuned policy that keeps a change of the configuration from its nodes.
+    func hiddenChanges(since former: PolicyTable) -> [String] {
+        let tuned = entries.filter { $0.origin.source == .tune }
+        guard !tuned.isEmpty else { return [] }
+        let old = former.configured
+        let new = configured
+        let hiding = tuned.filter { entry in
+            old.effectivePolicy(within: entry.origin.scope, level: entry.level).policy
+                != new.effectivePolicy(within: entry.origin.scope, level: entry.level).policy
+        }
+        let sentences = hiding.prefix(Self.maxHiddenChanges).map { entry in
+            let level = levels[entry.level].name
+            return
+                "the new policy of level \(level) has no effect on \(entry.origin.scope), because 'phi tune' has set \(entry.policy): "
+                + "remove that with 'phi tune --unset \(level)'"
+        }
+        return sentences
+            + (hiding.count > sentences.count ? ["'phi tune' lists further policies that hide the change"] : [])
+    }
+
+    private var configured: PolicyTable {
+        var table = PolicyTable(levels: levels)
+        for entry in entries where entry.origin.source != .tune {
+            table.set(entry.policy, level: entry.level, from: entry.origin)
+        }
+        return table
     }
 }

@@ -26,6 +26,10 @@ struct PolicySurvey: Sendable {
     init(_ subject: Subject, _ policies: PolicyTable, to sink: ReplySink, at now: Instant) {
         (self.subject, self.policies, sinks) = (subject, policies, [sink])
         began = now
+        if case .tuned(let policy, let level) = subject {
+            timeouts[Place(level: level, origin: policy.origin)] = TimeoutSummary(
+                of: policy.origin.scope, level: level, in: policies)
+        }
     }
 
     /// Whether it waits until all nodes have new policies, which takes longer while the detector is overloaded.

@@ -50,7 +50,7 @@ extension DetectorRequest {
         case .resume(let target): ("resume \(target)", target.scope)
         case .forget(let target): ("forget \(target)", target.scope)
         case .record(let isOn): (isOn ? "start recording" : "stop recording", .everyone)
-        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf: nil
+        case .status, .nodes, .matchingNodes, .overview, .groups, .node, .explain, .policies, .whatIf, .suggest: nil
         }
     }
 }

@@ -121,7 +121,12 @@ struct RequestHandler {
             _ = try fleet.status(of: identity, at: now)
             fleet.forget(NodeKey(of: identity), at: now)
             return .answer(ForgetAnswer(node: identity.description, isExpected: fleet.isConfigured(identity)), to: sink)
-        case .whatIf(let request): try whatIf(request, to: sink, &fleet, at: now)
+        case .whatIf(let request):
+            let purpose = TuningSurvey.Purpose.whatIf(
+                request, level: try fleet.level(of: request, at: now), on: whatIfThread)
+            try longRequests.begin(
+                TuningSurvey(purpose: purpose, selection: request.nodes ?? NodeSelection(request.scope), sink: sink))
+        case .suggest(let nodes): try longRequests.begin(TuningSurvey(purpose: .suggest, selection: nodes, sink: sink))
         case .record(let isOn): return .answer(try recording.record(isOn, &fleet, at: now), to: sink)
         }
         return nil
@@ -168,25 +173,6 @@ struct RequestHandler {
             malformed: Dictionary(uniqueKeysWithValues: intake.malformed.counts.map { ($0.rawValue, $1) }),
             timestampUncertaintySeconds: fleet.detector.timestampUncertainty.seconds,
             policies: fleet.detector.policies, gossip: gossip)
-    }
-
-    /// Answers from another thread, since the answer takes long.
-    private func whatIf<Model>(
-        _ request: WhatIfRequest, to sink: ReplySink, _ fleet: inout WatchedFleet<Model>,
-        at now: Instant
-    ) throws(ControlError) {
-        let (proposed, level) = try fleet.policies(after: request, at: now)
-        guard let recent = fleet.recorded.recent else {
-            let policy = proposed.effectivePolicy(within: request.scope, level: level).policy
-            throw ControlError(
-                .refused,
-                "cannot answer what-if: the detector watches too many nodes to keep their recent heartbeats; "
-                    + "record them with --record DIR, and use 'phi replay DIR --policy \(policy)'")
-        }
-        let question = WhatIf(
-            recent: recent, request: request, level: level, policies: fleet.detector.policies, proposed: proposed,
-            now: now)
-        try whatIfThread.run(question.answer) { [publisher = links.publisher] in publisher.put(.answer($0, to: sink)) }
     }
 
     // MARK: Changes
@@ -247,6 +233,8 @@ struct RequestHandler {
         for entry in fleet.detector.policies.entries where entry.origin.source == .tune {
             policies.set(entry.policy, level: entry.level, from: entry.origin)
         }
+        let hidden = policies.hiddenChanges(since: fleet.detector.policies)
+        for sentence in hidden { links.logger.warning("\(sentence)") }
         if policies.isTooLarge {
             links.logger.error(
                 """
@@ -258,7 +246,7 @@ struct RequestHandler {
             fleet.apply(.policies(policies, isGradual: true, at: now))
         }
         if !reload.applied.isEmpty {
-            links.publisher.put(.notice(.reloaded(reload.applied.joined(separator: "; ")), at: now))
+            links.publisher.put(.notice(.reloaded((reload.applied + hidden).joined(separator: "; ")), at: now))
         }
     }
 }

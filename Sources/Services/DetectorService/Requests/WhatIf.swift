@@ -1,101 +1,137 @@
 import Evaluation
 import HeartbeatProtocol
 import PhiAccrual
+import Tuning
 
 /// Applies the recent inputs twice: under the present policies, and with another policy among them. If policies were
 /// tuned in that time, neither run repeats the decisions made then.
 struct WhatIf<Model: ArrivalModel>: Sendable {
-    let recent: RecentInputs<Model>
+    /// Nil if the detector has too many nodes to keep their inputs.
+    let recent: RecentInputs<Model>?
     let request: WhatIfRequest
     /// Index of the level in the detector's levels.
     let level: Int
     /// The present policies.
     let policies: PolicyTable
-    /// The same with the requested policy.
-    let proposed: PolicyTable
+    let nodes: [TunedNode]
     let now: Instant
 
-    func answer() -> WhatIfAnswer {
-        let effectivePolicy = policies.effectivePolicy(within: request.scope, level: level)
-        let nodes = selection
-        let before = evaluate(nodes, under: policies)
-        let after = evaluate(nodes, under: proposed, longSilences: before.longSilences)
+    func replay() throws(ControlError) -> WhatIfTrial {
+        // In the order of the table, which then only appends.
+        let selected = nodes.filter(\.isSelected).map(\.identity).sorted { ($0.group, $0.name) < ($1.group, $1.name) }
+        let scopes = request.nodes == nil ? [request.scope] : selected.map(PolicyScope.node)
+        let proposed = try policies(afterTuning: scopes)
+        // A node with its own policy keeps it, and so does one whose group has one.
+        let origins = Set(scopes.map { Origin(.tune, for: $0) })
+        @Sendable func isChanged(_ node: NodeIdentity?) -> Bool {
+            origins.contains(proposed.effectivePolicy(node, level: level).origin)
+        }
+
+        let before = evaluate(where: isChanged, under: policies)
+        let after = evaluate(where: isChanged, under: proposed, longSilences: before.longSilences)
+        let shown = scopes.first ?? request.scope
         var answer = WhatIfAnswer(
-            level: policies.levels[level].name, before: before.outcome(of: effectivePolicy.policy),
-            after: after.outcome(of: proposed.effectivePolicy(within: request.scope, level: level).policy),
+            level: policies.levels[level].name,
+            before: before.outcome(of: policies.effectivePolicy(within: shown, level: level).policy),
+            after: after.outcome(of: proposed.effectivePolicy(within: shown, level: level).policy),
             closingMistakes: before.quality.closingMistakes,
-            seconds: (now - recent.beginning.at).nanoseconds.seconds, nodes: before.quality.nodes)
+            seconds: (now - (recent?.beginning.at ?? now)).nanoseconds.seconds, nodes: before.quality.nodes)
         if !before.jobs.isEmpty { answer.jobs = before.jobs.count }
         if case .node = request.scope, let job = before.jobs.first {
             answer.job = job.job?.rule
             answer.before.policy = job.levels[level].effectivePolicy.policy.description
         }
-        return answer
+        let changed = nodes.filter { isChanged($0.identity) }
+        return WhatIfTrial(
+            replayed: answer, runs: recent == nil ? nil : (before, after), end: now, isChanged: isChanged
+        ) { [level, policies] past in
+            level == 0 ? past.effect(of: proposed, insteadOf: policies, on: changed) : nil
+        }
     }
 
-    /// The nodes whose policy would change: a node with its own policy keeps it, and so does one whose group has one.
-    private var selection: WhatIfSelection {
-        let origin = Origin(.tune, for: request.scope)
-        func isChanged(_ identity: NodeIdentity) -> Bool {
-            proposed.effectivePolicy(identity, level: level).origin == origin
-        }
-        // A policy for everyone changes nodes whose names are unknown, too.
-        var selection = WhatIfSelection(isExcluding: request.scope == .everyone)
-        func note(_ key: NodeKey, _ identity: NodeIdentity) {
-            if isChanged(identity) != selection.isExcluding { selection.keys.insert(key) }
-        }
-        for (key, identity) in recent.beginning.detector.inspector.identities { note(key, identity) }
-        recent.forEachInput { input in
-            switch input {
-            case .announcement(let identity, let key, _), .expectation(let identity, let key, _, _):
-                note(key, identity)
-            default: break
+    private func policies(afterTuning scopes: [PolicyScope]) throws(ControlError) -> PolicyTable {
+        var proposed = policies
+        for scope in scopes {
+            let policy = try request.edit.applied(to: policies.effectivePolicy(within: scope, level: level).policy)
+            if let reason = Model.refusal(of: policy) {
+                throw ControlError(.invalidPolicy, InvalidPolicy(policy, refusedBecause: reason).description)
             }
+            proposed.set(policy, level: level, from: Origin(.tune, for: scope))
         }
-        return selection
+        guard !proposed.isTooLarge else {
+            throw ControlError(.refused, "too many nodes match: select their group instead")
+        }
+        return proposed
     }
 
     /// - Parameter longSilences: See `SuspicionEndings`.
     private func evaluate(
-        _ nodes: WhatIfSelection, under policies: PolicyTable, longSilences: Set<Silence>? = nil
+        where isJudged: @escaping (NodeIdentity?) -> Bool, under policies: PolicyTable,
+        longSilences: Set<Silence>? = nil
     ) -> WhatIfResult {
-        let (detector, start) = recent.beginning
         let levels = policies.levels.count
         var accumulator = QualityAccumulator(SuspicionEndings(level: level, of: levels, longSilences: longSilences))
-        var judged = ReplayedDetector(detector, at: start, level: level, under: { _ in policies }) {
-            nodes.contains($0)
-        }
-        var suspected: Set<Silence>? = level == SuspicionEnding.lastLevel(of: levels) ? [] : nil
+        guard let recent else { return WhatIfResult(quality: accumulator.report(), tally: accumulator.tally) }
+        let (detector, start) = recent.beginning
+        var judged = ReplayedDetector(detector, at: start, level: level, under: { _ in policies }, where: isJudged)
+        var long: Set<Silence> = []
         recent.forEachInput { input in
             judged.apply(input, by: &accumulator) { _ in }
             for case .transition(let change) in judged.dequeueEvents()
-            where change.level == level && change.to == .suspected {
-                suspected?.insert(Silence(of: change))
+            where change.level == SuspicionEnding.lastLevel(of: levels) && change.to == .suspected {
+                long.insert(Silence(of: change))
             }
         }
         let jobs = judged.detector.inspector.statuses(from: 0, limit: .max, at: now).page.filter {
-            nodes.contains($0.key) && $0.levels[level].effectivePolicy.origin.source == .job
+            $0.levels[level].effectivePolicy.origin.source == .job && isJudged($0.identity)
         }
-        return WhatIfResult(
-            quality: accumulator.report(), tally: accumulator.tally, longSilences: suspected, jobs: jobs)
+        return WhatIfResult(quality: accumulator.report(), tally: accumulator.tally, longSilences: long, jobs: jobs)
     }
 }
 
-/// Some nodes, or all but some.
-private struct WhatIfSelection {
-    var keys = Set<NodeKey>()
-    let isExcluding: Bool
-    func contains(_ key: NodeKey) -> Bool { keys.contains(key) != isExcluding }
+/// A what-if after its replay. It still lacks the history, and the rule of alerts.
+struct WhatIfTrial: Sendable {
+    let replayed: WhatIfAnswer
+    fileprivate let runs: (before: WhatIfResult, after: WhatIfResult)?
+    fileprivate let end: Instant
+    fileprivate let isChanged: @Sendable (NodeIdentity?) -> Bool
+    /// Nil unless the setting only makes timeouts longer.
+    fileprivate let estimate: @Sendable (FleetPast) -> TuningEffect?
+
+    func answer(after past: FleetPast, _ alerts: AlertRule) throws(ControlError) -> WhatIfAnswer {
+        var answer = replayed
+        // The replay is exact, so it wins while it reaches back about as far.
+        if runs == nil || past.seconds > replayed.seconds + 5, let effect = estimate(past) {
+            answer.conclude(effect)
+            return answer
+        }
+        guard let runs else {
+            throw ControlError(
+                .refused,
+                "cannot answer what-if: the detector watches too many nodes to keep their recent heartbeats; "
+                    + "record them with --record DIR, and use 'phi replay DIR --policy \(replayed.after.policy)'")
+        }
+        func costs(_ run: WhatIfResult) -> PolicyCosts {
+            var costs = run.tally.suspicions.costs(
+                alertDelay: alerts.delay(at: replayed.level), at: end.nanoseconds, where: isChanged)
+            costs.timeoutSeconds = run.quality.medianTimeout
+            return costs
+        }
+        answer.conclude(
+            TuningEffect(
+                before: costs(runs.before), after: costs(runs.after), seconds: replayed.seconds, isEstimate: false))
+        return answer
+    }
 }
 
 /// What came of one policy.
-private struct WhatIfResult {
+private struct WhatIfResult: Sendable {
     var quality: QualityReport
     var tally: MistakeTally
-    /// The silences that the judged level suspected, if it is the last one.
-    var longSilences: Set<Silence>?
+    /// The silences that the last level suspected.
+    var longSilences: Set<Silence> = []
     /// The selected jobs that follow their own rule.
-    var jobs: [NodeStatus]
+    var jobs: [NodeStatus] = []
 
     private static let namedNodes = 5
 

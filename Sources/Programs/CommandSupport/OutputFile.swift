@@ -1,9 +1,8 @@
-import CommandSupport
 import Platform
 
 /// A file of results, written in large blocks. The previous contents are kept until the first block is written or the
 /// file is finished.
-struct OutputFile: ~Copyable {
+package struct OutputFile: ~Copyable {
     private let path: String
     private let descriptor: Int32
     private let isTerminal: Bool
@@ -11,7 +10,7 @@ struct OutputFile: ~Copyable {
     private var isTruncated = false
 
     /// - Parameter sources: Input files, and files written already. The path must be none of them.
-    init(path: String, apartFrom sources: [String] = []) throws(CannotWrite) {
+    package init(path: String, apartFrom sources: [String] = []) throws(CannotWrite) {
         let descriptor = try Self.open(path, apartFrom: sources)
         (self.path, self.descriptor) = (path, descriptor)
         isTerminal = isatty(descriptor) == 1
@@ -30,7 +29,7 @@ struct OutputFile: ~Copyable {
     deinit { close(descriptor) }
 
     /// Why files cannot be written to a folder, which need not exist yet; nil if they can.
-    static func obstacle(to folder: String) -> CannotWrite? {
+    package static func obstacle(to folder: String) -> CannotWrite? {
         var existing = folder
         var status = stat()
         while stat(existing, &status) != 0, errno == ENOENT, let parent = parent(of: existing) { existing = parent }
@@ -54,13 +53,13 @@ struct OutputFile: ~Copyable {
         return [UInt64(status.st_dev), UInt64(status.st_ino)]
     }
 
-    mutating func write(_ text: String) throws(CannotWrite) {
+    package mutating func write(_ text: String) throws(CannotWrite) {
         if isTerminal { pending += TerminalSafety.text(text) } else { pending += text.utf8 }
         if pending.count > 65_536 { try flush() }
     }
 
     /// Writes the remaining text. Without this call, an error in the last block would go unnoticed.
-    mutating func finish() throws(CannotWrite) { try flush() }
+    package mutating func finish() throws(CannotWrite) { try flush() }
 
     private mutating func flush() throws(CannotWrite) {
         if !isTruncated {
@@ -73,10 +72,16 @@ struct OutputFile: ~Copyable {
     }
 }
 
-struct CannotWrite: Error, CustomStringConvertible {
-    let path: String
-    let code: Int32
-    var description: String {
+package struct CannotWrite: Error, CustomStringConvertible {
+    package let path: String
+    package let code: Int32
+
+    package init(path: String, code: Int32) {
+        self.path = path
+        self.code = code
+    }
+
+    package var description: String {
         let reason =
             code == EEXIST ? "this command already uses the file; name another one" : String(cString: strerror(code))
         return "cannot write \(path): \(reason)"

@@ -1,0 +1,88 @@
+import HeartbeatProtocol
+import PhiAccrual
+import Tuning
+
+/// What a replay is to try, and to judge.
+package struct ReplayQuestion: Sendable {
+    /// The index of the level that is changed and judged.
+    package var level = 0
+    /// Nil if the policies stay as they are.
+    package var edit: PolicyEdit?
+    /// The nodes that count. The others are replayed too, because a group learns from all its nodes.
+    package var nodes = NodeSelection()
+
+    package init(edit: PolicyEdit? = nil) { self.edit = edit }
+
+    /// - Parameter node: Nil while its name is not known.
+    package func judges(_ node: NodeIdentity?) -> Bool {
+        nodes.contains(group: node?.group, node: node?.name, labels: [:])
+    }
+
+    /// The policies with the edit for every node. It replaces those of groups and of single nodes.
+    func applied(to policies: PolicyTable) -> PolicyTable {
+        guard let edit, level < policies.levels.count,
+            let policy = try? edit.applied(to: policies.levels[level].policy),
+            let edited = try? Level(name: policies.levels[level].name, policy: policy)
+        else { return policies }
+        var levels = policies.levels
+        levels[level] = edited.set(by: .option)
+        var changed = PolicyTable(levels: levels)
+        for entry in policies.entries where entry.level != level {
+            changed.set(entry.policy, level: entry.level, from: entry.origin)
+        }
+        return changed
+    }
+}
+
+/// A second detector that gets the same inputs under the unchanged policies. Its last level says which silences are outages, so that
+/// a policy on trial is not its own judge.
+struct OutageJudge<Model: ArrivalModel> {
+    private var detector: Detector<Model>
+    private let level: Int
+    private var events: [Event] = []
+
+    /// Nil if no policy is on trial, or if no level would call a silence an outage.
+    init?(_ detector: Detector<Model>, for question: ReplayQuestion) {
+        guard question.edit != nil, let level = SuspicionEnding.lastLevel(of: detector.levels.count) else { return nil }
+        self.detector = detector
+        self.level = level
+    }
+
+    /// Call it before the judged detector takes the same step.
+    mutating func follow(into tally: inout MistakeTally, _ step: (inout Detector<Model>, inout [Event]) -> Void) {
+        step(&detector, &events)
+        for case .transition(let change) in events where change.level == level && change.to == .suspected {
+            tally.noteLong(Silence(of: change))
+        }
+        events.removeAll(keepingCapacity: true)
+    }
+}
+
+/// What a replay has found, apart from its quality of service.
+package struct ReplayFindings {
+    package let policy: Policy
+    package let costs: PolicyCosts
+    package let worstNodes: [(node: String, suspicions: Int)]
+    /// The length of the trace.
+    package let seconds: Double
+    package let suggest: () -> SuggestAnswer
+
+    init<Model>(
+        _ log: SuspicionLog, in period: ClosedRange<Int64>?, of detector: Detector<Model>, _ question: ReplayQuestion
+    ) {
+        let period = period ?? 0...0
+        let past = FleetPast(
+            log, from: period.lowerBound, to: period.upperBound, alertDelay: SuspicionLog.usualAlertDelay)
+        policy = detector.policies.effectivePolicy(nil, level: min(question.level, detector.levels.count - 1)).policy
+        costs = log.costs(
+            alertDelay: question.level == 0 ? SuspicionLog.usualAlertDelay : nil, at: period.upperBound,
+            where: question.judges)
+        worstNodes = log.worstNodes(limit: 3, where: question.judges)
+        seconds = period.upperBound.subtractingSaturated(period.lowerBound).seconds
+        suggest = {
+            Advisor.advise(detector.tunedNodes(where: question.judges), under: detector.policies, after: past) {
+                Model.refusal(of: $0) == nil
+            }
+        }
+    }
+}

@@ -1,0 +1,199 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Suggests longer timeouts for nodes that are suspected again and again, and come back by themselves. Pure.
+///
+/// It only ever raises the minimum timeout. That is the smallest change, since the timeout still adapts above it, and the only one
+/// whose effect follows from past silences. It covers a length of silence only if that recurs, so that one outage does not set the
+/// timeout. It names the troubles that a longer timeout would only hide, and suggests nothing for them.
+package struct Advisor {
+    /// Why a node that is often suspected gets no suggestion.
+    private enum Objection: String, CaseIterable {
+        case restarts = "a longer timeout would hide repeated restarts"
+        case together =
+            "several nodes fall silent at the same moments, so look for a common cause, such as a rack or a switch"
+        case tooLong = "the silences are so long that they are outages; 'phi pause' can excuse planned ones"
+        case learned = "Phi has learned the stalls, and the present timeout covers them"
+        case unsupported = "this detection algorithm takes no minimum timeout"
+    }
+    private struct Candidate {
+        let node: TunedNode
+        /// The longest first.
+        let stalls: [Stall]
+        /// The minimum timeout that covers them, in seconds.
+        var needed: Double { stalls[0].length * Advisor.margin }
+    }
+    private struct Plan {
+        let scope: PolicyScope
+        /// The nodes that would get the setting, and those of them that need it.
+        let affected: [TunedNode]
+        let candidates: [Candidate]
+        var isInStep = false
+    }
+
+    /// So many similar silences are a habit.
+    private static let repeats = 3
+    /// Silences are similar if the longest is at most this many times as long as the shortest.
+    private static let similarity = 2.0
+    /// The next stall may be a little longer.
+    private static let margin = 1.1
+    /// A silence that exceeds both is no stall.
+    private static let longestStall = (seconds: 600.0, intervals: 30.0)
+    private static let maxSuggestions = 100
+    private static let maxNamed = 5
+
+    private let past: FleetPast
+    private let policies: PolicyTable
+    private lazy var starts = SilenceStarts(past)
+    private var objections: [Objection: [NodeIdentity]] = [:]
+
+    /// - Parameters:
+    ///   - nodes: At least all nodes of the groups that have a selected node. A node gets the same suggestion however it was selected.
+    ///   - isSupported: Whether the detector can apply a policy.
+    package static func advise(
+        _ nodes: [TunedNode], under policies: PolicyTable, after past: FleetPast, isSupported: (Policy) -> Bool
+    ) -> SuggestAnswer {
+        var advisor = Advisor(past: past, policies: policies)
+        var answer = SuggestAnswer(seconds: past.seconds)
+        for group in Dictionary(grouping: nodes, by: \.identity.group).values where group.contains(where: \.isSelected)
+        {
+            for plan in advisor.plans(for: group) where plan.candidates.contains(where: \.node.isSelected) {
+                let raise = RaisedMinimum(
+                    to: plan.candidates.map(\.needed).max() ?? 0, for: plan.scope, of: plan.affected, under: policies)
+                if raise.policy.map(isSupported) == true {
+                    answer.suggestions.append(advisor.suggestion(for: plan, raise))
+                } else {
+                    for candidate in plan.candidates { advisor.object(.unsupported, to: candidate.node) }
+                }
+            }
+        }
+        answer.suggestions.sort { ($1.avoided, $0.command) < ($0.avoided, $1.command) }
+        answer.notes = advisor.notes
+        if case let rest = answer.suggestions.count - maxSuggestions, rest > 0 {
+            answer.suggestions.removeLast(rest)
+            answer.notes.append(
+                "Not shown: \(counted(rest, "further suggestion")). Select a group or some nodes to see theirs.")
+        }
+        return answer
+    }
+
+    private mutating func object(_ objection: Objection, to node: TunedNode) {
+        if node.isSelected { objections[objection, default: []].append(node.identity) }
+    }
+
+    // MARK: Finding
+
+    private mutating func candidate(_ node: TunedNode) -> Candidate? {
+        let suspicions = past.suspicions(of: node.identity)
+        guard suspicions.count >= Self.repeats, !node.hasOwnRule else { return nil }
+        let minimum = node.minimum(under: policies)
+        let stalls = suspicions.compactMap(\.stall).filter { $0.length > minimum }.sorted { $0.length > $1.length }
+        let limit = max(Self.longestStall.seconds, Self.longestStall.intervals * node.interval)
+        let habit = Self.recurring(among: stalls.filter { $0.length <= limit })
+        if suspicions.count(where: \.isRestart) >= max(Self.repeats, stalls.count) {
+            object(.restarts, to: node)
+        } else if let longest = habit.first {
+            guard node.coversHabit, node.timeout ?? 0 >= longest.length else {
+                return Candidate(node: node, stalls: habit)
+            }
+            object(.learned, to: node)
+        } else if !Self.recurring(among: stalls).isEmpty {
+            object(.tooLong, to: node)
+        }
+        return nil
+    }
+
+    /// The stalls from the longest one that recurs, downwards.
+    private static func recurring(among stalls: [Stall]) -> [Stall] {
+        let first = stalls.indices.dropLast(repeats - 1).first {
+            stalls[$0].length <= similarity * stalls[$0 + repeats - 1].length
+        }
+        return first.map { Array(stalls[$0...]) } ?? []
+    }
+
+    private mutating func plans(for group: [TunedNode]) -> [Plan] {
+        var alone: [Candidate] = []
+        var inStep: [Candidate] = []
+        var together: [Candidate] = []
+        for candidate in group.compactMap({ candidate($0) }) {
+            // The longest stalls decide on the timeout.
+            let longest = candidate.stalls.filter { $0.length * Self.similarity >= candidate.stalls[0].length }
+            let company = starts.company(of: longest, of: candidate.node)
+            let isWholeGroup =
+                company.inGroup.usual + 1 >= 0.9 * Double(group.count) && !company.elsewhere.isSignificant
+            if !company.anywhere.isSignificant, !company.inGroup.isSignificant {
+                alone.append(candidate)
+            } else if isWholeGroup, 2 * longest.count(where: \.wasSentInTime) < longest.count {
+                // The ranks of a training job all stop at its checkpoints.
+                inStep.append(candidate)
+            } else {
+                together.append(candidate)
+            }
+        }
+        var plans: [Plan] = []
+        var rest = alone + inStep
+        if var common = commonPlan(for: group, rest, besides: together) {
+            common.isInStep = inStep.count > alone.count
+            let covered = Set(common.candidates.map(\.node.identity))
+            rest.removeAll { covered.contains($0.node.identity) }
+            together.removeAll { covered.contains($0.node.identity) }
+            plans.append(common)
+        }
+        for candidate in together { object(.together, to: candidate.node) }
+        return plans + rest.map { Plan(scope: .node($0.node.identity), affected: [$0.node], candidates: [$0]) }
+    }
+
+    /// One setting for a group, if most of its nodes need about the same.
+    /// - Parameter others: They are no reason for the setting, but it may cover them.
+    private func commonPlan(for group: [TunedNode], _ candidates: [Candidate], besides others: [Candidate]) -> Plan? {
+        // A policy for a group would replace the due times of its jobs, and would not reach a node with a policy of its own.
+        guard candidates.count >= 2, !group.contains(where: \.hasOwnRule) else { return nil }
+        func follows(_ node: TunedNode) -> Bool {
+            policies.levels.indices.allSatisfy {
+                policies.effectivePolicy(node.identity, level: $0).origin.scope != .node(node.identity)
+            }
+        }
+        let needs = candidates.filter { follows($0.node) }.map(\.needed)
+        guard let usual = needs.median else { return nil }
+        let spread = Self.similarity.squareRoot()
+        let alike = needs.filter { (usual / spread...usual * spread).contains($0) }
+        let affected = group.filter(follows)
+        guard alike.count >= 2, 2 * alike.count > affected.count, let needed = alike.max() else { return nil }
+        let covered = (candidates + others).filter { follows($0.node) && $0.needed <= needed }
+        return Plan(scope: .group(group[0].identity.group), affected: affected, candidates: covered)
+    }
+
+    // MARK: Wording
+
+    private func suggestion(for plan: Plan, _ raise: RaisedMinimum) -> SuggestAnswer.Suggestion {
+        let effect = past.effect(insteadOf: policies, on: plan.affected) { _ in raise.seconds }
+        let lengths = plan.candidates.flatMap(\.stalls).map(\.length)
+        let subject =
+            if case .node(let identity) = plan.scope { "\(identity) came back by itself" } else {
+                "\(plan.candidates.count) of \(plan.affected.count) nodes in \(plan.scope) came back by themselves"
+            }
+        var sentences = [
+            "\(subject) from \(lengths.count) silences of up to \((lengths.max() ?? 0).formattedDuration)."
+        ]
+        if plan.isInStep {
+            sentences.append("They all stop at the same moments. Use this setting only if that is part of their work.")
+        }
+        sentences.append("With \(raise.edit): \(effect.comparison)")
+        return SuggestAnswer.Suggestion(
+            for: plan.scope, setting: raise.edit.description, command: raise.command, effect: effect,
+            sentences: sentences)
+    }
+
+    private var notes: [String] {
+        Objection.allCases.compactMap { objection in
+            guard let names = objections[objection]?.map(\.description).sorted() else { return nil }
+            let others = names.count > Self.maxNamed ? ", and \(names.count - Self.maxNamed) more" : ""
+            return
+                "No suggestion for \(names.prefix(Self.maxNamed).joined(separator: ", "))\(others): \(objection.rawValue)."
+        }
+    }
+}
+
+extension SuggestAnswer.Suggestion {
+    fileprivate var avoided: Int { effect.before.suspicions - effect.after.suspicions }
+}

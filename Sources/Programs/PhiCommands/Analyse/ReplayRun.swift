@@ -1,0 +1,113 @@
+import ArgumentParser
+import ArrivalReport
+import CommandSupport
+import Evaluation
+import HeartbeatProtocol
+import PhiAccrual
+import Recordings
+import Traces
+import Watching
+
+/// Carries out `phi replay` with the chosen model.
+struct ReplayRun: ModelVisitor {
+    typealias Outcome = Void
+
+    let command: ReplayCommand
+    let input: ArrivalFile
+    /// The detector in the header of a recording whose inputs are all replayed; nil if only arrivals are.
+    let recorded: String?
+    let detector: DetectorSpec
+    let levels: [Level]
+    let question: ReplayQuestion
+    /// The policy that results from `--policy`.
+    let tried: Policy?
+    let profile: String?
+    private let start = ContinuousClock.now
+
+    mutating func visit<Model: ArrivalModel>(_ model: Model.Type, _ parameters: Model.Parameters) throws {
+        if let tried, let reason = Model.refusal(of: tried) {
+            throw ValidationError("\(InvalidPolicy(tried, refusedBecause: reason))")
+        }
+        if let recorded { return try replayInputs(of: recorded, model, parameters) }
+        // A file that turns out not to be in order is read again, which no output must precede.
+        do {
+            try replayArrivals(model, parameters, presumingOrder: command.deadlines == nil && command.events == nil)
+        } catch let error as TraceError where error.needsSorting {
+            try replayArrivals(model, parameters, presumingOrder: false)
+        }
+    }
+
+    private func replayArrivals<Model: ArrivalModel>(
+        _: Model.Type, _ parameters: Model.Parameters, presumingOrder: Bool
+    ) throws {
+        var replay = TraceReplay<Model>(
+            levels: levels, model: parameters, interval: command.interval,
+            job: command.jobs.replayed(in: command.reading.timezone), warmUp: command.warmUp,
+            needsSteps: command.deadlines != nil || command.report != nil, question: question)
+        let source = try input.open(presumingOrder: presumingOrder)
+        let notes = ReadingNotes()
+        let output = try makeOutput()
+        try output.run(&replay, from: source, level: tried == nil ? nil : question.level, onNote: notes.print)
+        for hole in replay.holes {
+            output.note("no arrivals from any node for \(hole.nanoseconds.seconds.formattedDuration): left out")
+        }
+        let nodes = replay.statuses(limit: 1000)
+        for note in command.jobs.notes(about: nodes) { output.note(note) }
+        var report = makeReport(replay.report(), replay.findings)
+        report.inputs = notes.summaries
+        report.withoutConnections = input.isRecording ? "not replayed" : "not in a trace"
+        let jobs = nodes.filter { $0.levels[0].effectivePolicy.origin.source == .job }.compactMap(\.job)
+        report.jobRule = jobs.count > 1 ? "each has a due time and a margin of its own" : jobs.first?.rule
+        try finish(report, output)
+        try notes.requireWhole()
+    }
+
+    private func replayInputs<Model: ArrivalModel>(of recorded: String, _: Model.Type, _ parameters: Model.Parameters)
+        throws
+    {
+        var replay = RecordingReplay<Model>(of: recorded, model: parameters, question: question, warmUp: command.warmUp)
+        let output = try makeOutput()
+        let reader = try RecordingReader(input.files)
+        if !reader.hasClosings {
+            output.note(
+                "phi: this recording was made by an earlier version: its replay suspects "
+                    + "no node because of a closed connection")
+        }
+        let isWhole = try output.run(&replay, from: reader)
+        guard let findings = replay.findings else { return }
+        try finish(makeReport(replay.report(), findings), output)
+        if !isWhole { throw ExitCode(1) }
+    }
+
+    private func makeOutput() throws -> ReplayOutput {
+        try ReplayOutput(
+            deadlines: command.deadlines, events: command.events, report: command.report, apartFrom: input.files)
+    }
+
+    private func makeReport(_ quality: QualityReport, _ findings: ReplayFindings) -> ReplayReport {
+        ReplayReport(
+            trace: command.trace, detector: detector.description,
+            policy: detector.usesPolicy ? findings.policy.description : nil,
+            profile: profile, quality: quality, findings: findings, advice: command.suggest ? findings.suggest() : nil)
+    }
+
+    private func finish(_ report: ReplayReport, _ output: ReplayOutput) throws {
+        guard report.quality.nodes > 0 || question.nodes == NodeSelection() else {
+            output.note(
+                "phi: no node of the trace matches \(question.nodes); a name without a group is in the group 'trace'")
+            throw ExitCode(1)
+        }
+        var report = report
+        if command.timing {
+            report.timing = .init(
+                seconds: (ContinuousClock.now - start).nanoseconds.seconds, heartbeats: output.heartbeats)
+        }
+        try output.finish(
+            page: ReplayPage(
+                answer: report.answer, advice: report.advice, facts: report.rows, report.quality, output.digest))
+        guard !command.json else { return Console.print(try FormerName.Document.replay.json(report)) }
+        for line in report.answer + [""] + (report.advice?.lines(from: "heartbeats") ?? report.table) {
+            Console.print(line)
+        }
+    }
+}

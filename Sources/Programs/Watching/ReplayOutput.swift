@@ -1,0 +1,106 @@
+import ArrivalReport
+import CommandSupport
+import Evaluation
+import HeartbeatProtocol
+import PhiAccrual
+import PlainText
+import Recordings
+import Traces
+
+/// Runs a replay, shows its progress, and writes its files.
+package final class ReplayOutput {
+    package private(set) var digest = ReplayDigest()
+    package private(set) var heartbeats = 0
+    private var deadlines: OutputFile?
+    private var events: OutputFile?
+    private var report: OutputFile?
+    private var log = ReplayLog()
+    private var progress = ProgressLine(after: .seconds(1))
+
+    /// - Parameter sources: The files that are read.
+    package init(deadlines: String?, events: String?, report: String?, apartFrom sources: [String]) throws {
+        self.deadlines = try deadlines.map { try OutputFile(path: $0, apartFrom: sources) }
+        self.events = try events.map { try OutputFile(path: $0, apartFrom: sources + [deadlines].compactMap(\.self)) }
+        self.report = try report.map {
+            try OutputFile(path: $0, apartFrom: sources + [deadlines, events].compactMap(\.self))
+        }
+        try self.deadlines?.write("node,seq,arrival_ns,phi,deadline_ns\n")
+    }
+    deinit { progress.clear() }
+
+    /// - Parameter level: The only level whose transitions are written; nil for all levels.
+    package func run<Model>(
+        _ replay: inout TraceReplay<Model>, from source: sending any ArrivalSource, level: Int?,
+        onNote: (TraceNote) -> Void
+    ) throws {
+        let levels = replay.levels
+        func onEvent(_ event: Event) throws {
+            if let level, case .transition(let change) = event, change.level != level { return }
+            try write(event, levels: levels, wallOffset: 0)
+        }
+        try replay.run(source, onEvent: onEvent, onNote: onNote, onProgress: show) { try write($0) }
+    }
+
+    /// - Returns: Whether the recording was whole.
+    package func run<Model>(_ replay: inout RecordingReplay<Model>, from reader: consuming RecordingReader) throws
+        -> Bool
+    {
+        var isWhole = true
+        func onDamage(_ damage: RecordingDamage) {
+            isWhole = isWhole && damage.isTorn
+            note("phi: \(damage)")
+        }
+        try replay.run(reader, onEvent: write, onDamage: onDamage, onProgress: show) { try write($0) }
+        return isWhole
+    }
+
+    package func note(_ line: String) {
+        progress.clear()
+        Console.note(line)
+    }
+
+    package func finish(page: @autoclosure () -> ReplayPage) throws {
+        progress.clear()
+        try deadlines?.finish()
+        try events?.finish()
+        guard report != nil else { return }
+        let html = page().html
+        try report?.write(html)
+        try report?.finish()
+    }
+
+    private func write(_ event: Event, levels: [Level], wallOffset: Int64) throws {
+        if events != nil { try events?.write(log.line(event, levels: levels, wallOffset: wallOffset)) }
+    }
+
+    private func write<Model>(_ step: TraceReplay<Model>.Step) throws {
+        heartbeats += 1
+        if report != nil, let gap = step.gap { digest.add(gap, of: step.node) }
+        guard deadlines != nil else { return }
+        let phi = step.phi.map { "\($0)" } ?? ""
+        let deadline = step.deadline.map { "\($0)" } ?? ""
+        try deadlines?.write("\(CSVCell.written(step.node)),\(step.sequence),\(step.arrival),\(phi),\(deadline)\n")
+    }
+
+    private func show(_ share: Double?) {
+        progress.show(share.map { "\(Int($0 * 100)) % read, \(heartbeats) heartbeats" } ?? "\(heartbeats) heartbeats")
+    }
+}
+
+/// Formats the events of a replay as the feed publishes them. The epoch is 0, because no service owns this log.
+private struct ReplayLog {
+    private var sequence: UInt64 = 0
+    private var previous: [FeedTopic: UInt64] = [:]
+
+    /// - Parameter wallOffset: The offset from an instant to Unix nanoseconds.
+    mutating func line(_ event: Event, levels: [Level], wallOffset: Int64) -> String {
+        sequence += 1
+        let message = EventMessage(event, levels: levels) { topic, instant in
+            EventPosition(
+                epoch: 0, sequence: sequence, previous: previous[topic] ?? 0,
+                at: Timestamp(unixNanoseconds: instant.nanoseconds.addingSaturated(wallOffset)))
+        }
+        previous[message.topic] = sequence
+        return String(decoding: message.json, as: UTF8.self) + "\n"
+    }
+}

@@ -1,0 +1,55 @@
+import EventLoop
+import HeartbeatProtocol
+import PhiAccrual
+import Tuning
+
+/// Collects the present timeouts of nodes for `suggest` and `what-if`. Other threads do the rest, so neither delays a verdict.
+struct TuningSurvey: FleetSurvey {
+    enum Purpose: Sendable {
+        case suggest
+        case whatIf(WhatIfRequest, level: Int, on: BackgroundThread)
+    }
+    let purpose: Purpose
+    let selection: NodeSelection
+    let sink: ReplySink
+    /// All nodes of the groups that the selection may touch.
+    private(set) var nodes: [TunedNode] = []
+
+    mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
+        for glance in page where selection.admits(group: glance.identity.group) {
+            let isSelected = selection == NodeSelection() || fleet.isSelected(glance.identity, by: selection)
+            nodes.append(TunedNode(glance, in: fleet.detector, isSelected: isSelected))
+        }
+        return nil
+    }
+
+    func answer<Model>(
+        endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant
+    ) {
+        let policies = fleet.detector.policies
+        @Sendable func finish(_ answer: @escaping @Sendable (FleetPast, AlertRule) throws -> [UInt8]) {
+            links.publisher.put(.answered(.past(.tuning(answer), to: sink)))
+        }
+        do throws(ControlError) {
+            guard selection == NodeSelection() || nodes.contains(where: \.isSelected) else {
+                throw ControlError(.noMatch, "no node matches \(selection): 'phi status --all' lists the watched nodes")
+            }
+            switch purpose {
+            case .suggest:
+                finish { past, _ in
+                    try WireJSON.encode(
+                        Advisor.advise(nodes, under: policies, after: past) { Model.refusal(of: $0) == nil })
+                }
+            case .whatIf(let request, let level, let thread):
+                let question = WhatIf(
+                    recent: fleet.recorded.recent, request: request, level: level, policies: policies, nodes: nodes,
+                    now: now)
+                try thread.run(
+                    { Result { try question.replay() } },
+                    then: { trial in finish { try WireJSON.encode(trial.get().answer(after: $0, $1)) } })
+            }
+        } catch {
+            links.publisher.put(.refusal(error, to: sink))
+        }
+    }
+}
