@@ -15,10 +15,14 @@ package struct ReplayQuestion: Sendable {
 
     /// - Parameter node: Nil while its name is not known.
     package func judges(_ node: NodeIdentity?) -> Bool {
+        // A name such as web/pod[0] looks like a pattern.
         nodes.contains(group: node?.group, node: node?.name, labels: [:])
+            || nodes.patterns.contains { $0.description == node?.description }
+
     }
 
-    /// The policies with the edit for every node. It replaces those of groups and of single nodes.
+    /// The policies with the edit for every node. A whole policy replaces those of groups and of single nodes, and a bound changes
+    /// each of them that can have it.
     func applied(to policies: PolicyTable) -> PolicyTable {
         guard let edit, level < policies.levels.count,
             let policy = try? edit.applied(to: policies.levels[level].policy),
@@ -27,8 +31,10 @@ package struct ReplayQuestion: Sendable {
         var levels = policies.levels
         levels[level] = edited.set(by: .option)
         var changed = PolicyTable(levels: levels)
-        for entry in policies.entries where entry.level != level {
-            changed.set(entry.policy, level: entry.level, from: entry.origin)
+        for entry in policies.entries {
+            if entry.level == level, case .whole = edit { continue }
+            let policy = entry.level == level ? try? edit.applied(to: entry.policy) : nil
+            changed.set(policy ?? entry.policy, level: entry.level, from: entry.origin)
         }
         return changed
     }
@@ -62,7 +68,7 @@ struct OutageJudge<Model: ArrivalModel> {
 package struct ReplayFindings {
     package let policy: Policy
     package let costs: PolicyCosts
-    package let worstNodes: [(node: String, suspicions: Int)]
+    package internal(set) var worstNodes: [(node: String, suspicions: Int)]
     /// The length of the trace.
     package let seconds: Double
     package let suggest: () -> SuggestAnswer

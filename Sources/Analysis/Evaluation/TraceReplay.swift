@@ -39,6 +39,8 @@ package struct TraceReplay<Model: ArrivalModel> {
     /// By the trace's index of the node.
     private var nodes: [Node] = []
     private var identities: [NodeIdentity] = []
+    /// As the trace has them.
+    private var names: [String] = []
     private var warmingUp: Set<NodeIdentity> = []
     /// Times in which no node was heard, so long that the recorder cannot have listened. They are left out.
     package private(set) var holes: [Duration] = []
@@ -146,6 +148,7 @@ package struct TraceReplay<Model: ArrivalModel> {
                     deadline: deadline, gap: gap))
         }
         try emit(&events, to: onEvent)
+        names = trace.nodes
         period = min(first, last)...last
     }
 
@@ -238,7 +241,13 @@ package struct TraceReplay<Model: ArrivalModel> {
 
     package func report() -> QualityReport { quality.report(with: tally) }
 
-    package var findings: ReplayFindings { ReplayFindings(tally.suspicions, in: period, of: detector, question) }
+    package var findings: ReplayFindings {
+        var findings = ReplayFindings(tally.suspicions, in: period, of: detector, question)
+        findings.worstNodes = findings.worstNodes.map { node, count in
+            (zip(identities, names).first { $0.0.description == node }?.1 ?? node, count)
+        }
+        return findings
+    }
 
     /// The state of the first nodes at the end of the trace.
     package func statuses(limit: Int) -> [NodeStatus] {

@@ -26,6 +26,7 @@ package final class EventHooks: Sendable {
     /// The events of one command.
     fileprivate struct Run: Sendable {
         var hooks: [Hook]
+        let created = ContinuousClock.now
         var failures = 0
         /// Whether it is for `HookPlan.afterFailure`.
         var isFailure = false
@@ -51,6 +52,7 @@ package final class EventHooks: Sendable {
         var writeError: CursorError?
         var willWriteAgain = false
         var wasFull = false
+        var lastLagNote: ContinuousClock.Instant?
         var run = 0
         var failed = 0
         var notStarted = 0
@@ -212,6 +214,7 @@ package final class EventHooks: Sendable {
             return beginning
         }
         for (subject, run, attempt) in beginning {
+            noteLag(of: run)
             // Waiting for a process blocks a thread, and the threads of Swift's pool must not block.
             let work: @Sendable () -> Void = { [self] in
                 perform(run, attempt: attempt, of: subject)
@@ -224,6 +227,22 @@ package final class EventHooks: Sendable {
                 // The system is at its limit on threads. A late command is better than a lost one.
                 DispatchQueue.global().async(execute: work)
             }
+        }
+    }
+
+    /// The subscriber cannot see this lag, because it has passed the events on.
+    private func noteLag(of run: Run) {
+        let now = ContinuousClock.now
+        guard run.failures == 0, !run.isFailure, now - run.created >= FeedLag.reportedFrom else { return }
+        let isDue = state.withLock { state in
+            if let last = state.lastLagNote, now - last < FeedLag.reportInterval { return false }
+            state.lastLagNote = now
+            return true
+        }
+        if isDue {
+            note(
+                "the commands are \((now - run.created).components.seconds) s behind their events: --jobs or --gather may help"
+            )
         }
     }
 

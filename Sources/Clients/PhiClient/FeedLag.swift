@@ -2,6 +2,9 @@ import PhiAccrual
 
 /// How far a subscriber is behind its detector.
 public struct FeedLag: Hashable, Sendable, CustomStringConvertible {
+    package static let reportedFrom: Duration = .seconds(2)
+    package static let reportInterval: Duration = .seconds(10)
+
     /// The next event has waited at least this long. Zero once the subscriber has caught up.
     public let time: Duration
     /// How many later events the detector has, including those that the subscriber does not want. Nil for a cluster.
@@ -22,8 +25,6 @@ public struct FeedLag: Hashable, Sendable, CustomStringConvertible {
 /// waited at least since the answer came.
 package struct LagMeter: Sendable {
     private static let questionInterval: Duration = .seconds(1)
-    private static let reportedFrom: Duration = .seconds(2)
-    private static let reportInterval: Duration = .seconds(10)
     private static let maxEnds = 1000
 
     /// Where the log ended at earlier times, oldest first.
@@ -54,8 +55,10 @@ package struct LagMeter: Sendable {
     /// What to report before this event is delivered, if anything.
     package mutating func report(before sequence: UInt64, at now: Instant) -> FeedLag? {
         while let oldest = ends.first, oldest.sequence < sequence { ends.removeFirst() }
-        guard let oldest = ends.first, let newest = ends.last, now - oldest.at >= Self.reportedFrom else { return nil }
-        if let lastReport, now - lastReport < Self.reportInterval { return nil }
+        guard let oldest = ends.first, let newest = ends.last, now - oldest.at >= FeedLag.reportedFrom else {
+            return nil
+        }
+        if let lastReport, now - lastReport < FeedLag.reportInterval { return nil }
         lastReport = now
         return FeedLag(time: now - oldest.at, events: newest.sequence - sequence)
     }

@@ -179,6 +179,9 @@ package struct Advisor {
             sentences.append("They all stop at the same moments. Use this setting only if that is part of their work.")
         }
         sentences.append("With \(raise.edit): \(effect.comparison)")
+        if let level = raise.reachedLevel {
+            sentences.append("The level \(level) then expires at the same time, unless you raise it too.")
+        }
         return SuggestAnswer.Suggestion(
             for: plan.scope, setting: raise.edit.description, command: raise.command, effect: effect,
             sentences: sentences)

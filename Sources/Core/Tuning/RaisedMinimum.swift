@@ -10,6 +10,8 @@ struct RaisedMinimum {
     let policy: Policy?
     /// A line for a shell.
     let command: String
+    /// The next level, if it will expire together with the first one.
+    let reachedLevel: String?
 
     init(to needed: Double, for scope: PolicyScope, of nodes: [TunedNode], under policies: PolicyTable) {
         var unit: Int64 = 1_000_000  // ns
@@ -29,6 +31,10 @@ struct RaisedMinimum {
         seconds = time.seconds
         edit = raising(0) ?? .bounds(after: .time(time), within: nil)
         policy = try? edit.applied(to: policies.effectivePolicy(within: scope, level: 0).policy)
+        let nextMinimum =
+            policies.levels.count > 1 ? policies.effectivePolicy(within: scope, level: 1).policy.after : nil
+        reachedLevel =
+            nextMinimum?.seconds(atInterval: interval) ?? .infinity <= time.seconds ? policies.levels[1].name : nil
         let later = policies.levels.indices.dropFirst().reversed().compactMap { level in
             raising(level).map { "\(policies.levels[level].name)=\($0)" }
         }
@@ -38,7 +44,8 @@ struct RaisedMinimum {
 }
 
 extension PolicyScope {
-    fileprivate var options: String {
+    /// What selects it on the command line of `phi tune`, after a space.
+    package var options: String {
         func option(_ name: String, _ value: String) -> String {
             " \(name)\(value.hasPrefix("-") ? "=" : " ")\(value.quotedForShell)"
         }

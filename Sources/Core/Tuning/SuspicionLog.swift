@@ -10,7 +10,7 @@ struct PastSuspicion: Sendable {
         case closed
     }
     let start: Int64
-    let life: UInt32
+    let sender: SuspicionChange.Sender
     /// Nil if a longer timeout would not have delayed it.
     let timeout: Float?
     /// Nil while it lasts.
@@ -62,15 +62,17 @@ package struct SuspicionLog: Sendable {
         let open = nodes[node]?.last.flatMap { $0.end == nil ? $0 : nil }
         var ending = PastSuspicion.Ending.closed
         switch change {
-        case .began(let life, let timeout):
+        case .began(let sender, let timeout):
             // A detector that has lost its events repeats its verdicts.
             guard open == nil else { return }
-            nodes[node, default: []].append(PastSuspicion(start: time, life: life, timeout: timeout))
+            nodes[node, default: []].append(PastSuspicion(start: time, sender: sender, timeout: timeout))
             additions += 1
             if additions > capacity / 4 { dropExcess() }
             return
-        case .heard(let life, let wasSentInTime):
-            ending = life == open?.life ? .returned(wasSentInTime: wasSentInTime) : .restarted
+        case .heard(let sender, let wasSentInTime):
+            let hasLosses = Int64(sender.missing) - Int64(open?.sender.missing ?? 0) > 1
+            ending =
+                sender.life == open?.sender.life ? .returned(wasSentInTime: wasSentInTime ?? hasLosses) : .restarted
         case .closed: break
         }
         guard let open, let last = nodes[node]?.indices.last else { return }

@@ -249,8 +249,7 @@ import Testing
     @Test func `to what-if compares both policies`() {
         #expect(
             whatIf.sentences == [
-                "The last 10 min would have had 0 false suspicions instead of 2.",
-                "Level suspect, for the 5 nodes that would change:",
+                "A replay of the last 10 min at level suspect, for the 5 nodes that would change:",
                 "current policy  phi=8: 2 false suspicions in 1000 heartbeats, "
                     + "half of all silent nodes would be suspected within 1 s, 90 % of them within 2 s",
                 "proposed policy phi=10: 0 false suspicions in 1000 heartbeats, detection time unknown",

@@ -162,18 +162,16 @@ import Testing
         policies.set(.phi(30), level: 0, from: Origin(.tune, for: .everyone))
         recent.append(.policies(policies, at: at(now)))
 
-        func mistakes(under policy: Policy) -> (before: Int, after: Int) {
-            var proposed = policies
-            proposed.set(policy, level: 0, from: Origin(.tune, for: .everyone))
+        func mistakes(under policy: Policy) throws -> (before: Int, after: Int) {
             let request = WhatIfRequest(policy: policy)
-            let answer = WhatIf(
-                recent: recent, request: request, level: 0, policies: policies, proposed: proposed, now: at(now)
-            ).answer()
+            let answer = try WhatIf(
+                recent: recent, request: request, level: 0, policies: policies, nodes: [], now: at(now)
+            ).replay().replayed
             return (answer.before.mistakes, answer.after.mistakes)
         }
-        let same = mistakes(under: .phi(30))
+        let same = try mistakes(under: .phi(30))
         #expect(same.before == same.after)
-        let strict = mistakes(under: .phi(1))
+        let strict = try mistakes(under: .phi(1))
         #expect(strict.before == same.before && strict.after > strict.before + 20)
     }
 

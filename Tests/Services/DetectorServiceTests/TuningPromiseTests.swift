@@ -8,7 +8,9 @@ import Tuning
 
 /// Twenty minutes of a generated fleet whose nodes send a heartbeat every second.
 private struct TroubledFleet {
-    enum Trouble: CaseIterable { case none, oneStaller, allStall, checkpoints, crashLoop, rack, oneOutage, death }
+    enum Trouble: CaseIterable {
+        case none, oneStaller, allStall, checkpoints, crashLoop, rack, lostGroup, oneOutage, death
+    }
     static let seconds = 1200
     static let end = Instant(nanoseconds: Int64(seconds) * 1_000_000_000)
 
@@ -41,7 +43,7 @@ private struct TroubledFleet {
                 let silent: [Range<Int>] =
                     switch trouble {
                     case .oneStaller where number == 0, .crashLoop where number == 0, .allStall: silences()
-                    case .rack where number < 3, .checkpoints: common
+                    case .rack where number < 3, .checkpoints, .lostGroup: common
                     case .oneOutage: [common[0]]
                     case .death where number == 0: [500..<Self.seconds]
                     default: []
@@ -53,7 +55,8 @@ private struct TroubledFleet {
                 for (sequence, second) in heard.enumerated() {
                     let restarts = trouble == .crashLoop ? silent.count { $0.lowerBound < second } : 0
                     let heartbeat = Heartbeat(
-                        key: key, incarnation: UInt32(1 + restarts), sequence: UInt32(sequence),
+                        key: key, incarnation: UInt32(1 + restarts),
+                        sequence: UInt32(trouble == .lostGroup ? second : sequence),
                         announcedInterval: 1_000_000_000)
                     beats.append(
                         (
@@ -188,7 +191,7 @@ private struct TroubledFleet {
         var log = SuspicionLog(capacity: 8)
         let node = try NodeIdentity(group: "a", name: "b")
         for minute in 0..<100 as Range<Int64> {
-            log.apply(.began(life: 1, timeout: 3), of: node, at: minute * 60_000_000_000)
+            log.apply(.began(.init(life: 1, missing: 0), timeout: 3), of: node, at: minute * 60_000_000_000)
             log.apply(.closed, of: node, at: minute * 60_000_000_000 + (minute % 2) * 20_000_000_000)
         }
         #expect(log.completeSince > 85 * 60_000_000_000)
@@ -199,7 +202,8 @@ private struct TroubledFleet {
         var tables = try ["timeout=3s", "timeout=5s"].map { PolicyTable(levels: [.suspect(try Policy(parsing: $0))]) }
         #expect(tables[1].hiddenChanges(since: tables[0]).isEmpty)
         for index in tables.indices { tables[index].set(.phi(3), level: 0, from: Origin(.tune, for: .group("web"))) }
-        #expect(tables[1].hiddenChanges(since: tables[0]).first?.contains("no effect on group web") == true)
+        #expect(
+            tables[1].hiddenChanges(since: tables[0]).first?.hasSuffix("phi tune --unset suspect --group web") == true)
         #expect(tables[1].hiddenChanges(since: tables[1]).isEmpty)
     }
 }

@@ -14,9 +14,9 @@ extension Lesson {
         case .coveredStalls(let length, let count, let timeLeft):
             return "Phi has learned a recurring stall: the node has come back from \(count) silences of about "
                 + "\(text(length)). The timeout covers them, and Phi expects another within \(text(timeLeft))."
-        case .uncoveredStalls(let length, let count, let neededTimeout):
+        case .uncoveredStalls(let length, let count, _):
             return "The node has come back from \(count) silences of about \(text(length)), but its policy does not "
-                + "wait so long. If these stalls are normal, give it a timeout of \(text(neededTimeout)) with 'phi tune'."
+                + "wait so long. If these stalls are normal, 'phi tune --suggest' says what to set."
         }
     }
 }

@@ -110,7 +110,9 @@ extension WhatIfAnswer {
         } else if let jobs {
             lines.append(Explanation.ownRule(ofJobs: jobs))
         }
-        if before.heartbeats < nodes * Self.minHeartbeatsPerNode, effect?.isEstimate != true {
+        if before.heartbeats < nodes * Self.minHeartbeatsPerNode, effect?.isEstimate != true,
+            effect?.before.suspicions ?? 0 == 0
+        {
             lines.append(
                 "Too few to decide: a node needs about \(Self.minHeartbeatsPerNode) heartbeats before its timeouts say much. "
                     + "Ask again later.")

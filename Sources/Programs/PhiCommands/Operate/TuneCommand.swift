@@ -20,7 +20,7 @@ struct TuneCommand: ParsableCommand {
             themselves, and prints a command for each. --what-if says how many suspicions and alerts a setting would have \
             caused, and how soon it would find a crash.
 
-            A pattern or a label gives the setting to each node that matches now. --group alone also covers later nodes.
+            A pattern or a label gives the setting to each node that matches now, with one answer for each. --group alone also covers later nodes.
 
             Examples:
             phi tune --suggest

@@ -1,5 +1,6 @@
 import HeartbeatProtocol
 import PhiAccrual
+import Tuning
 
 // What operators may change in policies.
 
@@ -124,7 +125,7 @@ extension PolicyTable {
             let level = levels[entry.level].name
             return
                 "the new policy of level \(level) has no effect on \(entry.origin.scope), because 'phi tune' has set \(entry.policy): "
-                + "remove that with 'phi tune --unset \(level)'"
+                + "to remove that, run phi tune --unset \(level)\(entry.origin.scope.options)"
         }
         return sentences
             + (hiding.count > sentences.count ? ["'phi tune' lists further policies that hide the change"] : [])

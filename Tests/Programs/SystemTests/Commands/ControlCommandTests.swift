@@ -95,8 +95,7 @@ extension SystemTests {
             try await expect(
                 "tune --what-if \(line)", sends: request, answer: answer,
                 prints: [
-                    "The last 10 min would have had 0 false suspicions instead of 1, and a crash would typically be found 750 ms later: after 2 s.",
-                    "Level suspect, for the 1 node that would change:",
+                    "A replay of the last 10 min at level suspect, for the 1 node that would change:",
                     "current policy  phi=8: 1 false suspicion in 1000 heartbeats, "
                         + "half of all silent nodes would be suspected within 1.25 s, 90 % of them within 3 s",
                     "proposed policy phi=10: 0 false suspicions in 1000 heartbeats, "

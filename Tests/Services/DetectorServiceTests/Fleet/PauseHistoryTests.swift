@@ -40,7 +40,8 @@ private final class PauseHistory {
             case .resume: self = .resume
             case .forget: self = .forget
             case .tune: self = .tune
-            case .status, .nodes, .matchingNodes, .groups, .overview, .node, .explain, .policies, .whatIf, .record:
+            case .status, .nodes, .matchingNodes, .groups, .overview, .node, .explain, .policies, .whatIf, .suggest,
+                .record:
                 self = .question
             }
         }
