@@ -46,6 +46,7 @@ let base: [Target] = [
     .module(.base, "CivilTime", ["Basics", "Platform"], settings: .computing),
     .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
     .module(.base, "EventLoop", ["Basics", "CSodium", "Platform", "ZeroMQ"]),
+    .module(.base, "Invitations", ["Basics", "CSodium", "Platform", "ZeroMQ"]),
     .module(.base, "Curl", ["Basics", "CCurl", "EventLoop", "Platform"]),
     .module(.base, "DurableFiles", ["Basics", "BinaryCoding", "CSodium", "Platform"]),
     .module(.base, "ChildProcesses", ["Basics", "Platform", "PlatformFoundation"]),
@@ -70,8 +71,11 @@ let core: [Target] = [
 
 let clients: [Target] = [
     .module(
-        .clients, "HeartbeatPublisher", ["Basics", "EventLoop", "HeartbeatFormat", "PlainText", "Platform", "ZeroMQ"]),
-    .module(.clients, "PhiClient", ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "ZeroMQ"], settings: .computing),
+        .clients, "HeartbeatPublisher",
+        ["Basics", "EventLoop", "HeartbeatFormat", "Invitations", "PlainText", "Platform", "ZeroMQ"]),
+    .module(
+        .clients, "PhiClient", ["EventLoop", "HeartbeatProtocol", "Invitations", "PhiAccrual", "ZeroMQ"],
+        settings: .computing),
     .module(.clients, "HeartbeatPublisherLifecycle", ["HeartbeatPublisher", .serviceLifecycle]),
     .module(.clients, "PhiClientLifecycle", ["PhiClient", .serviceLifecycle]),
     .module(
@@ -113,17 +117,19 @@ let analysis: [Target] = [
 ]
 
 let services: [Target] = [
-    .module(.services, "Roles", ["CSodium", "HeartbeatProtocol", "PhiAccrual", "Platform", "ZeroMQ"]),
+    .module(.services, "Roles", ["CSodium", "HeartbeatProtocol", "Invitations", "PhiAccrual", "Platform", "ZeroMQ"]),
     .module(
         .services, "ReceivingService",
-        ["EventLoop", "HeartbeatProtocol", "PhiAccrual", "Platform", "Roles", "ZeroMQ", .logging, .serviceLifecycle]),
+        [
+            "EventLoop", "HeartbeatProtocol", "Invitations", "PhiAccrual", "Platform", "Roles", "ZeroMQ", .logging,
+            .serviceLifecycle,
+        ]),
     // Not `Configuration`: swift-configuration has a module of that name, and many packages depend on it.
     .module(
         .services, "PhiConfiguration",
         [
-            "CivilTime", "CYaml", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual",
-            "PlainText",
-            "Platform", "PlatformFoundation", "Probes", "Roles", "ZeroMQ",
+            "CivilTime", "CYaml", "HeartbeatProtocol", "Incidents", "Invitations", "NetworkProfiles", "Notifications",
+            "PhiAccrual", "PlainText", "Platform", "PlatformFoundation", "Probes", "Roles", "ZeroMQ",
         ], settings: .cold),
     .module(
         .services, "StateStore",
@@ -176,12 +182,12 @@ let services: [Target] = [
 let programs: [Target] = [
     .module(
         .programs, "CommandSupport",
-        ["Basics", "ChildProcesses", "EventLoop", "Platform", "ZeroMQ", .argumentParser, .unixSignals]),
+        ["Basics", "ChildProcesses", "EventLoop", "Invitations", "Platform", "ZeroMQ", .argumentParser, .unixSignals]),
     .module(
         .programs, "NodeCommands",
         [
-            "Basics", "ChildProcesses", "CommandSupport", "HeartbeatFormat", "HeartbeatPublisher", "Platform", "ZeroMQ",
-            .argumentParser,
+            "Basics", "ChildProcesses", "CommandSupport", "EventLoop", "HeartbeatFormat", "HeartbeatPublisher",
+            "Invitations", "Platform", "ZeroMQ", .argumentParser,
         ]),
     // What commands do for each event or heartbeat. It is not in PhiCommands, which is built without optimisation.
     .module(
@@ -199,13 +205,10 @@ let programs: [Target] = [
             "ArrivalReport", "ChildProcesses", "CivilTime", "CommandSupport", "Comparison", "ComparisonReport",
             "DetectorCluster", "DetectorHTTP", "DetectorService", "DurableFiles", "Evaluation", "EventHooks",
             "EventLoop", "Gossip", "GossipService", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay",
-            "Incidents", "LoadGenerator", "NetworkProfiles", "NodeCommands", "Notifications", "PhiAccrual", "PhiClient",
-            "PhiConfiguration", "Planning", "PlainText", "Platform", "PlatformFoundation", "Prober", "Probes",
-            "ReceivingService",
-            "Recordings", "Roles", "Simulation", "StateStore", "Traces", "Watching", "ZeroMQ", .argumentParser,
-            .logging,
-            .serviceLifecycle,
-            .unixSignals,
+            "Invitations", "LoadGenerator", "NetworkProfiles", "NodeCommands", "Notifications",
+            "PhiAccrual", "PhiClient", "PhiConfiguration", "PlainText", "Planning", "Platform", "PlatformFoundation",
+            "Prober", "Probes", "ReceivingService", "Recordings", "Roles", "Simulation", "StateStore", "Traces",
+            "Watching", "ZeroMQ", .argumentParser, .logging, .serviceLifecycle, .unixSignals,
         ], settings: .cold),
     .program("phi", ["CommandSupport", "CWorkerPriority", "PhiCommands"]),
     .program("phi-beat", ["Basics", "CommandSupport", "CWorkerPriority", "NodeCommands", .argumentParser]),
@@ -303,7 +306,7 @@ let tests: [Target] = [
             "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher", "HeartbeatRelay", "PhiAccrual", "ReceivingService",
             "TestSupport", "ZeroMQ", .logging,
         ]),
-    .tests(.services, "RolesTests", ["HeartbeatProtocol", "PhiAccrual", "Roles", "ZeroMQ"]),
+    .tests(.services, "RolesTests", ["HeartbeatProtocol", "Invitations", "PhiAccrual", "Roles", "ZeroMQ"]),
     .tests(
         .services, "StateStoreTests",
         ["BinaryCoding", "HeartbeatProtocol", "PhiAccrual", "Platform", "StateStore", "TestSupport"],
@@ -312,9 +315,9 @@ let tests: [Target] = [
         .programs, "FuzzTests",
         [
             "BinaryCoding", "CivilTime", "DetectorCluster", "DetectorHTTP", "DetectorService", "Evaluation",
-            "EventHooks", "Gossip", "HeartbeatProtocol", "Incidents", "NetworkProfiles", "Notifications", "PhiAccrual",
-            "PhiCommands", "PhiConfiguration", "PlainText", "Probes", "Recordings", "Roles", "Simulation", "StateStore",
-            "TestSupport", "Traces", "ZeroMQ",
+            "EventHooks", "Gossip", "HeartbeatProtocol", "Incidents", "Invitations", "NetworkProfiles", "Notifications",
+            "PhiAccrual", "PhiCommands", "PhiConfiguration", "PlainText", "Probes", "Recordings", "Roles", "Simulation",
+            "StateStore", "TestSupport", "Traces", "ZeroMQ",
         ], exclude: ["Findings", "Seeds"]),
     .tests(
         .programs, "PhiCommandsTests",

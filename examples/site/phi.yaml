@@ -1,12 +1,12 @@
-# One small installation: nine nodes in three racks, two jobs, and two probed servers.
+# One small installation: nine nodes on three machines, each in its own rack, two jobs, and two probed servers.
 # docs/how-to/run-a-site.md starts it and goes through its daily chores. Paths start at the directory in which you run phi.
 
 # What the detector has learned and which alerts are open. Without it, a restart forgets every dead node.
 state: state
 
-# These addresses are the defaults, and only this machine reaches them.
-# For nodes on other machines, write tcp://*:7710, and add keys as docs/how-to/secure.md shows.
-heartbeats: ["tcp://127.0.0.1:7710"]
+# Where invited machines connect, with keys. Write this machine's own address here: 127.0.0.2 lets you try the site on one machine.
+listen: 127.0.0.2
+
 # The live page, the pings of jobs, and /metrics, which prometheus.yml scrapes.
 http: 127.0.0.1:7780
 

@@ -3,8 +3,8 @@ scrape_configs:
   - job_name: phi
     static_configs: [{targets: ["127.0.0.1:7780"]}]
 
-# A copy of tools/prometheus/alerts.yml.
-rule_files: [alerts.yml]
+# A copy of tools/prometheus/detector.yml.
+rule_files: [detector.yml]
 
 alerting:
   alertmanagers:

@@ -186,7 +186,9 @@ def run_other_services(machine: Machine, edit: Callable[[Path], str], ports: dic
     threading.Thread(target=server.serve_forever, daemon=True).start()
     machine.run.callback(server.shutdown)
     probe = machine.root / "etc/default/phi-probe"
-    probe.write_text(probe.read_text().replace(":7710", ":7720"))
+    probe.write_text(probe.read_text() + "PHI_HEARTBEATS=127.0.0.1:7720\n")
+    watch = machine.root / "etc/default/phi-watch"
+    watch.write_text(watch.read_text() + "PHI_EVENTS=tcp://127.0.0.1:7711\nPHI_CONTROL=tcp://127.0.0.1:7712\n")
     check = {"httpGet": {"path": "/livez", "port": int(ports["7780"])}, "periodSeconds": 0.2}
     (machine.root / "etc/phi/probes.yaml").write_text(json.dumps({"targets": [{"node": "probed", "livenessProbe": check}]}))
     for name in SERVICES:
@@ -230,7 +232,8 @@ def life(run):
     run.expect(status["epoch"] == last_event["epoch"] and status["sequence"] > last_event["sequence"], "the event log of 0.1 goes on")
     run.expect(detector.program.line("message=ready").startswith("level="), "lines for the journal have no time")
 
-    edit(machine.root / "etc/default/phi-beat")
+    agent = machine.root / "etc/default/phi-beat"
+    agent.write_text(agent.read_text() + f"PHI_HEARTBEATS=127.0.0.1:{ports['7710']}\n")
     node = Unit(machine, "phi-beat@.service")
     inspect(run, machine)
     state_of_node("trusted")

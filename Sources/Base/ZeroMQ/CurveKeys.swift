@@ -61,9 +61,7 @@ public struct CurveSecretKey: Hashable, Sendable, CustomReflectable {
         guard !file.isPublic else {
             throw InvalidKey("this is a public key: use the file that ends with .key").inFile(path)
         }
-        // systemd and Kubernetes keep a secret in a file of root, and let a service read it by the permissions of the group.
-        let forbidden: UInt16 = file.status.owner == 0 && geteuid() != 0 ? 0o037 : 0o077
-        guard file.status.permissions & forbidden == 0 else {
+        guard file.status.isPrivate else {
             throw InvalidKey("other users have access to it: run 'chmod 600 \(printable(path))'").inFile(path)
         }
         try self.init(bytes: file.bytes)
@@ -80,6 +78,9 @@ public struct CurveSecretKey: Hashable, Sendable, CustomReflectable {
 
     /// Shows only the public half.
     public var customMirror: Mirror { Mirror(self, children: ["publicKey": publicKey]) }
+
+    /// The secret itself, in Z85.
+    package var revealed: String { Z85.encode(bytes) }
 
     package func fileText(name: String) -> String {
         "# Phi secret key of \(name). Do not share this file.\n\(Z85.encode(bytes))\n"
@@ -101,6 +102,12 @@ public struct InvalidKey: Error, Hashable, Sendable, CustomStringConvertible {
         }
         return InvalidKey("cannot use the key file \(printable(path)): \(description)")
     }
+}
+
+extension FileStatus {
+    /// Whether the file may hold a secret. systemd and Kubernetes keep one in a file of root, and let a service read it by the
+    /// permissions of the group.
+    package var isPrivate: Bool { permissions & (owner == 0 && geteuid() != 0 ? 0o037 : 0o077) == 0 }
 }
 
 /// Comment lines, and one line with a key.

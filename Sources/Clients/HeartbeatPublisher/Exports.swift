@@ -1,4 +1,6 @@
 // What the public functions of this module take, return, and throw.
+@_exported import Invitations
+
 @_exported import struct Basics.InvalidName
 @_exported import struct Basics.NodeIdentity
 @_exported import struct HeartbeatFormat.LabelsTooLong

@@ -1,5 +1,6 @@
-// What the public functions of this module take and return.
 @_exported import HeartbeatProtocol
+// What the public functions of this module take and return.
+@_exported import Invitations
 @_exported import PhiAccrual
 
 @_exported import struct ZeroMQ.CurvePublicKey

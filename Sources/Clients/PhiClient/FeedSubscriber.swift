@@ -280,7 +280,7 @@ package struct FeedSubscriber: ~Copyable {
         request.since = since
         request.epoch = replica.epoch
         request.prefix = topics?.prefix
-        request.states = states.names
+        request.state = states.names
         // Without a connection nothing is sent, and the request is repeated later.
         if let json = try? WireJSON.encode(request) { try control.send([json]) }
     }

@@ -50,6 +50,11 @@ package enum Console {
     package static func progress(_ text: String) {
         write(Array("\r\u{1B}[K".utf8) + TerminalSafety.text(text), to: STDERR_FILENO)
     }
+    /// Of an option that takes one value, the parser silently keeps the last.
+    package static func warnIfRepeated(_ option: String) {
+        let count = CommandLine.arguments.prefix { $0 != "--" }.count { $0 == option || $0.hasPrefix(option + "=") }
+        if count > 1 { note("phi: \(option) is given \(count) times, and only the last one counts") }
+    }
     /// Prints an error that ends the command.
     package static func error(_ message: String) { note("phi: \(message)") }
 

@@ -1,7 +1,9 @@
 import ArgumentParser
 import Basics
 import EventLoop
+import Invitations
 import Platform
+import Synchronization
 import ZeroMQ
 
 /// The options of every command that talks to a detector or a relay.
@@ -11,7 +13,7 @@ package struct KeyOptions: ParsableArguments {
             "File with this program's secret CURVE key, from 'phi keygen' (default: PHI_KEY).", valueName: "file"))
     var key: String?
     @OptionGroup var servers: ServerKeyOption
-    @Flag(help: "Use addresses beyond this machine without keys (default: PHI_INSECURE=true).")
+    @Flag(help: "Use addresses beyond this machine without keys. The variable PHI_INSECURE=true does the same.")
     var insecure = false
 
     package init() {}
@@ -20,16 +22,35 @@ package struct KeyOptions: ParsableArguments {
     package var isInsecure: Bool { Self.isInsecure(flag: insecure) }
     package static func isInsecure(flag: Bool) -> Bool { flag || environmentValue("PHI_INSECURE")?.asFlag == true }
 
-    /// The endpoints with the security that the options ask for.
-    package func secured(_ endpoints: [Endpoint]) throws -> [Endpoint] {
-        try servers.secured(endpoints, key: keyFile.map(CurveSecretKey.init(contentsOfFile:)), isInsecure: isInsecure)
+    /// The endpoints of a socket of the detector, with their keys. See `DetectorSearch`.
+    package func endpoints(of socket: DetectorSocket, given: [Endpoint], beside: Endpoint? = nil) throws -> [Endpoint] {
+        try secured(
+            DetectorSearch(for: socket, note: Self.noteOnce).endpoints(given: given, beside: beside), for: socket)
     }
-    package func secured(_ endpoint: Endpoint) throws -> Endpoint { try secured([endpoint])[0] }
 
-    /// The same for a command that both connects and binds.
+    /// The same for a command that sends heartbeats, and may bind as well.
     package func secured(connect: [Endpoint], bind: [Endpoint]) throws -> (connect: [Endpoint], bind: [Endpoint]) {
-        let all = try secured(connect + bind)
+        guard !bind.isEmpty else { return (try endpoints(of: .heartbeats, given: connect), []) }
+        let connect = connect.isEmpty ? [] : try DetectorSearch(for: .heartbeats).endpoints(given: connect)
+        let all = try secured(connect + bind, for: .heartbeats)
         return (Array(all[..<connect.count]), Array(all[connect.count...]))
+    }
+
+    private func secured(_ endpoints: [Endpoint], for socket: DetectorSocket) throws -> [Endpoint] {
+        if keyFile != nil || !servers.serverKey.isEmpty {
+            return try servers.secured(
+                endpoints, key: keyFile.map(CurveSecretKey.init(contentsOfFile:)), isInsecure: isInsecure)
+        }
+        return try endpoints.map { endpoint in
+            let invitation = try DetectorSearch(for: socket).invitation(for: endpoint, isInsecure: isInsecure)
+            return try invitation.map { endpoint.with($0.security) }
+                ?? servers.secured([endpoint], key: nil, isInsecure: isInsecure)[0]
+        }
+    }
+
+    private static let hasNoted = Atomic(false)
+    @Sendable private static func noteOnce(_ sentence: String) {
+        if !hasNoted.exchange(true, ordering: .relaxed) { Console.note("phi: \(sentence)") }
     }
 }
 
@@ -65,10 +86,7 @@ package struct ServerKeyOption: ParsableArguments {
                     : "found \(names.count) server keys for \(counted(endpoints.count, "endpoint")): give one for all, or one for each"
             )
         }
-        let servers = try names.map(\.trimmedSetting.expandingHome).map { name in
-            let isFile = FileStatus(of: name) != nil || name.utf8.count != 40 || name.hasSuffix(".pub")
-            return try isFile ? CurvePublicKey(contentsOfFile: name) : CurvePublicKey(name)
-        }
+        let servers = try names.map(CurvePublicKey.init(textOrFile:))
         return endpoints.enumerated().map { $1.with(.keys(key, server: servers[$0 % servers.count])) }
     }
 }

@@ -49,11 +49,11 @@ extension ParsableCommand {
         }
     }
 
-    /// The parser's messages repeat arguments, so they go through `Console`.
+    /// The parser's messages repeat arguments, so they go through `Console`, and lose the token of an invitation.
     private static func exit(explaining error: any Error) -> Never {
         let (message, code) = (fullMessage(for: error), exitCode(for: error))
         guard !code.isSuccess, !message.isEmpty else { exit(withError: error) }
-        Console.note(message)
+        Console.note(message.replacing(/phi1_[\w-]+/, with: "TOKEN"))
         LogOutput.flush()
         exit(withError: code)
     }

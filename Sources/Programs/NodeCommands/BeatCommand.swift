@@ -39,7 +39,7 @@ package struct BeatCommand: AsyncParsableCommand {
     @Option(
         name: .customLong("to"),
         help: ArgumentHelp(
-            "Endpoint of a detector to send heartbeats to (repeatable; default tcp://127.0.0.1:7710).",
+            "Endpoint of a detector to send heartbeats to (repeatable; default: PHI_HEARTBEATS, the invitation's, or tcp://127.0.0.1:7710).",
             valueName: "endpoint"))
     var toLists: [EndpointList] = []
     var to: [Endpoint] { toLists.flatMap(\.endpoints) }
@@ -50,9 +50,12 @@ package struct BeatCommand: AsyncParsableCommand {
         ))
     var bindLists: [EndpointList] = []
     var bind: [Endpoint] { bindLists.flatMap(\.endpoints) }
-    @Option(help: "Group of the node.")
-    var group: String
-    @Option(help: "Name of the node within its group. Not with --lines.")
+    @Option(name: .customLong("group"), help: "Group of the node (default: that of the invitation).")
+    var statedGroup: String?
+    @Option(
+        help:
+            "Name of the node within its group (default after 'phi join': the invited node, or the host name). Not with --lines."
+    )
     var node: String?
     @Flag(help: "Report one run of a job.")
     var once = false
@@ -97,7 +100,8 @@ package struct BeatCommand: AsyncParsableCommand {
     var arguments: [String] = []
 
     package func validate() throws {
-        guard lines || node != nil else {
+        _ = try group
+        guard try lines || node != nil || !once && invitation != nil else {
             throw ValidationError(
                 "--node is missing: give the node a name, or use --lines for nodes that lines of text name")
         }
@@ -147,7 +151,18 @@ package struct BeatCommand: AsyncParsableCommand {
     private var program: Program? {
         arguments.isEmpty ? command.map(Program.init(shell:)) : Program(arguments: arguments)
     }
-    private var identity: NodeIdentity { get throws { try NodeIdentity(group: group, name: node ?? "n") } }
+    private var invitation: Invitation? { get throws { try DetectorSearch(for: .heartbeats).invitation() } }
+    private var group: String {
+        get throws {
+            if let group = try statedGroup ?? invitation?.group { return group }
+            throw ValidationError("--group is missing: name the node's group, or run 'phi join' as this user first")
+        }
+    }
+    private var identity: NodeIdentity {
+        get throws {
+            try NodeIdentity(group: group, name: node ?? (lines ? nil : invitation?.nodeName(in: group)) ?? "n")
+        }
+    }
     private var announcement: NodeAnnouncement {
         get throws {
             try NodeAnnouncement(
@@ -155,7 +170,18 @@ package struct BeatCommand: AsyncParsableCommand {
                 labels: Dictionary(label.map { ($0.name, $0.value) }) { _, last in last })
         }
     }
-    private var detectors: [Endpoint] { to.isEmpty && bind.isEmpty ? ["tcp://127.0.0.1:7710"] : to }
+    private var endpoints: (connect: [Endpoint], bind: [Endpoint]) {
+        get throws { try keys.secured(connect: to, bind: bind) }
+    }
+
+    /// Why the detector will refuse this node, as far as the invitation shows that.
+    private func refusal(of node: NodeIdentity, at detectors: [Endpoint]) -> String? {
+        guard let invitation = try? invitation, detectors.contains(where: { $0.security == invitation.security }),
+            !invitation.covers(node)
+        else { return nil }
+        return "the detector refuses \(node): the invitation only allows this machine to \(invitation.rights); "
+            + "make one with more patterns, and join again"
+    }
 
     package init() {}
 
@@ -187,7 +213,9 @@ package struct BeatCommand: AsyncParsableCommand {
     /// A run that was stopped has not done its work.
     private func runOnce() async throws {
         let node = try (try? announcement) ?? NodeAnnouncement(identity: identity)
-        let (connect, bind) = try keys.secured(connect: detectors, bind: bind)
+        // A key that cannot be read must not cost the run.
+        let found = Result { try endpoints }
+        let (connect, bind) = (try? found.get()) ?? ([], [])
         var problems = descriptionProblems
         var options = job.options(problems: &problems)
         for problem in problems { Console.error("\(problem) (the run counts without this option)") }
@@ -204,6 +232,7 @@ package struct BeatCommand: AsyncParsableCommand {
             let supervisor = try Supervisor()
             // The program does not wait for a detector, but its end must not overtake its start.
             let start = Task.detached { [start = ping(.started)] in
+                guard !(connect + bind).isEmpty else { return }
                 _ = try? start.deliver(to: connect, binding: bind, within: .seconds(2))
             }
             status = await run(program, under: supervisor, output: output) {
@@ -220,9 +249,15 @@ package struct BeatCommand: AsyncParsableCommand {
         }
         let ending = isInterrupted ? "stopped before its end" : "exit status \(status)"
         let end = ping(status == 0 ? .alive : .failed, reason: FailureReason.summary(ending, output: tail))
+        if case .failure(let error) = found {
+            guard status != 0 else { throw error }
+            Console.error("\(error)")
+            throw ExitCode(status)
+        }
         try connect.reportSecurityProblems(as: .publish)
-        if try !end.deliver(to: connect, binding: bind, within: .seconds(10)) {
-            Console.error(Self.noDetector(at: connect + bind))
+        let isDelivered = try end.deliver(to: connect, binding: bind, within: .seconds(10))
+        if let problem = isDelivered ? refusal(of: node.identity, at: connect) : Self.noDetector(at: connect + bind) {
+            Console.error(problem)
             if status == 0 { status = 2 }
         }
         if status == 0, !problems.isEmpty { throw ExitCode.validationFailure }
@@ -273,7 +308,8 @@ package struct BeatCommand: AsyncParsableCommand {
         let announcement = try announcement
         let identity = announcement.identity
         var configuration = HeartbeatPublisher.Configuration(identity: identity, interval: every ?? .seconds(1))
-        (configuration.connect, configuration.bind) = try keys.secured(connect: detectors, bind: bind)
+        (configuration.connect, configuration.bind) = try endpoints
+        if let refusal = refusal(of: identity, at: configuration.connect) { Console.note(refusal) }
         configuration.labels = announcement.labels
         let publisher = try HeartbeatPublisher(configuration)
         for endpoint in publisher.boundEndpoints { Console.note("publishing heartbeats of \(identity) at \(endpoint)") }
@@ -313,7 +349,7 @@ extension BeatCommand {
     private func reportMissingDetector(of publisher: HeartbeatPublisher) async {
         // Subscriptions are read with each heartbeat.
         let waitingTime = max(.seconds(5), (every ?? .seconds(1)) * 2)
-        let endpoints = detectors + publisher.boundEndpoints
+        let endpoints = ((try? endpoints.connect) ?? to) + publisher.boundEndpoints
         var (missingSince, isReported) = (ContinuousClock.now, false)
         while (try? await Task.sleep(for: .seconds(1))) != nil {
             if publisher.isSubscribed {
@@ -329,10 +365,10 @@ extension BeatCommand {
 
 extension BeatCommand {
     private func runLines() async throws {
-        var configuration = LineHeartbeats.Configuration(group: group)
+        var configuration = LineHeartbeats.Configuration(group: try group)
         (configuration.labels, configuration.pattern) = (try announcement.labels, pattern)
         configuration.interval = every
-        (configuration.connect, configuration.bind) = try keys.secured(connect: detectors, bind: bind)
+        (configuration.connect, configuration.bind) = try endpoints
         try configuration.connect.reportSecurityProblems(as: .publish)
         let (ended, continuation) = AsyncStream<LineHeartbeats.Counts>.makeStream()
         let signals = await trapStopSignals()

@@ -9,7 +9,8 @@ package struct Phi: AsyncParsableCommand {
         abstract: "Adaptive phi-accrual failure detection over ZeroMQ.",
         discussion: """
             Nodes publish heartbeats ('phi beat'). A detector learns how they arrive and suspects silent nodes \
-            ('phi detect'). Subscribers receive its events ('phi watch').
+            ('phi detect'). Subscribers receive its events ('phi watch'). The detector also watches cron jobs, and sends \
+            alerts to the receivers in its configuration.
 
             Try it: phi demo
             """,
@@ -36,7 +37,9 @@ package struct Phi: AsyncParsableCommand {
                     PauseCommand.self, ResumeCommand.self, TuneCommand.self, ForgetCommand.self, BackupCommand.self,
                     RestoreCommand.self,
                 ]),
-            CommandGroup(name: "Security", subcommands: [KeygenCommand.self, KeyCommand.self]),
+            CommandGroup(
+                name: "Security",
+                subcommands: [InviteCommand.self, JoinCommand.self, KeygenCommand.self, KeyCommand.self]),
             CommandGroup(
                 name: "Evaluation",
                 subcommands: [

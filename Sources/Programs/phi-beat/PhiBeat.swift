@@ -9,7 +9,8 @@ import NodeCommands
 struct PhiBeat: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "phi-beat", abstract: BeatCommand.configuration.abstract,
-        discussion: BeatCommand.configuration.discussion.replacing(/phi\sbeat/, with: "phi-beat"),
+        discussion: "'phi-beat join TOKEN' connects this machine to a detector, as 'phi join' does.\n\n"
+            + BeatCommand.configuration.discussion.replacing(/phi\sbeat/, with: "phi-beat"),
         version: ProgramVersion.current)
 
     @OptionGroup var beat: BeatCommand
@@ -19,6 +20,9 @@ struct PhiBeat: AsyncParsableCommand {
     static func main() async {
         // To run a program, this one starts itself again. A subcommand would need the required options of this command.
         let arguments = CommandLine.arguments.dropFirst()
+        if arguments.first == JoinCommand.configuration.commandName {
+            return await JoinCommand.runAsProgram(Array(arguments.dropFirst()))
+        }
         guard arguments.first == GuardGroupCommand.configuration.commandName else { return await runAsProgram() }
         await GuardGroupCommand.runAsProgram(Array(arguments.dropFirst()))
     }

@@ -38,24 +38,29 @@ struct Admission: Sendable {
                 "a token must not be in a URL, which proxies log: send it in the header Authorization, and replace it")
         }
         if need == .nothing { return nil }
-        if isLoopback, let host = request.authority,
-            (HTTPAddress(host) ?? HTTPAddress(host + ":80"))?.isLoopback != true
-        {
+        // It came through a proxy, or from a page whose name was pointed at this machine (DNS rebinding). Both need a token.
+        let isFromOutside =
+            isLoopback
+            && request.authority.map { (HTTPAddress($0) ?? HTTPAddress($0 + ":80"))?.isLoopback != true } == true
+        if isFromOutside, !hasTokens {
             throw refusal(
-                .forbidden, "the header Host names another machine: use localhost or 127.0.0.1, also in a proxy")
+                .forbidden,
+                "the header Host names another machine: use localhost or 127.0.0.1, or make a token with 'phi keygen --token NAME'"
+            )
         }
         if Self.isFromOtherSite(request, needing: need) {
             throw refusal(.forbidden, "a page of another site sent the request: open the detector's own page")
         }
         if need == .file { return nil }
-        guard access.settings.roles != nil, let header = request.headerFields[.authorization] else {
+        let checksTokens = hasTokens || access.settings.roles != nil && !access.settings.areRolesOnlyForListen
+        guard checksTokens, let header = request.headerFields[.authorization] else {
             if need == .token, !hasTokens {
                 throw refusal(
                     .unauthorized,
                     "a change needs a token, and the detector has none: make one with 'phi keygen --token NAME', and set --roles"
                 )
             }
-            guard need == .token || !isLoopback && !access.settings.isInsecure else { return nil }
+            guard need == .token || isFromOutside || !isLoopback && !access.settings.isInsecure else { return nil }
             throw refusal(.unauthorized, "a token is required: send the header 'Authorization: Bearer TOKEN'")
         }
         let words = header.split(separator: " ")

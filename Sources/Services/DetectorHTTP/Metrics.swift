@@ -24,6 +24,7 @@ struct Metrics: Sendable {
             text.addEvents(service)
             text.addIncidents(service.incidents)
             text.addCondition(service)
+            text.addProblems(service.problems)
             text.addSecurity(service.security)
             if let cluster = service.cluster { text.addCluster(cluster) }
             if let store = service.feed.store { text.addStore(store) }
@@ -172,6 +173,11 @@ extension Exposition {
         add(cluster.detectors)
         gauge("phi_cluster_shards", "How many of the 256 shards the detector watches. Only in a cluster.")
         add(cluster.shards)
+    }
+
+    fileprivate mutating func addProblems(_ problems: [Problem]) {
+        gauge("phi_problems", "Number of present problems, up to 20 of each kind. 'phi status' describes them.")
+        for kind in Problem.Kind.allCases { add(problems.count { $0.kind == kind.rawValue }, ["kind": kind.rawValue]) }
     }
 
     fileprivate mutating func addSecurity(_ security: SecurityStatus) {

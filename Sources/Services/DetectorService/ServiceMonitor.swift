@@ -37,14 +37,20 @@ package struct ServiceMonitor: Sendable {
         let turn = links.report.turn(at: now)
         var feed = feed.statistics.withLock { $0 }
         feed.pending += links.publisher.count
-        return ServiceMeasurements(
+        var measurements = ServiceMeasurements(
             levels: levels, listening: turn.listening, sinceLastTurn: now - turn.at, holds: turn.heldGroups.count,
             limits: links.limits.status(at: now), subscribers: links.limits.subscribers, feed: feed, detector: detector,
             security: links.access.status, cluster: cluster?.status, incidents: incidents.statistics)
+        measurements.problems = problems
+        return measurements
     }
 
-    /// Why verdicts are delayed at present, one sentence each.
-    package var warnings: [String] { links.report.turn(at: links.now).warnings }
+    private var problems: [Problem] {
+        ProblemSources(links: links, store: store, incidents: incidents, cluster: cluster).problems
+    }
+
+    /// What is wrong, and why verdicts are delayed at present, one sentence each.
+    package var warnings: [String] { problems.warnings(while: links.report.turn(at: links.now).listening) }
 
     /// How many file descriptors the connections of nodes and subscribers leave, beyond the reserve of the service.
     package var spareDescriptors: Int {
@@ -121,6 +127,7 @@ package struct ServiceMonitor: Sendable {
 
 /// What the metrics of a service are made from.
 package struct ServiceMeasurements: Sendable {
+    package var problems: [Problem] = []
     /// What only the detection loop knows.
     package struct OfDetector: Sendable {
         package var status: DetectorStatus

@@ -1,5 +1,6 @@
 import EventLoop
 import HeartbeatProtocol
+import Invitations
 import Logging
 import PhiAccrual
 import Roles
@@ -12,6 +13,7 @@ package final class AccessControl: Sendable {
     /// Nil if the sockets use no keys.
     package let key: CurveSecretKey?
     package let audit: AuditTrail
+    package let problems = ProblemBoard()
     private let previousKey: CurveSecretKey?
     /// Locked while files are read, so no thread that serves peers waits for it.
     private let folder: Mutex<RoleFolder?>
@@ -45,7 +47,7 @@ package final class AccessControl: Sendable {
             audit.record(
                 AccessNotice(
                     .insecure,
-                    key == nil
+                    key == nil || settings.isKeyOnlyForListen
                         ? "Running with --insecure: every peer that reaches a port can read, forge heartbeats, and change policies."
                         : "Running with --insecure: HTTP needs no token."))
         }
@@ -81,22 +83,37 @@ package final class AccessControl: Sendable {
     /// The endpoints with the security of this service. It is the server of CURVE, whether it binds or connects.
     package func secured(_ endpoints: [Endpoint], as port: ServicePort) -> [Endpoint] {
         endpoints.map { endpoint in
-            let key = settings.previousEndpoints.contains(endpoint) ? previousKey : key
+            var key = settings.previousEndpoints.contains(endpoint) ? previousKey : key
+            if settings.isKeyOnlyForListen, settings.listen?.endpoints.contains(endpoint) != true { key = nil }
             var secured = endpoint.with(key.map { .server($0, domain: port.rawValue) } ?? withoutKeys)
             secured.fileMode = settings.ipcMode
             return secured
         }
     }
+    /// The endpoint of `listen`, if there is one. Bind it last: after a key, libzmq asks the ZAP handler about peers without one too.
+    package func listening(_ socket: DetectorSocket) -> [Endpoint] {
+        settings.listen.map { [$0.endpoint(socket)] } ?? []
+    }
     package var withoutKeys: Endpoint.Security { settings.isInsecure ? .insecure : .localOnly }
 
-    /// Who sent a message, with the rights of this instant; nil if the service uses no keys.
+    /// Who sent a message, with the rights of this instant; nil if it came through an endpoint without keys.
     package func sender(of message: borrowing Message) -> AccessRules.Holder? {
         guard key != nil else { return nil }
-        return rules[Peer(of: message)?.key] ?? .nobody
+        guard let peer = Peer(of: message) else { return settings.isKeyOnlyForListen ? nil : .nobody }
+        return rules[peer.key] ?? .nobody
     }
 
     /// Reads the role files now.
-    package func reload() { update(readingAll: true) }
+    package func reload() {
+        problems.forgetRefusals()
+        update(readingAll: true)
+    }
+
+    /// The refused senders, the keys that expire soon, and what others have put on the board.
+    package var presentProblems: [Problem] {
+        problems.present(at: MonotonicClock.now)
+            + rules.warningsOfExpiry(at: Self.now).map { Problem(.expiringKey, $0) }
+    }
 
     private static var now: Timestamp { Timestamp(unixNanoseconds: WallClock.now) }
 

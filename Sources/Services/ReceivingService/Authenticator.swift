@@ -52,6 +52,15 @@ package final class Authenticator: Sendable {
         access.audit.refuse(
             .handshake, by: name, at: source,
             "Refused key \(name) from \(source) at the port for \(port.rawValue): \(reason).")
+        guard port == .heartbeats else { return refusal }
+        // All programs on this machine share its address, so that says nothing about a sender.
+        let node = address?.isLoopback == false ? access.problems.node(at: source) : nil
+        if node != nil || number != nil {
+            access.problems.noteRefusal(
+                of: node == nil ? .key(name) : .address(source), at: MonotonicClock.now,
+                "a sender at \(source)\(node.map { ", the address of \($0)," } ?? "") is refused: it has the key \(name), and \(reason)"
+            )
+        }
         return refusal
     }
 

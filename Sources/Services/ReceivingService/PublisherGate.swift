@@ -1,5 +1,7 @@
+import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
+import Platform
 import Roles
 
 /// Decides whether a peer may publish for a node.
@@ -57,7 +59,17 @@ package struct PublisherGate: Sendable {
         for name in [known ?? announced, announced ?? known] where !holder.rights.mayPublish(for: name) {
             access.audit.refuse(
                 name == nil ? .unnamed : .heartbeat, by: holder.name, Self.refusal(of: holder, for: name))
+            guard let name else { return false }
+            let reason =
+                holder.lapse
+                ?? (holder.rights.nodes.isEmpty ? "it was revoked" : "it is not allowed to send for this node")
+            access.problems.noteRefusal(
+                of: .node(name), at: MonotonicClock.now,
+                "\(name) is refused: it has the key \(holder.name), and \(reason)")
             return false
+        }
+        if let name = known ?? announced {
+            access.problems.noteAdmission(of: name, from: address.flatMap { InternetAddress($0)?.description })
         }
         guard let known else { return true }
         if let last = checked[node.rawValue] { reportChange(to: peer, at: address, after: last, node, known) }

@@ -11,6 +11,12 @@ package struct AccessRules: Sendable {
 
         /// Stands for the sender of a message that has no key.
         package static let nobody = Holder(name: "none")
+        /// Stands for a subscriber at an endpoint that needs no key.
+        package static let local = {
+            var holder = Holder(name: "none")
+            holder.rights.topics = [FeedTopic.prefix]
+            return holder
+        }()
     }
     /// By the number of the key. A removed key keeps its number and has no rights, so no number ever stands for two keys.
     package private(set) var holders: [Holder] = []
@@ -21,7 +27,20 @@ package struct AccessRules: Sendable {
     /// The time in which no line starts or expires, in Unix nanoseconds.
     package private(set) var validity = Int64.min..<Int64.max
 
+    /// The lines that will expire, the earliest first.
+    private var expiries: [(name: String, time: Int64)] = []
+
+    private static let timeToWarn: Int64 = 7 * 86_400_000_000_000  // ns
+
     package init() {}
+
+    /// A sentence for each key or token that expires within a week.
+    package func warningsOfExpiry(at now: Timestamp) -> [String] {
+        expiries.prefix(Problem.maxOfKind).filter { $0.time - now.unixNanoseconds < Self.timeToWarn }.map {
+            name, time in
+            "the key \(name) expires in \((max(0, Double(time - now.unixNanoseconds)) / 1e9).spokenDuration): replace it, or revoke it"
+        }
+    }
 
     package var hasTokens: Bool { !tokens.isEmpty }
     package func number(of key: [UInt8]) -> Int? { numbers[key] }
@@ -32,6 +51,11 @@ package struct AccessRules: Sendable {
     /// Replaces all rights with those of these files.
     package mutating func apply(_ files: [Role: RoleFile], at now: Timestamp) {
         (holders, tokens, pings, validity) = (holders.map { Holder(name: $0.name) }, [], [:], Int64.min..<Int64.max)
+        let ending = files.values.flatMap(\.lines).filter {
+            $0.validity.contains(now.unixNanoseconds) && $0.validity.upperBound < .max
+        }
+        expiries = Dictionary(ending.map { ($0.name, $0.validity.upperBound) }, uniquingKeysWith: min).map { ($0, $1) }
+        expiries.sort { ($0.time, $0.name) < ($1.time, $1.name) }
         for role in Role.allCases {
             for line in files[role]?.lines ?? [] {
                 for change in [line.validity.lowerBound, line.validity.upperBound] {

@@ -1,3 +1,4 @@
+import Invitations
 import ZeroMQ
 
 /// How a service protects its ports, as its user stated it.
@@ -13,6 +14,13 @@ package struct SecuritySettings: Hashable, Sendable {
     package var ipcMode: UInt16 = 0o600
     /// Whether other machines may connect without keys and tokens.
     package var isInsecure = false
+
+    /// Where invited machines connect; nil if none do.
+    package var listen: DetectorAddress?
+    /// Whether the key was made for `listen`. The other endpoints then stay as they would be without it.
+    package internal(set) var isKeyOnlyForListen = false
+    /// The same for the role files.
+    package internal(set) var areRolesOnlyForListen = false
 
     package init() {}
 

@@ -10,10 +10,12 @@ package struct BackupError: Error, CustomStringConvertible {
 
 /// A whole state folder in one file.
 ///
-/// The file is the SQLite database of the state store with one more table, `backup_1`. That has the folder's files about alerts, each
-/// in a row with its name and its contents. Another format needs another name for this table.
+/// The file is the SQLite database of the state store with one more table, `backup_2`. That has the folder's files about alerts, each
+/// in a row with its name and its contents. A `BackupSeal` follows the database. Version 0.4 wrote `backup_1` without one.
+/// Another format needs another name for this table.
 package enum Backup {
-    private static let table = "backup_1"
+    private static let table = "backup_2"
+    private static let unsealedTable = "backup_1"
     /// Incidents come first, so that the ledgers of the receivers know of every alert for them. The file `id` is random, and
     /// tells the folder of a backup from a new one that a detector has made in its place.
     private static let alertFiles: KeyValuePairs<String, DurableFile.Layout> = [
@@ -53,6 +55,7 @@ package enum Backup {
             }
         }
         copy.close()
+        try BackupSeal.append(to: path)
         guard let file = ReadableFile(path: path) else { throw BackupError("cannot read \(path): \(lastErrorText)") }
         return file
     }
@@ -113,15 +116,22 @@ package enum Backup {
         try FileManager.default.copyItem(
             atPath: URL(fileURLWithPath: backup).resolvingSymlinksInPath().path, toPath: path)
         chmod(path, 0o600)
+        let table = try BackupSeal.remove(from: path) ? table : unsealedTable
         do {
             let database = try Database(path: path)
             defer { database.close() }
             return try database.write { database in
                 let verdict = try database.text(of: "PRAGMA integrity_check(1)")
                 guard verdict == "ok" else { throw BackupError("it is damaged: \(verdict ?? "")") }
-                let tables = try database.integer(
-                    of: "SELECT count(*) FROM sqlite_master WHERE name = ?", [.text(table)])
-                guard tables == 1 else { throw notBackup }
+                let found = try database.text(
+                    of: "SELECT name FROM sqlite_master WHERE name IN ('\(Self.table)', '\(unsealedTable)')")
+                guard found != nil else { throw notBackup }
+                // SQLite reads the missing end of a page as zeros.
+                let size = try database.integer(
+                    of: "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size")
+                guard found == table, size.map({ Int($0) }) == FileStatus(of: path)?.size else {
+                    throw BackupError("it is damaged or incomplete: its end is missing or was changed")
+                }
                 var files: [String: [UInt8]] = [:]
                 for (name, _) in alertFiles {
                     let query = "SELECT contents FROM \(table) WHERE name = ?"

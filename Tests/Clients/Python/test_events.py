@@ -68,6 +68,18 @@ def test_a_slow_loop_learns_how_far_behind_it_is(detector, caplog, monkeypatch):
     assert "has caught up" in caplog.text
 
 
+def test_an_interrupted_cell_can_use_its_cursor_again(bed, detector, monkeypatch):
+    monkeypatch.setattr(sys, "ps1", "In : ", raising=False)
+    appear(detector, "a")
+    first = read(detector.feed(cursor=bed.folder / "cursor"), node="a")[-1]
+    assert read(detector.feed(cursor=bed.folder / "cursor"), node="a")[-1].cursor == first.cursor
+
+
+def test_another_event_loop_is_told_what_to_do(detector):
+    with pytest.raises(RuntimeError, match="under trio"):
+        anext(detector.feed()).send(None)
+
+
 def test_a_new_log_is_a_gap_after_which_the_state_follows(detector):
     feed = detector.feed(start="snapshot")
     appear(detector, "a")

@@ -28,8 +28,16 @@ import Testing
         var failing = ReceiverStatus(name: "slack", kind: "slack")
         failing.failure = "it is away"
         var headline = Headline(incidents: OpenIncidents()) { $0 == .up ? 2 : 0 }
-        headline.mention([ReceiverStatus(name: "mail", kind: "email"), failing])
+        var facts = ProblemFacts()
+        facts.receivers = [ReceiverStatus(name: "mail", kind: "email"), failing]
+        headline.mention(facts.problems)
         #expect(headline.severity == .warning && headline.text == "All 2 nodes are up; the receiver slack fails")
+    }
+
+    @Test(arguments: Problem.Kind.allCases) func `is not green while there is a problem`(kind: Problem.Kind) {
+        var headline = Headline(incidents: OpenIncidents()) { $0 == .up ? 2 : 0 }
+        headline.mention([Problem(kind, "something is wrong: mend it")])
+        #expect(headline.severity == .warning && !headline.text.contains("mend it"))
     }
 
     @Test func `tells a fresh suspicion from an outage`() {

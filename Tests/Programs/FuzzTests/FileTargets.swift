@@ -1,4 +1,5 @@
 import Foundation
+import Invitations
 import NetworkProfiles
 import PhiConfiguration
 import PlainText
@@ -8,7 +9,7 @@ import TestSupport
 
 extension FuzzTarget {
     /// What people write in an editor.
-    static let files: [FuzzTarget] = [text, configuration, probes, manifest, roles, scenario, profile]
+    static let files: [FuzzTarget] = [text, configuration, probes, manifest, roles, invitation, scenario, profile]
 
     private static let text = FuzzTarget("text", maxSize: 1200) {
         let sample = "zeit;név\r\n1;😀\r2;b\n"
@@ -98,6 +99,16 @@ extension FuzzTarget {
     } parse: { bytes in
         let text = String(fileBytes: bytes, keepingLineEnds: true)
         _ = try accepted(Role.allCases.compactMap { try? RoleFile(parsing: text, as: $0) }.first)
+    }
+
+    /// Few changed tokens have a right checksum, so the input also goes to the reader of a token's contents.
+    private static let invitation = FuzzTarget("invitation", maxSize: 1024) {
+        let key = String(repeating: "0", count: 40)
+        let bodies = ["192.0.2.1\nweb/*,jobs/a", "[::1]:80\noperator"].map { Array("\(key)\n\(key)\n\($0)".utf8) }
+        return try bodies + bodies.map { Array("# a comment\nphi join \(try Invitation(body: $0).token)\n".utf8) }
+    } parse: { bytes in
+        let invitation = try (try? Invitation(body: bytes)) ?? Invitation(parsing: String(fileBytes: bytes))
+        _ = (invitation.token, invitation.address.endpoints, invitation.rights)
     }
 
     private static let scenario = FuzzTarget("scenario", maxSize: 1024) {

@@ -66,7 +66,7 @@ import Testing
 
     @Test func `include all that the alerts and the dashboard use`() throws {
         let known = Set(metrics().text(in: .text).matches(of: /\n(\w+)/).map(\.1))
-        for file in ["alerts.yml", "incidents.yml", "dashboard.json"] {
+        for file in ["alerts.yml", "detector.yml", "incidents.yml", "dashboard.json"] {
             let text = try String(
                 contentsOf: Self.folder.appending(path: "../../../tools/prometheus/\(file)"), encoding: .utf8)
             let used = Set(text.matches(of: /phi_\w+/).map(\.0))

@@ -36,9 +36,13 @@ import Testing
     }
 
     @Test func `has a warning for a hold and for a detector that does not listen`() {
-        #expect(Listening.allCases.filter { $0.warnings(heldGroups: []).isEmpty } == [.yes, .catchingUp])
-        #expect(
-            Listening.overloaded.warnings(heldGroups: ["edge"]).last?.hasPrefix("Suspicions in group edge are held")
-                == true)
+        func warnings(_ listening: Listening, holds: [String] = []) -> [String] {
+            var facts = ProblemFacts()
+            facts.listening = listening
+            facts.holds = holds
+            return facts.problems.warnings(while: listening)
+        }
+        #expect(Listening.allCases.filter { warnings($0).isEmpty } == [.yes, .catchingUp])
+        #expect(warnings(.overloaded, holds: ["edge"]).last?.hasPrefix("Suspicions in group edge are held") == true)
     }
 }

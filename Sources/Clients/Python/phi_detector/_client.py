@@ -39,7 +39,7 @@ class Client:
         if not 0 < timeout <= math.inf:
             raise ValueError(f"timeout must be above 0 seconds, found {timeout!r}")
         self._timeout = timeout
-        self._endpoint = secured([one_address(control, "PHI_CONTROL")], key, server_key, insecure)[0]
+        self._endpoint = secured([one_address(control, "PHI_CONTROL")], key, server_key, insecure, for_nodes=False)[0]
 
     def status(self) -> Status:
         """The detector's levels, its limits, and what it has received."""

@@ -7,12 +7,15 @@ from dataclasses import dataclass, field
 
 import zmq
 
+from ._host import invitation
 from ._keys import KeyPath, public_key, secret_key
 
 ServerKeys = KeyPath | Sequence[KeyPath]
 
 _DEFAULT_PORTS = {"PHI_HEARTBEATS": 7710, "PHI_EVENTS": 7711, "PHI_CONTROL": 7712}
 _TCP = re.compile(r"tcp://(?:\[(?P<ipv6>[^\]]+)\]|(?P<host>\w[\w.-]*)):(?P<port>\d{1,5})", re.ASCII)
+_SHORT = re.compile(r"(?P<host>\[[^\]]+\]|(?!\d+$)\w[\w.-]*)(?::(?P<port>\d{1,5}))?", re.ASCII)
+_OTHER_SOCKET = {"PHI_EVENTS": "PHI_CONTROL", "PHI_CONTROL": "PHI_EVENTS"}
 _NEXT_IN_LIST = re.compile(r"[\s,]+(?=[a-z]+://)")
 # The variables also tell a detector what to bind.
 _WILDCARDS = {"tcp://*:": "tcp://127.0.0.1:", "tcp://0.0.0.0:": "tcp://127.0.0.1:", "tcp://[::]:": "tcp://[::1]:"}
@@ -26,6 +29,8 @@ class Endpoint:
     address: str
     secret_key: str = field(default="", repr=False)
     server_key: str = ""
+    #: As in the invitation, if the keys are from one.
+    invited_for: str = ""
 
     @property
     def host(self) -> str | None:
@@ -53,13 +58,15 @@ class Endpoint:
         return f"tcp://{host}:{self.address.rpartition(':')[2]}"
 
 
-def addresses(given: str | Sequence[str] | None, variable: str) -> list[str]:
-    """The argument, or else the variable, or else the default. A text may list several, with commas or blanks."""
+def addresses(given: str | Sequence[str] | None, variable: str, beside: str | None = None) -> list[str]:
+    """The argument, or else the variable, the invitation, or the default. A text may list several, with commas or blanks.
+
+    `beside` is the argument for the other socket of a subscriber. The order is that of DetectorSearch.swift.
+    """
     if given is None:
-        given = _variable(variable) or f"tcp://127.0.0.1:{_DEFAULT_PORTS[variable]}"
-        for wildcard, loopback in _WILDCARDS.items():
-            given = given.replace(wildcard, loopback)
+        given = _neighbour(beside, variable) or _endpoints_in(variable) or _fallback(variable, beside)
     found = _NEXT_IN_LIST.split(given.strip(" \t\r\n,")) if isinstance(given, str) else list(given)
+    found = [_completed(address, variable, variable) or address for address in found]
     if not found:
         raise ValueError(f"no endpoint to connect to: give one, such as tcp://127.0.0.1:{_DEFAULT_PORTS[variable]}")
     for address in found:
@@ -68,21 +75,21 @@ def addresses(given: str | Sequence[str] | None, variable: str) -> list[str]:
     return found
 
 
-def one_address(given: str | None, variable: str) -> str:
+def one_address(given: str | None, variable: str, beside: str | None = None) -> str:
     """A variable may list several endpoints of one detector."""
-    found = addresses(given, variable)
+    found = addresses(given, variable, beside)
     if given is not None and len(found) > 1:
         raise ValueError(f"{given!r} is not one endpoint: each detector has its own events and answers, so use one call for each")
     return found[0]
 
 
-def secured(names: Sequence[str], key: KeyPath | None, server_key: ServerKeys | None, insecure: bool | None) -> list[Endpoint]:
-    """An argument that is None is taken from its variable."""
+def secured(names: Sequence[str], key: KeyPath | None, server_key: ServerKeys | None, insecure: bool | None, for_nodes: bool = True) -> list[Endpoint]:
+    """An argument that is None is taken from its variable. Without a key, the invitation's keys apply."""
     key = _variable("PHI_KEY") if key is None else key
     if not key or isinstance(key, str) and _SWITCHES.get(key.lower()) is False:
         if server_key:
             raise ValueError("server_key needs key: make one with 'phi keygen NAME'")
-        return _without_keys(names, insecure)
+        return _without_own_key(names, insecure, for_nodes)
     server_key = _variable("PHI_SERVER_KEY") if server_key is None else server_key
     if not server_key:
         raise ValueError("key needs server_key or PHI_SERVER_KEY: name the public key of the other side, such as detector.pub")
@@ -95,13 +102,64 @@ def secured(names: Sequence[str], key: KeyPath | None, server_key: ServerKeys | 
     return [Endpoint(name, secret, public_key(servers[index % len(servers)])) for index, name in enumerate(names)]
 
 
-def _without_keys(names: Sequence[str], insecure: bool | None) -> list[Endpoint]:
+def refusal(node: str, endpoints: Sequence[Endpoint]) -> str | None:
+    """Why the detector will refuse this node, as far as the invitation shows that."""
+    for endpoint in endpoints:
+        if endpoint.invited_for and not invitation.covers(endpoint.invited_for, node):
+            return f"the detector refuses this node: the invitation only allows {endpoint.invited_for}; make one with more patterns, and join again"
+    return None
+
+
+def _completed(text: str, stated: str, wanted: str) -> str | None:
+    """An endpoint from HOST or HOST:PORT. The two variables name the socket whose port is stated, and the one that is wanted."""
+    if not (found := _SHORT.fullmatch(text)):
+        return None
+    return f"tcp://{found['host']}:{int(found['port'] or _DEFAULT_PORTS[stated]) - _DEFAULT_PORTS[stated] + _DEFAULT_PORTS[wanted]}"
+
+
+def _neighbour(other: str | None, variable: str) -> str | None:
+    """A detector on this machine may have moved only one of its sockets, so a whole local endpoint says nothing about the other."""
+    if not other or other.startswith(("tcp://127.0.0.1:", "tcp://localhost:")):
+        return None
+    return _completed(_NEXT_IN_LIST.split(other)[0].removeprefix("tcp://"), _OTHER_SOCKET[variable], variable)
+
+
+def _endpoints_in(variable: str) -> str:
+    text = _variable(variable)
+    for wildcard, loopback in _WILDCARDS.items():
+        text = text.replace(wildcard, loopback)
+    return text
+
+
+def _fallback(variable: str, beside: str | None) -> str:
+    """If the other socket is named, this one must not come from an invitation, which may be to another detector."""
+    if other := beside or _endpoints_in(_OTHER_SOCKET.get(variable, "")):
+        return _neighbour(other, variable) or "127.0.0.1"
+    invited = invitation.find(for_nodes=variable == "PHI_HEARTBEATS")
+    return _completed(invited.address if invited else "", "PHI_HEARTBEATS", variable) or "127.0.0.1"
+
+
+def _with_invitation(endpoint: Endpoint, insecure: bool, for_nodes: bool) -> Endpoint:
+    """Other detectors on this machine need no keys, and a damaged invitation does not concern them."""
+    needs_keys = endpoint.is_remote and not insecure
+    try:
+        invited = invitation.find(for_nodes)
+    except ValueError:
+        if needs_keys:
+            raise
+        return endpoint
+    if invited and (needs_keys or any(endpoint.address == _completed(invited.address, "PHI_HEARTBEATS", name) for name in _DEFAULT_PORTS)):
+        return Endpoint(endpoint.address, invited.secret_key, invited.server_key, invited.purpose)
+    return endpoint
+
+
+def _without_own_key(names: Sequence[str], insecure: bool | None, for_nodes: bool) -> list[Endpoint]:
     if insecure is None:
         text = _variable("PHI_INSECURE").lower()
         insecure = _SWITCHES.get(text, text == "1")
-    endpoints = [Endpoint(name) for name in names]
+    endpoints = [_with_invitation(Endpoint(name), insecure, for_nodes) for name in names]
     for endpoint in endpoints:
-        if endpoint.is_remote and not insecure:
+        if endpoint.is_remote and not insecure and not endpoint.secret_key:
             raise ValueError(
                 f"{endpoint.address} reaches other machines, so it needs keys: pass key and server_key (see 'phi keygen --help'), "
                 "or insecure=True if the network is trusted; the variables are PHI_KEY, PHI_SERVER_KEY, and PHI_INSECURE")

@@ -39,6 +39,7 @@ class Events:
         self._subscriber = subscriber
         self._is_closed = False
         self._has_exited = False
+        self._was_interrupted = False
         self._use = threading.Lock()  # held by the one who uses the sockets
         self._release = weakref.finalize(self, subscriber.close)
         self._release.atexit = False  # a daemon thread may still be reading
@@ -86,6 +87,10 @@ class Events:
         """A cancellation loses no event: nothing is awaited between taking one and returning it."""
         import asyncio  # here, since it takes as long to load as the rest of this package
 
+        try:
+            asyncio.get_running_loop()
+        except RuntimeError:
+            raise RuntimeError("`async for` over events needs asyncio: under trio, call `await trio.to_thread.run_sync(events.get, 1)`") from None
         self._note_done()
         with self._reading():
             await asyncio.sleep(0)  # a flood must not starve other tasks
@@ -112,6 +117,12 @@ class Events:
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
         self.__exit__(kind, error, traceback)
 
+    def _give_up_if_abandoned(self) -> None:
+        """A notebook keeps the iterator of an interrupted cell alive. Its last event is not done, and so comes again."""
+        if (self._was_interrupted or hasattr(sys, "ps1")) and not self._use.locked():
+            self._has_exited = True
+            self.close()
+
     def _note_done(self) -> None:
         """Also after `close`: a signal handler that calls it lets the loop finish its event."""
         if not self._has_exited and self._use.acquire(blocking=False):
@@ -133,7 +144,11 @@ class Events:
             yield
             return
         try:
+            self._was_interrupted = False
             yield
+        except KeyboardInterrupt:
+            self._was_interrupted = True
+            raise
         finally:
             self._end_use()
 
@@ -153,6 +168,9 @@ class Events:
             timer.cancel()
             for source in sources:
                 loop.remove_reader(source.fileno())
+
+
+_by_cursor_file = weakref.WeakValueDictionary[str, Events]()
 
 
 def events(
@@ -195,9 +213,13 @@ def events(
     for state in wanted:
         if state not in get_args(Verdict):
             raise ValueError(f"a state must be one of {', '.join(map(repr, get_args(Verdict)))}, found {state!r}")
-    endpoints = secured([one_address(endpoint, "PHI_EVENTS"), one_address(control, "PHI_CONTROL")], key, server_key, insecure)
+    names = [one_address(endpoint, "PHI_EVENTS", beside=control), one_address(control, "PHI_CONTROL", beside=endpoint)]
+    endpoints = secured(names, key, server_key, insecure, for_nodes=False)
     file = None
     if isinstance(cursor, (str, os.PathLike)):
+        path = os.path.abspath(cursor)
+        if earlier := _by_cursor_file.get(path):
+            earlier._give_up_if_abandoned()
         file = CursorFile(cursor)
         cursor = file.cursor
     elif cursor is not None:
@@ -205,4 +227,7 @@ def events(
         if not all(map(is_count, cursor)):
             raise ValueError(f"invalid cursor {cursor!r}: pass the cursor of an event, or the path of a file")
     feed = Feed(Replica(start, after=cursor, starts_over=start_over), level, group, wanted)
-    return Events(Subscriber(feed, endpoints[0], endpoints[1], file))
+    result = Events(Subscriber(feed, endpoints[0], endpoints[1], file))
+    if file:
+        _by_cursor_file[path] = result
+    return result

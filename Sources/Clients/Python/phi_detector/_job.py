@@ -14,8 +14,9 @@ from ._blocks import Function, decorated, without_blocking_the_loop
 from ._connection import wait_for_input
 from ._core.frames import Announcement, Heartbeat, Report
 from ._detectors import deliver
-from ._endpoints import Endpoint, ServerKeys, addresses, secured
+from ._endpoints import Endpoint, ServerKeys, addresses, refusal, secured
 from ._host import endings
+from ._host.invitation import InvalidInvitation
 from ._host.job_options import JobOptions
 from ._host.threads import real_sleep, start_real_thread
 from ._keys import KeyPath
@@ -91,6 +92,8 @@ class Job:
     def _report(self, run: str | None, failure: str | None, patience: float = _PATIENCE) -> None:
         if run and (start := self._starts.pop(run, None)):
             start.cancel()
+        if not self._endpoints:
+            return
         frames, report = [self._options_frame(run)], Report.ALIVE
         if failure is not None:
             end_pause(self._name)
@@ -98,6 +101,8 @@ class Job:
             report = Report.FAILED
         frames.append(self._announcement.ping_frame(Heartbeat(self._interval, 0, 0, 0, report)))
         deliver(frames, self._announcement, self._endpoints, functools.partial(log_about, self._name), patience=patience)
+        if reason := refusal(self._name, self._endpoints):
+            log_about(self._name, logging.ERROR, reason)
 
 
 class _Start:
@@ -173,7 +178,11 @@ def job(
     Raises:
         ValueError: If a name, a label, an endpoint, or a key is invalid.
     """
-    endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure)
+    try:
+        endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure)
+    except InvalidInvitation as error:
+        log_about(f"{group}/{node}", logging.ERROR, f"{error} (the job runs without being reported)")
+        endpoints = []
     options = JobOptions()
     options.add_schedule(cron if schedule is None else schedule, timezone if tz is None else tz)
     options.add_time("grace", grace)

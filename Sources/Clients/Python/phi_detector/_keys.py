@@ -6,6 +6,8 @@ import struct
 
 from zmq.utils import z85
 
+from ._host.invitation import is_private
+
 KeyPath = str | os.PathLike[str]
 
 _PUBLIC_TITLE = "# Phi public key"
@@ -19,8 +21,7 @@ def secret_key(name: KeyPath) -> str:
     key, is_public, status = _read(path)
     if is_public:
         raise _invalid(path, "this is a public key: use the file that ends with .key")
-    # systemd and Kubernetes keep a secret in a file of root, and let a service read it by the permissions of the group.
-    if status.st_mode & (0o037 if status.st_uid == 0 and os.geteuid() != 0 else 0o077):
+    if not is_private(status):
         raise _invalid(path, "other users have access to it: run 'chmod 600' on it")
     return key
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NoReturn
 from . import _sigterm
 from ._blocks import Function, decorated, without_blocking_the_loop
 from ._core.frames import Announcement, checked_interval
-from ._endpoints import Endpoint, ServerKeys, addresses, secured
+from ._endpoints import Endpoint, ServerKeys, addresses, refusal, secured
 from ._errors import Error
 from ._host import endings
 from ._keys import KeyPath
@@ -92,7 +92,7 @@ class Publisher:
     def __enter__(self) -> "Self":
         if self._plan.watches_loop and not _is_in_event_loop():
             self._end(Ending.WITHDRAWAL)
-            raise Error(f"{self._plan.name} has watch_loop=True, which needs a running event loop of asyncio: use `async with`")
+            raise Error(f"{self._plan.name} has watch_loop=True, which needs a running event loop of asyncio: use `async with`, or pulse_timeout under trio")
         self._blocks.append(None)
         try:
             if not self._life.is_running:
@@ -244,6 +244,8 @@ def _checked(group: str, node: str, labels: Mapping[str, str] | None, endpoints:
     """A copy of the labels, and each endpoint once."""
     labels = dict(labels or {})
     Announcement(group, node, labels)  # raises here, and not in a child process
+    if reason := refusal(f"{group}/{node}", endpoints):
+        logging.getLogger("phi_detector").error("%s/%s: %s", group, node, reason)
     return labels, list(dict.fromkeys(endpoints))
 
 

@@ -99,6 +99,6 @@ extension ControlFrame {
         }
         (since, epoch, limit) = (query.since, query.epoch, query.limit)
         if !query.prefix.isEmpty { prefix = query.prefix }
-        states = query.states.names
+        state = query.states.names
     }
 }

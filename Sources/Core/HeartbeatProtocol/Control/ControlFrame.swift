@@ -18,8 +18,6 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     package var epoch: UInt64?
     /// `events`, `snapshot`: only topics with this prefix.
     package var prefix: String?
-    /// `events`, `snapshot`, `wait`: of the transitions, only those into or out of these states.
-    package var states: [String]?
     /// `nodes`, `history`, `incidents`, `backup`: the cursor to continue from.
     package var cursor: Int?
     /// Maximum number of items per answer.
@@ -50,6 +48,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
     /// `record`: true starts a recording, false ends it.
     package var on: Bool?
     /// `nodes`: only nodes in this state.
+    /// `events`, `snapshot`, `wait`: of the transitions, only those into or out of this state, or of several with commas.
     package var state: String?
     /// `nodes`: only these fields of each node.
     package var fields: [String]?
@@ -62,7 +61,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case id, since, epoch, prefix, cursor, limit, node, group, level, policy, unset, seconds, reason, on
-        case from, to, nodes, labels, state, fields, order, buckets, outages, states
+        case from, to, nodes, labels, state, fields, order, buckets, outages
         case untilHeard = "until_heard"
         case action = "do"
     }
@@ -76,7 +75,6 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         since = try object.decodeIfPresent(UInt64.self, forKey: .since)
         epoch = try object.decodeIfPresent(UInt64.self, forKey: .epoch)
         prefix = try object.decodeIfPresent(String.self, forKey: .prefix)
-        states = try object.decodeIfPresent([String].self, forKey: .states)
         cursor = try object.decodeIfPresent(Int.self, forKey: .cursor)
         limit = try object.decodeIfPresent(Int.self, forKey: .limit)
         node = try object.decodeIfPresent(String.self, forKey: .node)

@@ -328,6 +328,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var receivers: [ReceiverStatus]?
     /// What tells the alerts of this detector from those of others. Nil from a detector before version 0.4.
     public var alertScope: String?
+    /// What is wrong at present; nil from a detector before version 0.5.
+    public var problems: [Problem]?
     /// How many scopes have their own policies.
     public struct Overrides: Codable, Hashable, Sendable {
         /// Number of groups.
@@ -373,11 +375,13 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         security = try object.decodeIfPresent(SecurityStatus.self, forKey: .security)
         openIncidents = try object.decodeIfPresent(Int.self, forKey: .openIncidents)
         receivers = try object.decodeIfPresent([ReceiverStatus].self, forKey: .receivers)
+        problems = try object.decodeIfPresent([Problem].self, forKey: .problems)
         alertScope = try object.decodeIfPresent(String.self, forKey: .alertScope)
     }
     private enum CodingKeys: String, CodingKey {
         case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
         case security, cluster, receivers
+        case problems
         case alertScope = "alert_scope"
         case openIncidents = "open_incidents"
         case stateStore = "state_store"

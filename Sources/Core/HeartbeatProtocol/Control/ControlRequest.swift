@@ -195,8 +195,8 @@ extension ControlFrame.Action {
         case .nodes: ["node", "nodes", "group", "labels", "state", "fields", "cursor", "limit"]
         case .overview: ["nodes", "group", "labels", "order", "limit"]
         case .groups: ["cursor", "limit"]
-        case .events, .snapshot: ["since", "epoch", "prefix", "states", "limit"]
-        case .wait: ["since", "epoch", "prefix", "states"]
+        case .events, .snapshot: ["since", "epoch", "prefix", "state", "limit"]
+        case .wait: ["since", "epoch", "prefix", "state"]
         case .history: ["from", "to", "nodes", "group", "level", "cursor"]
         case .explain: ["node"]
         case .tune: ["level", "policy", "unset", "group", "node"]
@@ -273,7 +273,9 @@ extension ControlFrame {
     private func query(_ selection: EventQuery.Selection) throws(ControlError) -> EventQuery {
         var query = EventQuery(selection, since: since ?? 0, epoch: epoch, prefix: prefix ?? "", limit: boundedLimit)
         query.states = WantedStates(
-            try (states ?? []).map { name throws(ControlError) in try Verdict(name, as: "state") })
+            try (state ?? "").split(separator: ",").map { name throws(ControlError) in
+                try Verdict(String(name), as: "state")
+            })
         return query
     }
 

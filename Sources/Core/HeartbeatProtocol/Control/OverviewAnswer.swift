@@ -110,27 +110,6 @@ package struct MistakeCount: Codable, Hashable, Sendable {
     }
 }
 
-extension Listening {
-    /// Why verdicts are delayed at present, one sentence each.
-    /// - Parameter heldGroups: Nil stands for all nodes.
-    package func warnings(heldGroups: [String?]) -> [String] {
-        let own: [String] =
-            switch self {
-            case .yes, .catchingUp: []
-            case .recovering:
-                ["The detector was paused or has just started. Timeouts are extended while nodes connect."]
-            case .overloaded: ["The detector is overloaded. It suspects no node until it has caught up."]
-            case .stalled: ["The detector is stalled. It receives no heartbeats and suspects no node."]
-            }
-        guard let first = heldGroups.first else { return own }
-        let scope =
-            heldGroups.contains(nil)
-            ? "all groups"
-            : heldGroups.count > 1 ? "\(heldGroups.count) groups" : "group \(first?.escapingControls ?? "")"
-        return own + ["Suspicions in \(scope) are held: many nodes fell silent at once."]
-    }
-}
-
 extension NodesAnswer.Node {
     /// Whether the node is suspected unless it is heard in time.
     package var isAwaited: Bool { levels.values.contains { $0.secondsLeft != nil } }

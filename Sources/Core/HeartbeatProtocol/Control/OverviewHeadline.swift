@@ -48,11 +48,19 @@ package struct Headline: Codable, Hashable, Sendable {
             }
     }
 
-    /// Adds the receivers that fail. They matter most while all nodes are up, because the next failure may reach no one.
-    package mutating func mention(_ receivers: [ReceiverStatus]) {
-        let failing = receivers.filter { $0.failure != nil }
-        guard let first = failing.first else { return }
-        text += failing.count == 1 ? "; the receiver \(first.name) fails" : "; \(failing.count) receivers fail"
+    /// Adds the problems that it does not tell of yet. They matter most while all nodes seem up, because that may not be true, or
+    /// because the next failure may reach no one.
+    package mutating func mention(_ problems: [Problem]) {
+        guard !problems.isEmpty else { return }
+        let untold = problems.filter {
+            $0.kind != Problem.Kind.incident.rawValue && $0.kind != Problem.Kind.hold.rawValue
+        }
+        if let first = untold.first {
+            let brief = first.text.split(separator: ": ").first ?? ""
+            let more = untold.count > 1 ? ", and \(counted(untold.count - 1, "further problem"))" : ""
+            let cannotJudge = first.kind == Problem.Kind.overload.rawValue && severity == .ok
+            text = (cannotJudge ? "No node can be judged" : text) + "; \(brief)\(more)"
+        }
         if severity != .outage { severity = .warning }
     }
 }

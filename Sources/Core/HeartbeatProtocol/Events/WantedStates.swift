@@ -10,8 +10,8 @@ package struct WantedStates: Hashable, Sendable {
     /// - Parameter states: Empty for all states.
     package init(_ states: some Collection<Verdict>) { self.states = Verdict.allCases.filter(states.contains) }
 
-    /// The field `states` of a request.
-    package var names: [String]? { states.isEmpty ? nil : states.map(\.rawValue) }
+    /// The field `state` of a request.
+    package var names: String? { states.isEmpty ? nil : states.map(\.rawValue).joined(separator: ",") }
 
     /// Both verdicts are nil for an event that is not a transition.
     package func admits(from: Verdict?, to: Verdict?) -> Bool {

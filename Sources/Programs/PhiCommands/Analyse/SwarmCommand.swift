@@ -23,7 +23,7 @@ struct SwarmCommand: AsyncParsableCommand {
     @Option(
         name: .customLong("to"),
         help: ArgumentHelp(
-            "Endpoint of a detector to send heartbeats to (repeatable; default tcp://127.0.0.1:7710).",
+            "Endpoint of a detector to send heartbeats to (repeatable; default: PHI_HEARTBEATS, the invitation's, or tcp://127.0.0.1:7710).",
             valueName: "endpoint"))
     var toLists: [EndpointList] = []
     var to: [Endpoint] { toLists.flatMap(\.endpoints) }
@@ -107,7 +107,7 @@ struct SwarmCommand: AsyncParsableCommand {
         settings.beginWithin = beginWithin ?? .zero
         let plan = try SwarmPlan(settings)
         let (connect, bind) = try keys.secured(
-            connect: to.isEmpty && bind.isEmpty ? ["tcp://127.0.0.1:7710"] : to, bind: bind)
+            connect: to, bind: bind)
         try connect.reportSecurityProblems(as: .publish)
         let ledger = try Ledger(path: truth)
         let (ended, continuation) = AsyncStream<Void>.makeStream()

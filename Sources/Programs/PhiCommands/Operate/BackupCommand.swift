@@ -72,7 +72,8 @@ struct BackupCommand: ParsableCommand {
                 continue
             }
             guard let part = Data(base64Encoded: answer.data), !part.isEmpty else {
-                throw ControlError(.malformed, "invalid reply from \(service.control): a part of the backup is missing")
+                throw ControlError(
+                    .malformed, "invalid reply from \(try service.endpoint): a part of the backup is missing")
             }
             if let code = writeAll(Array(part), to: descriptor) { throw CannotWrite(path: file, code: code) }
             offset += part.count

@@ -58,7 +58,7 @@ struct PauseCommand: ParsableCommand {
     }
 
     private func request(_ target: NodeTarget, at now: Timestamp) throws -> PauseRequest {
-        let author = by.isEmpty || service.keys.keyFile != nil ? nil : "by \(by) (unverified)"
+        let author = by.isEmpty || (try? service.endpoint)?.security.hasKeys == true ? nil : "by \(by) (unverified)"
         return try PauseRequest(
             target, for: duration(at: now), endsWhenHeard: untilHeard,
             reason: [reason.isEmpty ? nil : reason, author].compactMap(\.self).joined(separator: ", "))

@@ -17,8 +17,9 @@ struct StatusCommand: AsyncParsableCommand {
             until the node is suspected. A node is 'late' if it has been silent for longer than two intervals, and for longer \
             than half of its timeout. It is 'degraded' if its timeout has grown to three times that of its group.
 
-            The exit status is 1 if a node that is not paused is suspected at any level or is down and no longer watched, if suspicions are held, if a group \
-            is below its 'min_trusted', if no other gossip agent answers this one, or if a limit has refused new nodes within the last minute. If you select nodes, only these count. \
+            The exit status is 1 if a node that is not paused is suspected at any level, or if the detector has a problem, such as \
+            an open incident, a refused sender, or a failing receiver. If you select nodes, other nodes do not count, and the exit status \
+            is 1 if no node matches. \
             It is 2 if no detector answers.
 
             With several --from, it shows the opinions of those detectors side by side. The exit status is then 1 if a quorum \
@@ -58,6 +59,10 @@ struct StatusCommand: AsyncParsableCommand {
         var degraded: [DegradedNode] = []
         /// The nodes that are down, and no longer watched.
         var dropped: [DroppedNode] = []
+        /// Without those of nodes that are not selected.
+        var problems: [Problem] = []
+        /// Whether the user has selected nodes, and the detector knows none of them.
+        var lacksSelection = false
 
         /// Only the service has former keys. The names of labels and levels are the user's.
         var json: [UInt8] {
@@ -79,7 +84,7 @@ struct StatusCommand: AsyncParsableCommand {
     func run() async throws {
         var detectors = detectors
         if detectors.from.count == 1 { detectors.quorum = 1 }  // or else --from would have no effect
-        let quorum = try detectors.detectors(keys.secured)
+        let quorum = try detectors.detectors(with: keys)
         if detectors.isVoting { return try await compare(quorum) }
         var client = try ControlClient(endpoint: quorum.detectors[0].control)
         while watch {
@@ -98,6 +103,7 @@ struct StatusCommand: AsyncParsableCommand {
         } else {
             for line in lines(report) { Console.print(line) }
         }
+        if report.lacksSelection { throw try noMatch() }
         if needsAttention(report) { throw ExitCode(1) }
     }
 
@@ -118,6 +124,8 @@ struct StatusCommand: AsyncParsableCommand {
                     Console.print(line)
                 }
             }
+            let answered = reports.compactMap { try? $0.get() }
+            if !watch, table.exitStatus == 0, answered.allSatisfy(\.lacksSelection) { throw try noMatch() }
             guard watch else { throw ExitCode(table.exitStatus) }
             try await Task.sleep(for: .seconds(2))
         }
@@ -132,9 +140,12 @@ struct StatusCommand: AsyncParsableCommand {
             if state.isEmpty || state.contains(.suspected) { report.dropped = answer.dropped ?? [] }
         }
         let degraded = try degradedNodes(in: report, &client)
-        report.nodes.removeAll { node in
-            !selection.contains(group: node.group, node: node.node, labels: node.labels)
-                || !states.isEmpty && !node.levels.values.contains { states.contains($0.state) }
+        report.nodes.removeAll { !selection.contains(group: $0.group, node: $0.node, labels: $0.labels) }
+        report.lacksSelection =
+            selection != NodeSelection() && report.nodes.isEmpty && report.incidents.isEmpty && report.dropped.isEmpty
+        report.problems = Self.problems(in: report, of: selection)
+        if !states.isEmpty {
+            report.nodes.removeAll { node in !node.levels.values.contains { states.contains($0.state) } }
         }
         let selected = degraded.isEmpty ? [] : Set(report.nodes.map { [$0.group, $0.node] })
         report.degraded = degraded.filter { selected.contains([$0.group, $0.node]) }
@@ -151,13 +162,28 @@ struct StatusCommand: AsyncParsableCommand {
         return DegradedNode.all(among: report.nodes, at: level, except: Set(exempt))
     }
 
-    private func needsAttention(_ report: Report) -> Bool {
-        let isRefusing = (report.service.limits ?? []).contains {
-            $0.isRefusing && ServiceLimit(rawValue: $0.name)?.refusesNodes ?? false
+    private func noMatch() throws -> ExitCode {
+        Console.error("no node matches \(try nodes.selection): 'phi status --all' lists the watched nodes")
+        return ExitCode(1)
+    }
+
+    /// The incidents come from the report, which has only those of the selection.
+    private static func problems(in report: Report, of selection: NodeSelection) -> [Problem] {
+        var facts = ProblemFacts()
+        // An outage whose other nodes are still down says nothing about the selected ones.
+        facts.incidents = report.incidents.filter { selection == NodeSelection() || $0.kind != .domain }
+        facts.others = (report.service.problems ?? ProblemFacts(report.service).problems).filter { problem in
+            guard let node = problem.node.flatMap({ try? NodeIdentity(writtenAs: $0) }) else {
+                return problem.kind != Problem.Kind.incident.rawValue
+            }
+            let labels = report.nodes.first { $0.group == node.group && $0.node == node.name }?.labels
+            return selection.contains(group: node.group, node: node.name, labels: labels ?? [:])
         }
-        return isRefusing || report.service.gossip?.problem != nil
-            || !(report.service.holds ?? []).isEmpty
-            || report.incidents.contains { $0.kind == .group && !$0.isSilenced }
+        return facts.problems + facts.others.filter { Problem.Kind(rawValue: $0.kind) == nil }
+    }
+
+    private func needsAttention(_ report: Report) -> Bool {
+        !report.problems.isEmpty
             || report.dropped.contains { $0.pausedUntil == nil }
             || report.nodes.contains { node in
                 node.levels.values.contains { $0.state == NodeStatus.State.suspected.rawValue }
@@ -171,6 +197,8 @@ struct StatusCommand: AsyncParsableCommand {
         table.listsAll = all || !nodes.node.isEmpty || !state.isEmpty
         var lines = Self.lines(report.service)
         lines.insert(contentsOf: IncidentTable(times: table.times, now: .now).headlines(report.incidents), at: 1)
+        lines.insert(
+            contentsOf: report.problems.filter { !$0.hasOwnView }.map { Colour.red($0.text.escapingControls) }, at: 1)
         lines += (report.service.receivers ?? []).compactMap { Self.line($0, table.times) }
         lines += IncidentTable(times: table.times, now: .now, listsAll: all).lines(report.dropped)
         let degraded = report.degraded.prefix(limit ?? (all ? .max : 10))
@@ -196,7 +224,6 @@ struct StatusCommand: AsyncParsableCommand {
             lines[0] +=
                 " instead of \(gossip.configuredIntervalSeconds.formattedDuration), because --max-bytes is reached"
         }
-        if let problem = gossip.problem { lines.append(Colour.red(problem.escapingControls)) }
         let refused = gossip.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
         if !refused.isEmpty { lines.append("refused messages of agents: \(refused.joined(separator: ", "))") }
         return lines
@@ -212,9 +239,7 @@ struct StatusCommand: AsyncParsableCommand {
     }
 
     private static func lines(_ security: SecurityStatus) -> [String] {
-        var lines = security.problems.map {
-            "invalid role file, whose old rules stay in effect: \($0.escapingControls)"
-        }
+        var lines: [String] = []
         if security.insecure {
             lines.append(security.key == nil ? "insecure: peers need no keys" : "insecure: HTTP needs no token")
         }
@@ -236,24 +261,21 @@ struct StatusCommand: AsyncParsableCommand {
         if let warning = service.cluster?.warning { lines.append(warning.escapingControls) }
         if let security = service.security { lines += Self.lines(security) }
         if let reason = service.httpFailure { lines.append("no HTTP: \(reason.escapingControls)") }
-        for scope in service.holds ?? [] {
-            let nodes = scope == "all" ? "all groups" : "group \(scope.escapingControls)"
-            lines.append("suspicions in \(nodes) are held: many nodes fell silent at once")
-        }
         let dropped = service.malformed.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
         if !dropped.isEmpty { lines.append("dropped malformed heartbeats: \(dropped.joined(separator: ", "))") }
-        if let store = service.stateStore {
-            lines.append(
-                store.lost.map { "persistence disabled: \($0)" }
-                    ?? "state store: \(counted(store.events, "event")) in \(store.folder.escapingControls)")
+        if let store = service.stateStore, store.lost == nil {
+            lines.append("state store: \(counted(store.events, "event")) in \(store.folder.escapingControls)")
         }
-        for reached in service.limits ?? [] where reached.isRefusing {
-            guard let limit = ServiceLimit(rawValue: reached.name) else { continue }
-            let use = reached.used.flatMap { used in reached.limit.map { " (\(used) of \($0))" } } ?? ""
-            lines.append("\(limit.rawValue) is reached\(use): \(limit.action(reached.refused)) since the start")
-        }
+        // The other limits are among the problems.
+        lines += (service.limits ?? []).filter { ServiceLimit(rawValue: $0.name)?.refusesNodes == false }.compactMap(
+            \.refusal)
         return lines
     }
 }
 
-extension NodeStatus.State: ExpressibleByArgument {}
+extension NodeStatus.State: ExpressibleByArgument {
+    /// It also takes the words of the live page.
+    public init?(argument: String) {
+        self.init(rawValue: ["down": "suspected", "up": "trusted"][argument] ?? argument)
+    }
+}

@@ -7,14 +7,14 @@ struct DetectorOptions: ParsableArguments {
     @Option(
         name: .customLong("from"),
         help: ArgumentHelp(
-            "Endpoint at which a detector publishes events (repeatable; default tcp://127.0.0.1:7711).",
+            "Endpoint at which a detector publishes events (repeatable; default: PHI_EVENTS, the invitation's, or tcp://127.0.0.1:7711).",
             valueName: "endpoint"))
     var fromLists: [EndpointList] = []
     var from: [Endpoint] { fromLists.flatMap(\.endpoints) }
     @Option(
         name: .customLong("control"),
         help: ArgumentHelp(
-            "Endpoint at which the detector accepts requests (one for each --from; default tcp://127.0.0.1:7712, or with a quorum the port after that of --from).",
+            "Endpoint at which the detector accepts requests (one for each --from; default: the port after that of --from; for one detector at tcp://127.0.0.1, PHI_CONTROL or port 7712).",
             valueName: "endpoint"))
     var controlLists: [EndpointList] = []
     var control: [Endpoint] { controlLists.flatMap(\.endpoints) }
@@ -30,14 +30,20 @@ struct DetectorOptions: ParsableArguments {
                 "found \(control.count) --control for \(from.count) --from: give one for each detector, in the same order"
             )
         }
-        if isVoting { _ = try detectors { $0 } }
+        if isVoting { _ = try detectors(with: nil) }
     }
 
-    /// - Parameter secured: Adds the keys to one endpoint of each detector.
-    func detectors(_ secured: ([Endpoint]) throws -> [Endpoint]) throws -> Quorum {
-        let events = try secured(from.isEmpty ? ["tcp://127.0.0.1:7711"] : from)
-        let control = control.isEmpty && !isVoting ? ["tcp://127.0.0.1:7712"] : control
-        let controls = control.isEmpty ? [] : try secured(control)
+    /// - Parameter keys: Nil if the endpoints will not be used.
+    func detectors(with keys: KeyOptions?) throws -> Quorum {
+        func find(_ socket: DetectorSocket, _ given: [Endpoint], beside other: [Endpoint]) throws -> [Endpoint] {
+            let found =
+                try keys?.endpoints(of: socket, given: given, beside: other.first)
+                ?? DetectorSearch(for: socket).endpoints(given: given)
+            // A variable lists several endpoints of one detector.
+            return given.isEmpty ? [found[0]] : found
+        }
+        let events = try find(.events, from, beside: control)
+        let controls = control.isEmpty && isVoting ? [] : try find(.control, control, beside: from)
         return try Parsing.explained {
             try Quorum(
                 quorum,

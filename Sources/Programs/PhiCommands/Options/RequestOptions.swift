@@ -7,8 +7,11 @@ import ZeroMQ
 
 /// Options of all commands that send a request to a running detector.
 struct RequestOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Endpoint at which the detector accepts requests.", valueName: "endpoint"))
-    var control: Endpoint = "tcp://127.0.0.1:7712"
+    @Option(
+        help: ArgumentHelp(
+            "Endpoint at which the detector accepts requests (default: PHI_CONTROL, the invitation's, or tcp://127.0.0.1:7712).",
+            valueName: "endpoint"))
+    var control: Endpoint?
     @Option(
         help: ArgumentHelp(
             "Maximum time to wait for the answer (default: from 3s to 2m, depending on the request).",
@@ -20,7 +23,11 @@ struct RequestOptions: ParsableArguments {
 
     private static let usualTimeout: Duration = .seconds(3)
 
-    func makeClient() throws -> ControlClient { try ControlClient(endpoint: keys.secured(control)) }
+    func validate() { Console.warnIfRepeated("--control") }
+
+    var endpoint: Endpoint { get throws { try keys.endpoints(of: .control, given: control.map { [$0] } ?? [])[0] } }
+
+    func makeClient() throws -> ControlClient { try ControlClient(endpoint: endpoint) }
 
     /// Sends a request and prints the answer: as JSON or as text.
     /// - Parameter defaultTimeout: Timeout of the request unless the user set `--timeout`.
@@ -31,9 +38,10 @@ struct RequestOptions: ParsableArguments {
         let within = timeout ?? defaultTimeout
         do {
             if within > Self.usualTimeout {
+                let control = try endpoint
                 client.onDelay = (
                     Self.usualTimeout,
-                    { [control] in
+                    {
                         Console.note(
                             "no answer from \(control) yet. Large fleets take longer. Is 'phi detect' running there?")
                     }

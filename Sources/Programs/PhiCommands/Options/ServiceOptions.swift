@@ -42,6 +42,7 @@ struct ServiceOptions: ParsableArguments {
     @Option(help: .declared("--log-level", value: "level")) var logLevel: String?
 
     func validate() throws {
+        Console.warnIfRepeated("--config")
         try validateSettings()
         if let profile = try profile.map(ProfileOption.init(parsing:)), let detector {
             try profile.validate(for: DetectorSpec(written: detector))
@@ -62,6 +63,11 @@ struct ServiceOptions: ParsableArguments {
         sources.secretsMayBeHidden = secretsMayBeHidden
         return try sources.read { try ProfileOption(parsing: $0).load()?.lateness }
     }
+}
+
+/// Apart from the others, because a gossip agent cannot be invited.
+struct ListenOption: ParsableArguments {
+    @Option(help: .declared("--listen", value: "address")) var listen: String?
 }
 
 extension ParsableArguments {

@@ -51,7 +51,7 @@ struct OpinionTable {
             return "\(index + 1)  \(entry.detector): \(state)".escapingControls
         }
         let listed = rows.filter { row in
-            let said = row.opinions.compactMap { $0?.state.flatMap(NodeStatus.State.init) }
+            let said = row.opinions.compactMap { $0?.state.flatMap(NodeStatus.State.init(rawValue:)) }
             guard states.isEmpty else { return said.contains(where: states.contains) }
             return listsAll || ![.trusted, .left].contains { state in said.count { $0 == state } == answering }
         }

@@ -82,7 +82,7 @@ extension NodesAnswer.Node {
     fileprivate var isLate: Bool { late == true && (state == "trusted" || state == "learning") }
     private var isJobWithoutTimeout: Bool { job != nil && levels.values.allSatisfy { $0.thresholdSeconds == nil } }
     fileprivate var urgency: Urgency {
-        switch state.flatMap(NodeStatus.State.init) {
+        switch state.flatMap(NodeStatus.State.init(rawValue:)) {
         case .suspected: .suspected
         case .held: .held
         case .paused: .paused

@@ -15,7 +15,7 @@ struct DetectCommand: AsyncParsableCommand {
         commandName: "detect",
         abstract: "Run a detector: receive heartbeats, and publish which nodes are suspected.",
         discussion: """
-            By default, only programs on this machine can connect; others need keys ('phi keygen'). With '*' as the port, the detector uses any free port, \
+            By default, only programs on this machine can connect. With --listen, the machines that you invite can too ('phi invite'). With '*' as the port, the detector uses any free port, \
             and logs which one. SIGTERM and SIGINT stop the detector. SIGHUP makes it read the configuration file again: it \
             applies what it can, and logs which settings need a restart.
 
@@ -26,6 +26,7 @@ struct DetectCommand: AsyncParsableCommand {
             Example: phi detect --level suspect=mistakes=1/7d,within=5s
             """)
 
+    @OptionGroup var invited: ListenOption
     @OptionGroup var options: ServiceOptions
     @OptionGroup(title: "Cluster") var cluster: ClusterOptions
     @OptionGroup(title: "Cluster") var member: MemberOptions
@@ -40,7 +41,7 @@ struct DetectCommand: AsyncParsableCommand {
     func run() async throws {
         let read: @Sendable () throws -> EffectiveConfiguration = {
             let effective = try options.read(
-                adding: cluster.settings + member.settings, secretsMayBeHidden: isCheckBeforeReload)
+                adding: invited.settings + cluster.settings + member.settings, secretsMayBeHidden: isCheckBeforeReload)
             if !testNotify { try Self.refuseReceiversOfCluster(in: effective.configuration) }
             return effective
         }
@@ -87,7 +88,8 @@ struct DetectCommand: AsyncParsableCommand {
 
     /// Fails if a key or a role file cannot be used.
     private func checkSecurity(of configuration: ServiceConfiguration) throws {
-        if !isCheckBeforeReload {
+        // With listen, the start makes a missing key.
+        if !isCheckBeforeReload, configuration.security.listen == nil || configuration.security.key != nil {
             _ = try AccessControl(configuration.security, logger: configuration.log.format.logger(label: "phi.detect"))
         }
         let roles = try configuration.security.roles.map(RoleFolder.init)

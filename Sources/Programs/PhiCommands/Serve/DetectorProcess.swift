@@ -8,6 +8,7 @@ import PhiAccrual
 import PhiConfiguration
 import Platform
 import ReceivingService
+import Roles
 import ServiceLifecycle
 import UnixSignals
 
@@ -37,7 +38,9 @@ struct DetectorProcess {
         for warning in effective.warnings { logger.warning("\(warning)") }
         raiseOpenFileLimit()
         files = FilesOfStart(configuration)
-        access = try AccessControl(configuration.security, logger: logger)
+        let stated = configuration.security
+        access = try AccessControl(
+            configuration.state.map { try KeyFolder(inState: $0).prepare(stated) } ?? stated, logger: logger)
     }
 
     /// Runs until SIGTERM or SIGINT.
@@ -170,9 +173,16 @@ private struct ReloadOnHangUp: Service {
                 current = reload.configuration
                 for sentence in reload.applied { logger.info("configuration: \(sentence)") }
                 for sentence in reload.refused { logger.warning("configuration: \(sentence)") }
+                access.problems.set(.reload, to: nil)
                 logger.info("configuration reloaded")
             } catch {
                 let lines = (error as? InvalidConfiguration)?.lines ?? ["\(error)"]
+                // The errors may quote a secret of the file, so only the log has them.
+                access.problems.set(
+                    .reload,
+                    to:
+                        "the last reload was rejected, and the old configuration stays in effect: the log has the errors"
+                )
                 for line in lines { logger.error("\(line)") }
                 logger.error(
                     "configuration not reloaded because of the errors before this line; the old one stays in effect"

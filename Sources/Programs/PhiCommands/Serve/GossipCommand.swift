@@ -85,6 +85,10 @@ struct GossipCommand: AsyncParsableCommand {
         let configuration = effective.configuration
         var gossip = try gossip
         let security = configuration.security
+        guard security.listen == nil || security.key != nil else {
+            throw ValidationError(
+                "an agent with the setting listen needs --key and --roles, because other agents cannot be invited")
+        }
         try [bind].requireLocal(unless: security.key != nil || security.isInsecure)
         gossip.state = configuration.state
         gossip.settings.retention = configuration.retention.nanoseconds

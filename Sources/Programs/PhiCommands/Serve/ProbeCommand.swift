@@ -36,7 +36,7 @@ struct ProbeCommand: AsyncParsableCommand {
     @Option(
         name: .customLong("to"),
         help: ArgumentHelp(
-            "Endpoint of a detector to send heartbeats to (repeatable; default tcp://127.0.0.1:7710).",
+            "Endpoint of a detector to send heartbeats to (repeatable; default: PHI_HEARTBEATS, the invitation's, or tcp://127.0.0.1:7710).",
             valueName: "endpoint"))
     var toLists: [EndpointList] = []
     var to: [Endpoint] { toLists.flatMap(\.endpoints) }
@@ -52,7 +52,7 @@ struct ProbeCommand: AsyncParsableCommand {
             return
         }
         var configuration = Prober.Configuration(file.plan)
-        configuration.connect = try keys.secured(to.isEmpty ? ["tcp://127.0.0.1:7710"] : to)
+        configuration.connect = try keys.endpoints(of: .heartbeats, given: to)
         raiseOpenFileLimit()
         let logger = log.logger(label: "phi.probe")
         for warning in file.warnings { logger.warning("\(warning)") }

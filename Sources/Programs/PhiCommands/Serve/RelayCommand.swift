@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandSupport
 import HeartbeatRelay
+import Invitations
 import Logging
 import PhiAccrual
 import PhiConfiguration
@@ -56,6 +57,9 @@ struct RelayCommand: AsyncParsableCommand {
     private var relay: HeartbeatRelay.Configuration {
         var configuration = HeartbeatRelay.Configuration()
         (configuration.from, configuration.to, configuration.gather) = (from, to, gather)
+        // It has no default, because it would often lead back to the relay itself.
+        let found = (try? DetectorSearch(for: .heartbeats).endpoints(given: to)) ?? to
+        if found != [DetectorAddress.local.endpoint(.heartbeats)] { configuration.to = found }
         return configuration
     }
 
@@ -63,7 +67,7 @@ struct RelayCommand: AsyncParsableCommand {
         let logger = log.logger(label: "phi.relay")
         raiseOpenFileLimit()
         var relay = relay
-        relay.to = try keys.secured(to)
+        relay.to = try keys.endpoints(of: .heartbeats, given: relay.to)
         let access = try await roles.access(with: keys, at: from, logger: logger)
         let service = try HeartbeatRelay(relay, access: access, logger: logger)
         try relay.to.reportSecurityProblems(as: .publish, to: { logger.warning("\($0)") })

@@ -194,7 +194,7 @@ struct WatchCommand: AsyncParsableCommand {
         }
         let signals = await trapStopSignals()  // before the first command starts
         if command != nil || notify.file != nil { Console.neverBlock() }
-        var quorum = try detectors.detectors(cluster.cluster == nil ? keys.secured : { $0 })
+        var quorum = try detectors.detectors(with: cluster.cluster == nil ? keys : nil)
         (quorum.undecidedAfter, quorum.requiresTimeout) = (undecidedAfter ?? quorum.undecidedAfter, requireCause != nil)
         if let warning = quorum.warning { Console.note(warning) }
         let file = try cursor.map { try CursorFile(path: $0) }

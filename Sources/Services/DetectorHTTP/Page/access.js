@@ -25,7 +25,7 @@ export function onToken(action) {
   $('access').onclick = () => askForToken('With the token of an operator, you can tune, pause, and forget nodes.');
   $('cancel').onclick = () => $('sign-in').close();
   onSubmit($('token'), () => {
-    setToken($('secret').value);
+    setToken($('secret').value, $('lasting').checked);
     $('token').reset();
     $('sign-in').close();
     action();

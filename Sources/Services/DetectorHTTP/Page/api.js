@@ -1,12 +1,14 @@
 // Requests, and the stream of events. Addresses are relative, so that a proxy can serve the page below a prefix.
 import { withQuery } from './dom.js';
 
-export function setToken(token) {
-  sessionStorage.setItem('token', token.trim());
+/** A lasting token also serves new tabs, such as the one that an alert's link opens. */
+export function setToken(token, isLasting) {
+  for (const storage of [sessionStorage, localStorage]) storage.removeItem('token');
+  (isLasting ? localStorage : sessionStorage).setItem('token', token.trim());
 }
 
 async function send(address, options) {
-  const token = sessionStorage.getItem('token');
+  const token = sessionStorage.getItem('token') || localStorage.getItem('token');
   // Behind a proxy without TLS, this header is all that tells the page from another site.
   const headers = { 'Phi-Page': '1', ...options.headers, ...(token && { Authorization: `Bearer ${token}` }) };
   const response = await fetch(`api/v1/${address}`, { ...options, headers, cache: 'no-store' });

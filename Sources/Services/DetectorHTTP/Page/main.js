@@ -47,7 +47,8 @@ const stream = new Stream({
     showBanners(wasPaused ? [lastPause.explanation, ...warnings] : warnings, { isOffline: false });
   },
   message(event) {
-    if (event.code === 'detector-paused') lastPause = event;
+    // A shorter pause hardly delays a verdict.
+    if (event.code === 'detector-paused' && event.numbers.seconds >= 1) lastPause = event;
     events.add(event);
     if (event.kind === 'transition') roster.hurry();
     if (event.incident) for (const refresher of [pastIncidents, linkedIncident]) refresher.hurry();

@@ -629,6 +629,10 @@ components:
         endpoints: {type: object, additionalProperties: {$ref: "#/components/schemas/Texts"}}
         limits: {type: array, items: {type: object, required: [name, refused, refusing]}}
         open_incidents: {type: integer}
+        problems:
+          type: array
+          description: What is wrong at present
+          items: {type: object, required: [kind, text], properties: {kind: {type: string}, text: {type: string}, node: {type: string}}}
         alert_scope: {type: string, description: The name of this detector in the keys of its alerts}
         receivers: {type: array, items: {type: object, required: [name, kind, pending, sent, failed, dropped]}}
     Incident:
@@ -705,7 +709,7 @@ components:
           type: object
           description: The number of open incidents, and the 20 with the most nodes
           properties: {count: {type: integer}, worst: {type: array, items: {$ref: "#/components/schemas/Incident"}}}
-        warnings: {$ref: "#/components/schemas/Texts", description: Why verdicts are delayed at present}
+        warnings: {$ref: "#/components/schemas/Texts", description: What is wrong or delays verdicts at present}
         states: {$ref: "#/components/schemas/Counts"}
         mistakes:
           type: object

@@ -55,7 +55,6 @@ struct EventPublisher: ~Copyable {
     private var storeLoss: (reason: StoreError, since: Instant)?
     private var folded = FoldedNotices()
     private var eventChanges = EventChanges()
-    private var waiting = WaitingSubscribers()
 
     init(
         sockets: consuming EventSockets, log: EventLog, store: StoreWriter?, levels: [Level],
@@ -161,11 +160,9 @@ struct EventPublisher: ~Copyable {
             Reply(content: .answer { try WireJSON.encode(answer) }, sink: sink).deliver()
         case .reading(let read):
             let worst = incidents.link.report.worst
-            let notifier = incidents.link.notifier
             read(
-                FeedState(log: log, levels: levels, mistakes: counter.recentMistakes, incidents: worst) {
-                    notifier.receivers
-                })
+                FeedState(
+                    log: log, levels: levels, mistakes: counter.recentMistakes, incidents: worst, sources: sources))
         case .request(let request): answer(request)
         case .reply(let reply): reply.deliver()
         case .past(let question, let sink): incidents.link.availability.ask(question, to: sink)
@@ -306,7 +303,7 @@ struct EventPublisher: ~Copyable {
         beacon.holds = turn.heldGroups.map { $0 ?? "all" }
         try sockets.publish(beacon)
         incidents.link.put(beacon, at: now)
-        waiting.answer(from: log, isTimeUp: true)
+        sockets.subscribers.answer(from: log, isTimeUp: true)
         sendReplies()
     }
 
@@ -320,7 +317,7 @@ struct EventPublisher: ~Copyable {
             guard let incoming = try sockets.receive() else { break }
             if case .request(let received) = incoming { answer(received) }
         }
-        waiting.answer(from: log, isTimeUp: false)
+        sockets.subscribers.answer(from: log, isTimeUp: false)
         sendReplies()
     }
 
@@ -328,7 +325,7 @@ struct EventPublisher: ~Copyable {
         do throws(ControlError) {
             switch try received.authorized(audit: sockets.access.audit) {
             case .events(let query) where query.selection == .news:
-                try waiting.add(query, rights: received.sender?.rights, sink: received.sink)
+                try sockets.subscribers.add(query, rights: received.sender?.rights, sink: received.sink)
             case .events(let query):
                 received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
             case .history(let request): answer(request, to: received.sink)
@@ -381,6 +378,10 @@ struct EventPublisher: ~Copyable {
         return { HistoryPage((stored + recent.map(\.unpacked))[...], for: request, isLast: isLast, hasStore) }
     }
 
+    private var sources: ProblemSources {
+        ProblemSources(links: links, store: store, incidents: incidents.link, cluster: cluster?.link)
+    }
+
     private func describe(_ status: DetectorStatus) -> StatusAnswer {
         var answer = StatusAnswer(
             epoch: log.epoch, sequence: log.lastSequence,
@@ -401,6 +402,7 @@ struct EventPublisher: ~Copyable {
         let statistics = incidents.link.statistics
         answer.openIncidents = statistics.open?.count
         answer.receivers = statistics.receivers.isEmpty ? nil : statistics.receivers
+        answer.problems = sources.problems
         answer.alertScope = incidents.link.notifier.scope
         return answer
     }

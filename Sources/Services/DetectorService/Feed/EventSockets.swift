@@ -14,6 +14,7 @@ struct EventSockets: ~Copyable {
     private var watchers: WatcherGate?
     private let outbox = ReplyOutbox()
     private var waiting: WaitingReplies
+    var subscribers = WaitingSubscribers()
     private let delivered: DeliveredBytes
     private var message = Message()
 
@@ -43,8 +44,8 @@ struct EventSockets: ~Copyable {
             try socket.setMaximumMessageSize(65_536)
             return socket
         }
-        try events.bind(to: access.secured(eventEndpoints, as: .events))
-        try control.bind(to: access.secured(controlEndpoints, as: .control))
+        try events.bind(to: access.secured(eventEndpoints + access.listening(.events), as: .events))
+        try control.bind(to: access.secured(controlEndpoints + access.listening(.control), as: .control))
         self.events = events
         self.control = control
         waiting = WaitingReplies(limit: replies)

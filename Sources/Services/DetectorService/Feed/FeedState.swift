@@ -8,7 +8,7 @@ struct FeedState: ~Copyable {
     let mistakes: MistakeCount
     let incidents: OpenIncidents
     /// Asking costs time in proportion to the alerts, so only an overview does it.
-    let receivers: () -> [ReceiverStatus]
+    let sources: ProblemSources
 
     func complete(_ node: inout NodesAnswer.Node) {
         log.complete(&node, levels: levels)

@@ -30,7 +30,7 @@ struct WatcherGate {
 
     /// Applies what a subscriber sent. A subscription to more than its topics becomes one to its topics.
     mutating func apply(_ message: borrowing Message, to socket: borrowing Socket) throws(ZeroMQError) {
-        let (bytes, sender) = (message.bytes, access.sender(of: message) ?? .nobody)
+        let (bytes, sender) = (message.bytes, access.sender(of: message) ?? .local)
         guard let kind = bytes.first, kind <= 1 else {
             knowsSender = false
             return access.audit.refuse(
@@ -43,7 +43,7 @@ struct WatcherGate {
         for prefix in prefixes where RoleFolder.canFilter {
             if kind == 1 { try socket.subscribe(to: prefix) } else { try socket.unsubscribe(from: prefix) }
         }
-        guard kind == 1, !wanted.starts(with: Beacon.topic.utf8) else { return }
+        guard kind == 1, sender != .local, !wanted.starts(with: Beacon.topic.utf8) else { return }
         var topics: String { String(decoding: wanted.prefix(200), as: UTF8.self).escapingControls }
         if prefixes.isEmpty {
             access.audit.refuse(

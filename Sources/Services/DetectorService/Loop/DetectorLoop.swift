@@ -81,7 +81,9 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             if awake >= fleet.pauses.nextWindow { beginMaintenance(at: awake) }
             try detect()
             links.report.note(
-                LoopReport.Turn(at: awake, listening: turn.listening(at: awake), heldGroups: fleet.detector.heldGroups))
+                LoopReport.Turn(
+                    at: awake, listening: turn.listening(at: awake), heldGroups: fleet.detector.heldGroups,
+                    sharedNames: fleet.detector.sharedNames))
             if let agentSlot, loop.isReadable(agentSlot) { receiveAgentReports() }
             if loop.isReadable(requestSlot) { receiveRequests() }
             if requests.workDue(at: awake) != nil { serveRequests(at: awake) }

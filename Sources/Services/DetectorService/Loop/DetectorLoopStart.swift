@@ -31,7 +31,7 @@ struct DetectorLoopStart: ModelVisitor {
         if let refusal = detectorConfiguration.refusal { throw refusal }
         let shard = configuration.cluster.name == nil ? configuration.shard : nil
         let sockets = try HeartbeatSockets(
-            bind: access.secured(configuration.heartbeats, as: .heartbeats),
+            bind: access.secured(configuration.heartbeats + access.listening(.heartbeats), as: .heartbeats),
             connect: access.secured(configuration.connect, as: .heartbeats) + (source.map { [$0.endpoint] } ?? []),
             shard: shard, in: context)
         let bound = sockets.bound

@@ -55,7 +55,6 @@ extension ControlFrame {
         case "unset", "on", "until_heard": "\"\(key)\" must be true or false"
         case "from", "to": "\"\(key)\" must be a time in UTC from 1678 to 2261, such as \"2026-01-31T23:59:59Z\""
         case "labels": "\"labels\" must be an array of texts, such as [\"zone=eu-1\"]"
-        case "states": "\"states\" must be an array of texts, such as [\"suspected\"]"
         case "fields": "\"fields\" must be an array of texts, such as [\"phi\"]"
         default: "\"\(key)\" must be text"
         }

@@ -97,9 +97,8 @@ struct OverviewSurvey: FleetSurvey {
         endingAt cursor: Int?, in fleet: borrowing WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant
     ) {
         var overview = OverviewAnswer(at: fleet.civilTime(of: now))
-        (overview.states, overview.budgetPerDay, overview.warnings) = (
-            states.byName, budget * 86_400, links.report.turn(at: now).warnings
-        )
+        overview.states = states.byName
+        overview.budgetPerDay = budget * 86_400
         (overview.selected, overview.problems) = (selected, problems)
         // Once more, so that all figures of a row are of the same instant.
         let rows = first.flatMap { fleet.detector.inspector.glances(from: $0.glance.slot, limit: 1, at: now).page }
@@ -121,9 +120,11 @@ struct OverviewSurvey: FleetSurvey {
                 overview.summarize()
                 overview.incidents = feed.incidents
                 overview.headline = Headline(incidents: feed.incidents) { conditions[$0.rawValue] }
-                let receivers = feed.receivers()
+                let receivers = feed.sources.incidents.notifier.receivers
                 overview.receivers = receivers.isEmpty ? nil : receivers
-                overview.headline?.mention(receivers)
+                let problems = feed.sources.problems
+                overview.headline?.mention(problems)
+                overview.warnings = problems.warnings(while: links.report.turn(at: links.now).listening)
                 for case (let glance, var node, let condition, let failure) in rows {
                     feed.complete(&node)
                     let left = node.levels[feed.levels[0].name]?.secondsLeft

@@ -12,7 +12,7 @@ struct RequestHandler {
     private static let maxDescribed = 100
 
     /// What the agent of this process last reported, if there is one.
-    var gossip: GossipStatus?
+    var gossip: GossipStatus? { didSet { links.access.problems.set(.gossip, to: gossip?.problem) } }
     private let links: ServiceLinks
     /// Drained from the mailbox, and not answered yet.
     private var pendingRequests: Deque<DetectorLoopInput.Request> = []

@@ -3,7 +3,7 @@ import PhiAccrual
 extension ConfigurationKey {
     /// Every top-level key, in the order in which a configuration is printed and documented.
     package static let all: [ConfigurationKey] =
-        endpoints + detection + [levels, retention, joinWithin, interval, groups, nodes, maintenance]
+        [listen] + endpoints + detection + [levels, retention, joinWithin, interval, groups, nodes, maintenance]
         + suspicion + [incidents, notify, externalURL] + storage + operation
 
     private static let endpoints: [ConfigurationKey] = [

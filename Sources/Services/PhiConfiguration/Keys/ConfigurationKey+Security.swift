@@ -1,3 +1,4 @@
+import Invitations
 import PhiAccrual
 import Roles
 import ZeroMQ
@@ -51,6 +52,18 @@ extension ConfigurationKey {
             }, notation: { "0" + String($0, radix: 8) }),
         meaning: "Permissions of `ipc://` sockets, in octal. Users who may write one can connect.")
 
+    static let listen = ConfigurationKey(
+        "listen", .listen,
+        options: [
+            .text(
+                "--listen", help: "IP address at which invited machines connect ('phi invite'). It needs --state.",
+                example: "192.0.2.1")
+        ],
+        meaning: """
+            IP address at which [invited machines](../how-to/add-machines.md) connect, with keys. It takes three ports, from 7710 or the \
+            stated one on. It needs `state`, and changes nothing about the other endpoints.
+            """)
+
     static let insecure = ConfigurationKey(
         "insecure",
         .text(
@@ -65,7 +78,38 @@ extension ConfigurationKey {
             """)
 }
 
+extension ValueCodec {
+    fileprivate static var listen: ValueCodec {
+        .text(
+            \.security.listen, expected: "an IP address of this machine, such as 192.0.2.1 or 192.0.2.1:7710, or none",
+            parse: { text in
+                guard text.asFlag != false else { return nil }
+                // A wildcard would include 127.0.0.1, where the same ports need no key.
+                guard let address = DetectorAddress(text), address.endpoint(.events).hostName == nil,
+                    !["0.0.0.0", "[::]"].contains(address.host)
+                else { throw Unexpected() }
+                return address
+            }, notation: { $0?.description ?? "none" }
+        ).checking { builder, _, _ in builder.checkListen() }
+    }
+}
+
 extension ConfigurationBuilder {
+    fileprivate mutating func checkListen() {
+        guard let address = configuration.security.listen, let location = locations["listen"] else { return }
+        if configuration.state == nil {
+            report(location, "listen needs a state directory for the detector's key: add --state DIR")
+        }
+        let clash = (configuration.heartbeats + configuration.events + configuration.control).first { endpoint in
+            address.endpoints.contains { $0.port == endpoint.port }
+                && [address.host[...], "*", "0.0.0.0", "[::]"].contains(endpoint.host)
+        }
+        if let clash {
+            report(
+                location, "listen needs the port of \(clash): choose another address or port, or remove that endpoint")
+        }
+    }
+
     fileprivate mutating func checkSecurity() {
         let security = configuration.security
         if let mistake = security.mistake,

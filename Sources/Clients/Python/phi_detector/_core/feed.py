@@ -171,7 +171,7 @@ class Feed:
         if self._level:
             fields["prefix"] = self.prefix
         if self._states:
-            fields["states"] = self._states
+            fields["state"] = ",".join(self._states)
         return json.dumps(fields).encode()
 
     def _receive_end_of_log(self, reply: JSONObject) -> None:

@@ -17,6 +17,7 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
     private var levelStates: LevelTable<Model.LevelState>
     var models = SlotArray<Model>()
     var coldStates = SlotArray<NodeColdState>()
+    var sharedNames = SharedNames()
     private(set) var groups: GroupTable<Model.GroupState>
     // Last, because its size depends on the model: code that is not specialised finds what comes before without looking up
     // the layout at each call.

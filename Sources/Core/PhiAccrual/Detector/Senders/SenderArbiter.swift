@@ -124,6 +124,7 @@ extension NodeTable {
         let decision = coldStates[slot].senders.judge(heartbeat, order, of: node, interval: interval, at: now)
         if decision.action != .repetition { self[slot].flags.insert(.contended) }
         if let shared = decision.sharedName {
+            if let name = coldStates[slot].identity { sharedNames.note(name, interval: interval, at: now) }
             emitOnce(.duplicateNode, slot, sharedName: shared, at: now, into: &events)
         }
         return decision.action

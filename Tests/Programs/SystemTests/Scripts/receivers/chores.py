@@ -62,12 +62,13 @@ def example(run):
     receiver, server = Receiver(run), http.server.ThreadingHTTPServer(("127.0.0.1", 0), Server)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     shutil.copytree(ROOT / "examples/site", run.folder, dirs_exist_ok=True)
-    shutil.copy(ROOT / "tools/prometheus/alerts.yml", run.folder)
+    shutil.copy(ROOT / "tools/prometheus/detector.yml", run.folder)
     if shutil.which("promtool"):
         call("promtool", "check", "config", "prometheus.yml", cwd=run.folder)
     probes = run.folder / "probes.yaml"
     probes.write_text(probes.read_text().replace("8080", str(server.server_port)).replace("5432", str(server.server_port)))
     text = (run.folder / "phi.yaml").read_text().replace('alertmanager: "http://localhost:9093"', f'webhook: "{receiver.url}"')
+    text = text.replace("listen: 127.0.0.2", "listen: none")  # the page run-a-site.md joins the machines
     text += "incidents: {after: 0s}\njoin_within: 1h\n"
     site = Site(run, text)
     for name, rack in RACKS.items():

@@ -1,0 +1,119 @@
+import Basics
+import Platform
+import ZeroMQ
+
+/// Finds a socket of the detector in the order that all clients share: options, variables, the invitation, and this machine.
+package struct DetectorSearch: Sendable {
+    private let socket: DetectorSocket
+    private let note: @Sendable (String) -> Void
+
+    /// - Parameter note: Learns why the search ends at this machine although it has joined a detector.
+    package init(for socket: DetectorSocket, note: @escaping @Sendable (String) -> Void = { _ in }) {
+        self.socket = socket
+        self.note = note
+    }
+
+    /// - Parameters:
+    ///   - given: From the options for this socket.
+    ///   - beside: From the options for the other socket of a subscriber.
+    /// - Returns: At least one endpoint, without keys.
+    package func endpoints(given: [Endpoint] = [], beside: Endpoint? = nil) throws(InvalidInvitation) -> [Endpoint] {
+        guard given.isEmpty else { return given.map(completed) }
+        if let derived = beside.flatMap(neighbour) { return [derived] }
+        if case let named = Self.endpoints(inVariableOf: socket), !named.isEmpty { return named.map(completed) }
+        let other = beside ?? (socket == .heartbeats ? nil : Self.endpoints(inVariableOf: otherSocket).first)
+        // If the other socket is named, this one must not come from an invitation, which may be to another detector.
+        if let other { return [neighbour(of: other) ?? DetectorAddress.local.endpoint(socket)] }
+        return [((try invitation(noting: note))?.address ?? .local).endpoint(socket)]
+    }
+
+    /// The invitation whose keys an endpoint gets if no other key is named. Other detectors on this machine need none.
+    package func invitation(for endpoint: Endpoint, isInsecure: Bool) throws(InvalidInvitation) -> Invitation? {
+        if endpoint.isRemote, !isInsecure { return try invitation() }
+        return (try? invitation()).flatMap { $0.address.endpoint(socket).address == endpoint.address ? $0 : nil }
+    }
+
+    /// The first invitation that is meant for this socket.
+    package func invitation(noting note: (String) -> Void = { _ in }) throws(InvalidInvitation) -> Invitation? {
+        var obstacle: String?
+        func isFitting(_ invitation: Invitation) -> Bool {
+            obstacle = "the invitation only allows this machine to \(invitation.rights)"
+            return invitation.sockets.contains(socket)
+        }
+        if let text = environmentValue(InvitationFile.variable)?.trimmedSetting, !text.isEmpty {
+            guard text != "none" else { return nil }
+            let isToken = text.contains(Invitation.prefix) && !text.contains("/")
+            let named = try isToken ? Invitation(parsing: text) : InvitationFile(path: text.expandingHome).read()
+            if let named, isFitting(named) { return named }
+        } else {
+            for file in InvitationFile.usual where file.exists {
+                guard file.isReadable else {
+                    obstacle = obstacle ?? "this user may not read \(file.path), and has not run 'phi join'"
+                    continue
+                }
+                if let found = try file.read(), isFitting(found) { return found }
+            }
+        }
+        if let obstacle { note("\(obstacle); trying the detector on this machine") }
+        return nil
+    }
+
+    private var otherSocket: DetectorSocket { socket == .events ? .control : .events }
+
+    private func completed(_ endpoint: Endpoint) -> Endpoint {
+        DetectorAddress(endpoint.address, of: socket)?.endpoint(socket) ?? endpoint
+    }
+
+    /// A detector on this machine may have moved only one of its sockets, so a whole local endpoint says nothing about the other.
+    private func neighbour(of other: Endpoint) -> Endpoint? {
+        guard other.host != "127.0.0.1", other.host != "localhost" else { return nil }
+        return DetectorAddress(String(other.address.trimmingPrefix("tcp://")), of: otherSocket)?.endpoint(socket)
+    }
+
+    /// The variables also tell a detector what to bind, so they may have wildcards.
+    private static func endpoints(inVariableOf socket: DetectorSocket) -> [Endpoint] {
+        let wildcards = [
+            "tcp://*:": "tcp://127.0.0.1:", "tcp://0.0.0.0:": "tcp://127.0.0.1:", "tcp://[::]:": "tcp://[::1]:",
+        ]
+        var text = environmentValue(socket.variable)?.trimmedSetting ?? ""
+        // A detector also reads a list in YAML's brackets.
+        if text.hasPrefix("["), text.contains("://") {
+            text = text.dropFirst().dropLast().filter { !"'\"".contains($0) }
+        }
+        return wildcards.reduce(text) { $0.replacing($1.key, with: $1.value) }.addressesInList.map { Endpoint($0) }
+    }
+}
+
+extension Endpoint {
+    /// Finds the detector as the command `phi` does: by the variables, by the file of `phi join`, or on this machine.
+    ///
+    /// The variables are `PHI_HEARTBEATS`, `PHI_EVENTS`, `PHI_CONTROL`, `PHI_KEY`, `PHI_SERVER_KEY`, `PHI_INSECURE`, and
+    /// `PHI_INVITATION`. If a variable lists several endpoints, this is the first.
+    ///
+    /// - Throws: `InvalidInvitation` or `InvalidKey`.
+    public static func ofDetector(_ socket: DetectorSocket) throws -> Endpoint {
+        let search = DetectorSearch(for: socket)
+        let endpoint = try search.endpoints()[0]
+        if let file = environmentValue("PHI_KEY")?.trimmedSetting, !file.isEmpty, file.asFlag != false {
+            guard let server = environmentValue("PHI_SERVER_KEY") else {
+                throw InvalidInvitation("PHI_KEY needs PHI_SERVER_KEY")
+            }
+            return endpoint.with(
+                .keys(
+                    try CurveSecretKey(contentsOfFile: file.expandingHome),
+                    server: try CurvePublicKey(textOrFile: server)))
+        }
+        let isInsecure = environmentValue("PHI_INSECURE")?.asFlag == true
+        return endpoint.with(
+            try search.invitation(for: endpoint, isInsecure: isInsecure)?.security
+                ?? (isInsecure ? .insecure : .localOnly))
+    }
+}
+
+extension CurvePublicKey {
+    package init(textOrFile text: String) throws(InvalidKey) {
+        let name = text.trimmedSetting.expandingHome
+        let isFile = FileStatus(of: name) != nil || name.utf8.count != 40 || name.hasSuffix(".pub")
+        self = try isFile ? CurvePublicKey(contentsOfFile: name) : CurvePublicKey(name)
+    }
+}

@@ -1,0 +1,84 @@
+import Basics
+import Platform
+import ZeroMQ
+
+/// The file in which `phi join` keeps a token.
+package struct InvitationFile: Sendable {
+    /// It has a token, the path of such a file, or `none`.
+    package static let variable = "PHI_INVITATION"
+    private static let ofSystem = InvitationFile(path: "/etc/phi/invitation")
+
+    package let path: String
+
+    package init(path: String) { self.path = path }
+
+    private static var configurationFolder: String? {
+        environmentValue("XDG_CONFIG_HOME").flatMap { $0.isEmpty ? nil : $0 }
+    }
+    private static var ofUser: InvitationFile {
+        InvitationFile(path: (configurationFolder ?? "~/.config".expandingHome) + "/phi/invitation")
+    }
+
+    /// Where clients look, in order. systemd passes the system's file to Phi's units as a credential.
+    static var usual: [InvitationFile] {
+        let credential = environmentValue("CREDENTIALS_DIRECTORY").map { InvitationFile(path: "\($0)/phi-invitation") }
+        return [credential, ofUser, ofSystem].compactMap(\.self)
+    }
+
+    /// Where `phi join` writes. An operator's invitation is personal, and must not replace that of the machine.
+    package static func place(for invitation: Invitation) -> InvitationFile {
+        geteuid() == 0 && configurationFolder == nil && invitation.purpose != .operator ? ofSystem : ofUser
+    }
+
+    var exists: Bool { FileStatus(of: path) != nil }
+    var isReadable: Bool { access(path, R_OK) == 0 }
+
+    /// Nil if the file says `none`, as the credential of a machine does that has not joined.
+    package func read() throws(InvalidInvitation) -> Invitation? {
+        // A mistyped token is taken for a path, and must not reach a log.
+        guard let status = FileStatus(of: path) else {
+            throw InvalidInvitation(
+                "\(Self.variable) is neither a token nor a file: a token begins with \(Invitation.prefix)")
+        }
+        do throws(InvalidInvitation) {
+            guard status.isRegular else { throw InvalidInvitation("it is a directory or a device") }
+            guard let text = readText(of: path, size: 4 * Invitation.maxLength) else {
+                throw InvalidInvitation(lastErrorText)
+            }
+            guard text.trimmedSetting != "none" else { return nil }
+            guard status.isPrivate else {
+                throw InvalidInvitation("other users have access to it: run 'chmod 600' on it")
+            }
+            return try Invitation(parsing: text)
+        } catch {
+            throw InvalidInvitation("cannot use the invitation in \(path): \(error)")
+        }
+    }
+
+    package func write(_ invitation: Invitation) throws(InvalidInvitation) {
+        for slash in path.indices.dropFirst() where path[slash] == "/" { mkdir(String(path[..<slash]), 0o755) }
+        let text =
+            "# An invitation to the Phi detector at \(invitation.address). Do not share this file.\n\(invitation.token)\n"
+        try replaceFile(at: path, with: text, permissions: 0o600)
+    }
+}
+
+/// Replaces a file in one step. The new file never has wider permissions than these.
+/// Unless it is private, it keeps the owner and the group of the old one, so that a service can still read it.
+package func replaceFile(at path: String, with text: String, permissions: UInt16) throws(InvalidInvitation) {
+    guard FileStatus(of: path)?.isRegular ?? true else {
+        throw InvalidInvitation("cannot write \(path): it is a directory or a device")
+    }
+    var name = Array("\(path).XXXXXX".utf8CString)
+    let file = mkstemp(&name)
+    guard file >= 0 else { throw InvalidInvitation("cannot write \(path): \(lastErrorText)") }
+    defer { close(file) }
+    var former = stat()
+    if permissions & 0o077 != 0, stat(path, &former) == 0 { fchown(file, former.st_uid, former.st_gid) }
+    guard writeAll(Array(text.utf8), to: file) == nil, fchmod(file, mode_t(permissions)) == 0, fsync(file) == 0,
+        rename(name, path) == 0
+    else {
+        defer { unlink(name) }
+        throw InvalidInvitation("cannot write \(path): \(lastErrorText)")
+    }
+}

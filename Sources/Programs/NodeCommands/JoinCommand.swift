@@ -1,0 +1,124 @@
+import ArgumentParser
+import Basics
+import CommandSupport
+import EventLoop
+import Invitations
+import Platform
+import ZeroMQ
+
+package struct JoinCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "join",
+        abstract: "Connect this machine to a detector, with a token from 'phi invite'.",
+        discussion: """
+            The command tries the connection, says what this machine may do, and keeps the token in a file that only you can \
+            read. All commands and the Python package then find the detector by that file. If the connection fails, the exit \
+            status is 2, and the file stays as it was.
+
+            The file is ~/.config/phi/invitation. For root, it is /etc/phi/invitation, which the systemd units use too, unless \
+            the invitation is for an operator. A container needs no file: set the variable PHI_INVITATION to the token.
+
+            Example: phi join - < token.txt
+            """)
+
+    @Argument(help: "The token, a file that has it, or '-' for standard input (default: PHI_INVITATION).")
+    var token: String?
+    @Option(help: ArgumentHelp("Keep the token in this file, which clients find by PHI_INVITATION.", valueName: "file"))
+    var output: String?
+
+    private static let timeToConnect = Duration.seconds(9)
+
+    package init() {}
+
+    package func run() throws {
+        let invitation = try Invitation(parsing: text)
+        for socket in invitation.sockets { try check(socket, with: invitation) }
+        let file = output.map { InvitationFile(path: $0.expandingHome) } ?? .place(for: invitation)
+        let former = try? file.read()
+        try file.write(invitation)
+        Console.print("Joined the detector at \(invitation.address). This machine may \(invitation.rights).")
+        Console.print("The invitation is in \(file.path).")
+        if let former, former != invitation {
+            Console.print("It replaces one to \(former.rights) at \(former.address).")
+        }
+        let next =
+            invitation.patterns.isEmpty ? "phi status" : "phi beat" + (invitation.group == nil ? " --group GROUP" : "")
+        if output == nil { Console.print("Next: \(next)") }
+    }
+
+    private var text: String {
+        get throws {
+            let fallback = isatty(STDIN_FILENO) == 1 ? nil : "-"
+            guard let source = token ?? environmentValue(InvitationFile.variable) ?? fallback else {
+                throw ValidationError("the token is missing: 'phi invite' prints one on the detector's machine")
+            }
+            if source == "-" { return Self.readInput() }
+            guard FileStatus(of: source) != nil else { return source }
+            guard let text = readText(of: source, size: 4 * Invitation.maxLength) else {
+                throw InvalidInvitation("cannot read \(source): \(lastErrorText)")
+            }
+            return text
+        }
+    }
+
+    /// On a terminal, one line is enough.
+    private static func readInput() -> String {
+        var bytes: [UInt8] = []
+        while bytes.count < 4 * Invitation.maxLength, let byte = UInt8(exactly: getchar()) {
+            if byte == UInt8(ascii: "\n"), isatty(STDIN_FILENO) == 1 { break }
+            bytes.append(byte)
+        }
+        return String(decoding: bytes, as: UTF8.self).filter { $0 != "\u{FEFF}" }
+    }
+
+    private func check(_ socket: DetectorSocket, with invitation: Invitation) throws {
+        let endpoint = invitation.address.endpoint(socket).with(invitation.security)
+        guard !endpoint.resolved(within: Self.timeToConnect).isEmpty else {
+            throw InvalidInvitation(
+                "cannot look up the name \(invitation.address.host): check this machine's DNS, or run 'phi invite' with another --address"
+            )
+        }
+        let kind: Socket.Kind =
+            switch socket {
+            case .heartbeats: .publish
+            case .events: .subscribe
+            case .control: .dealer
+            }
+        var trial = TrialHandshake(as: kind, with: endpoint, within: .seconds(1))
+        if trial != .succeeded {
+            // A detector needs a moment to read a new line of a role file.
+            sleep(1)
+            trial = TrialHandshake(as: kind, with: endpoint, within: Self.timeToConnect)
+        }
+        if let problem = Self.problem(trial, at: endpoint) { throw InvalidInvitation(problem) }
+    }
+
+    private static func problem(_ trial: TrialHandshake, at endpoint: Endpoint) -> String? {
+        switch trial {
+        case .succeeded: nil
+        case .unknown:
+            "no detector answers at \(endpoint): check that 'phi detect --listen' runs there, and that no firewall closes the port"
+        case .failed(let failure) where failure.cause == .notAdmitted:
+            "the detector refuses the key of this invitation: it was revoked or has expired, so make a new one with 'phi invite'"
+        case .failed:
+            "the detector at \(endpoint) does not have the key that the invitation expects: run 'phi invite' there again"
+        }
+    }
+}
+
+extension Invitation {
+    private var parts: [(group: String, name: String)] {
+        patterns.map { $0.split(separator: "/") }.map { (String($0[0]), String($0[1])) }
+    }
+
+    private static func isLiteral(_ part: String) -> Bool { !part.contains { "*?[\\".contains($0) } }
+
+    /// That of the first pattern; nil if it has a wildcard.
+    var group: String? { parts.first.flatMap { Self.isLiteral($0.group) ? $0.group : nil } }
+
+    /// The one node that is invited in this group, or else the host name up to its first dot.
+    func nodeName(in group: String) -> String {
+        let names = parts.filter { $0.group == group }.map(\.name)
+        return names.count == 1 && Self.isLiteral(names[0]) ? names[0] : String(Machine.name.prefix { $0 != "." })
+    }
+}

@@ -1,0 +1,143 @@
+import ArgumentParser
+import CommandSupport
+import HeartbeatProtocol
+import Invitations
+import PhiAccrual
+import Platform
+import Roles
+import Watching
+import ZeroMQ
+
+struct InviteCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "invite",
+        abstract: "Print the line with which other machines join this detector, or list and revoke invitations.",
+        discussion: """
+            Run it on the machine of a detector that was started with --listen. It adds a new key to the detector's role files, \
+            and prints 'phi join TOKEN'. Any number of machines can use one token.
+
+            The token is a secret. Whoever has it can do what the invitation allows, until it expires or you revoke it. Both \
+            also cut off the machines that have joined with it.
+
+            Examples:
+            phi invite web 'jobs/web-*' --state fleet
+            phi invite --operator --name laptop --expires 90d --state fleet
+            phi invite --revoke web --state fleet
+            """)
+
+    @Argument(
+        help:
+            "A group, a node such as web/web-1, or a pattern such as 'jobs/web-*'. The first is the default of 'phi beat'."
+    )
+    var nodes: [String] = []
+    @Flag(help: "Invite a subscriber, which may read events and the state of nodes.")
+    var subscriber = false
+    @Flag(
+        name: .customLong("operator"),
+        help: "Invite an operator, who may also tune, pause, forget, record, and make backups.")
+    var isOperator = false
+    @Option(help: "A name for lists, logs, and --revoke (default: the first group or node, or the role).")
+    var name: String?
+    @Option(
+        help: ArgumentHelp(
+            "Time after which the key stops working. Phi warns in its last seven days.", valueName: "duration"),
+        transform: Parsing.duration)
+    var expires: Duration?
+    @Option(
+        help: ArgumentHelp(
+            "The name or address at which others reach the detector (default: that of --listen).",
+            valueName: "host[:port]"))
+    var address: String?
+    @Flag(help: "List the invitations. Their tokens are not kept.")
+    var list = false
+    @Option(help: ArgumentHelp("Revoke the invitation with this name or key.", valueName: "name"))
+    var revoke: String?
+    @Option(
+        help: ArgumentHelp("The detector's state directory (default: PHI_STATE, or /var/lib/phi).", valueName: "dir"))
+    var state: String?
+
+    private static let maxNameLength = 40  // bytes
+
+    private var patterns: [String] {
+        nodes.flatMap { $0.split(separator: ",") }.map { $0.contains("/") ? String($0) : "\($0)/*" }
+    }
+
+    func validate() throws {
+        guard [!patterns.isEmpty, subscriber, isOperator, list, revoke != nil].count(where: \.self) == 1 else {
+            throw ValidationError("name some nodes, or use one of --subscriber, --operator, --list, and --revoke")
+        }
+        if list || revoke != nil, name != nil || expires != nil || address != nil {
+            throw ValidationError("--name, --expires, and --address are for a new invitation")
+        }
+        for pattern in patterns {
+            _ = try Parsing.explained { try NodePattern(pattern) }
+            guard Self.isWord(pattern) else {
+                throw ValidationError("\"\(pattern)\" has a space or a control character: write ? in its place")
+            }
+        }
+        if let name, !Self.isWord(name) || name.contains("=") || name == "#" || name.utf8.count > Self.maxNameLength {
+            throw ValidationError("--name must be one word of at most \(Self.maxNameLength) bytes, without '='")
+        }
+        if let address, DetectorAddress(address) == nil {
+            throw ValidationError("--address must be HOST or HOST:PORT, found \"\(address)\"")
+        }
+    }
+
+    private static func isWord(_ text: String) -> Bool {
+        !text.isEmpty && !text.contains(where: \.isWhitespace) && text == text.escapingControls
+    }
+
+    func run() throws {
+        let detector = try KeyFolder(inState: (state ?? environmentValue("PHI_STATE") ?? "/var/lib/phi").expandingHome)
+            .read()
+        let keys = try InvitedKeys(in: detector.roles)
+        if list { return show(try keys.entries()) }
+        if let revoke { return try self.revoke(revoke, in: keys) }
+
+        let role: Invitation.Purpose = subscriber ? .subscriber : .operator
+        let invitation = Invitation(
+            to: address.flatMap { DetectorAddress($0, defaultPort: detector.address.port) } ?? detector.address,
+            server: detector.key,
+            key: try CurveSecretKey(), purpose: patterns.isEmpty ? role : .nodes(patterns))
+        guard invitation.token.count <= Invitation.maxLength else {
+            throw ValidationError("too many nodes for one token: use patterns")
+        }
+        let first = patterns.first?.replacing("/*", with: "").map {
+            $0.isLetter || $0.isNumber || "/._".contains($0) ? $0 : "-"
+        }
+        let wish = name ?? first.map { String($0.drop { $0 == "-" }).cut(to: Self.maxNameLength) } ?? "\(role)"
+        let end = expires.map {
+            Timestamp(unixNanoseconds: Timestamp.now.unixNanoseconds.addingSaturated($0.nanoseconds))
+        }
+        let given = try keys.add(invitation, named: wish.isEmpty ? "nodes" : wish, expiring: end)
+        Console.note(
+            "This token is a secret: whoever has it can \(invitation.rights). 'phi invite --revoke \(given)' ends that."
+        )
+        Console.print("phi join \(invitation.token)")
+    }
+
+    private func show(_ entries: [InvitedKeys.Entry]) {
+        guard !entries.isEmpty else { return Console.note("there are no invitations") }
+        let times = TimeText(isUTC: false, today: .now)
+        let rows = entries.map { entry in
+            let end = entry.expires.map { times.format($0) + ($0 < .now ? " (expired)" : "") }
+            return [entry.name, entry.fingerprint, entry.purpose, end ?? "never"]
+        }
+        for line in aligned([["NAME", "KEY", "FOR", "EXPIRES"]] + rows) { Console.print(line) }
+    }
+
+    private func revoke(_ name: String, in keys: borrowing InvitedKeys) throws {
+        let entries = try keys.entries()
+        guard let entry = entries.first(where: { $0.name == name || $0.fingerprint == name }) else {
+            Console.error("no invitation has this name or key: 'phi invite --list' shows them")
+            throw ExitCode(1)
+        }
+        try keys.revoke(entry)
+        Console.print(
+            "Revoked \(entry.name) (\(entry.fingerprint)). The detector refuses its key within a few seconds.")
+        let alike = entries.filter { $0.purpose == entry.purpose && $0.fingerprint != entry.fingerprint }.map(\.name)
+        if !alike.isEmpty {
+            Console.print("These invitations have the same rights, and stay: \(alike.joined(separator: ", ")).")
+        }
+    }
+}

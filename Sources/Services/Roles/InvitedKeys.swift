@@ -1,0 +1,94 @@
+import HeartbeatProtocol
+import Invitations
+import PhiAccrual
+import Platform
+import ZeroMQ
+
+/// Adds, lists, and removes the lines of invitations in role files. Their comments begin with the word `invited`. Other lines stay
+/// as they are.
+package struct InvitedKeys: ~Copyable {
+    package struct Entry: Sendable {
+        package let name: String
+        /// Of the key, as logs and events show it.
+        package let fingerprint: String
+        /// Patterns of nodes, `subscriber`, or `operator`.
+        package let purpose: String
+        package let expires: Timestamp?
+        fileprivate let key: String
+    }
+    private static let marker = "invited"
+    private static let roles = [Role.publishers, .operators]
+
+    private let folder: String
+    private let lock: Int32
+
+    /// Waits until no other `phi invite` uses the files.
+    package init(in folder: String) throws {
+        let lock = open(folder, O_RDONLY | O_CLOEXEC)
+        guard lock >= 0, flock(lock, LOCK_EX) == 0 else {
+            throw InvalidSecurity("cannot open \(folder): \(lastErrorText)")
+        }
+        self.folder = folder
+        self.lock = lock
+    }
+    deinit { close(lock) }
+
+    /// - Throws: If a role file is invalid, because the detector would then ignore each change of it.
+    package func entries() throws -> [Entry] {
+        let files = try RoleFolder(at: folder).files
+        return Self.roles.flatMap { role in
+            (files[role]?.lines ?? []).compactMap { line -> Entry? in
+                let words = line.name.split(separator: " ")
+                guard words.count >= 3, words[0] == Self.marker, let key = CurvePublicKey(bytes: line.credential) else {
+                    return nil
+                }
+                let reader = line.rights.requests == [.read] ? "subscriber" : "operator"
+                return Entry(
+                    name: String(words[1]), fingerprint: key.fingerprint,
+                    purpose: role == .publishers ? line.rights.nodes.map(\.description).joined(separator: ",") : reader,
+                    expires: line.validity.upperBound == .max
+                        ? nil : Timestamp(unixNanoseconds: line.validity.upperBound),
+                    key: key.description)
+            }
+        }
+    }
+
+    /// - Returns: Its name, with a number if another invitation has that name.
+    package func add(_ invitation: Invitation, named wish: String, expiring: Timestamp?) throws -> String {
+        let taken = Set(try entries().map(\.name))
+        let name = (1...).lazy.map { $0 == 1 ? wish : "\(wish).\($0)" }.first { !taken.contains($0) } ?? wish
+        // A subscriber that sends alerts also asks for the state of nodes, which the file 'watchers' does not allow.
+        let (role, rights): (Role, String) =
+            switch invitation.purpose {
+            case .nodes(let patterns): (.publishers, patterns.joined(separator: ","))
+            case .subscriber: (.operators, "read")
+            case .operator: (.operators, "*")
+            }
+        let expiry = expiring.map { " expires=\($0.description.prefix(19))Z" } ?? ""
+        try edit(role) { $0.append("\(invitation.key.publicKey) \(rights)\(expiry) \(Self.marker) \(name)") }
+        return name
+    }
+
+    /// Also removes the lines that someone has added for its key by hand.
+    package func revoke(_ entry: Entry) throws {
+        for role in Role.allCases where !role.hasHashes {
+            try edit(role) { $0.removeAll { $0.drop(while: \.isWhitespace).hasPrefix(entry.key) } }
+        }
+    }
+
+    private func edit(_ role: Role, _ change: (inout [String]) -> Void) throws {
+        let path = "\(folder)/\(role.rawValue)"
+        let status = FileStatus(of: path)
+        guard let text = status.map({ readText(of: path, size: $0.size) }) ?? "" else {
+            throw InvalidSecurity("cannot read \(path): \(lastErrorText)")
+        }
+        var lines = text.split(omittingEmptySubsequences: false) { ["\n", "\r", "\r\n"].contains($0) }.map(String.init)
+        if lines.last == "" { lines.removeLast() }
+        let before = lines
+        change(&lines)
+        guard lines != before else { return }
+        // They have no secrets, and the detector may run as another user.
+        try replaceFile(
+            at: path, with: lines.map { $0 + "\n" }.joined(), permissions: (status?.permissions ?? 0o644) | 0o040)
+    }
+}

@@ -1,0 +1,28 @@
+import HeartbeatProtocol
+import PhiAccrual
+import ReceivingService
+import Testing
+
+@Suite struct `A refused sender` {
+    private let board = ProblemBoard()
+    private func at(_ seconds: Int) -> Instant { Instant(nanoseconds: 0) + .seconds(seconds) }
+
+    @Test(arguments: [1, 30, 600, 3600, 86_400]) func `is listed between its attempts, and not for ever`(interval: Int)
+        throws
+    {
+        let node = try NodeIdentity(group: "jobs", name: "dump")
+        for attempt in 0..<10 {
+            for _ in 0..<4 { board.noteRefusal(of: .node(node), at: at(attempt * interval), "refused") }
+            #expect(board.present(at: at((attempt + 1) * interval)).map(\.node) == ["jobs/dump"])
+        }
+        #expect(board.present(at: at(12 * interval + 60)).isEmpty)
+    }
+
+    @Test func `cannot fill the list, and leaves it once it is admitted`() throws {
+        let nodes = try (0..<1000).map { try NodeIdentity(group: "web", name: "\($0)") }
+        for node in nodes { board.noteRefusal(of: .node(node), at: at(0), "refused") }
+        #expect(board.present(at: at(1)).count == Problem.maxOfKind)
+        for node in nodes { board.noteAdmission(of: node, from: nil) }
+        #expect(board.present(at: at(1)).isEmpty)
+    }
+}
