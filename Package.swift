@@ -142,7 +142,8 @@ let services: [Target] = [
         [
             "BinaryCoding", "DurableFiles", "Evaluation", "EventLoop", "HeartbeatProtocol", "Incidents",
             "Notifications", "PhiAccrual", "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService",
-            "Recordings", "Roles", "StateStore", "Tuning", "ZeroMQ", .deque, .heap, .logging, .serviceLifecycle,
+            "Recordings", "Roles", "StateStore", "Tuning", "ZeroMQ", .deque, .heap, .logging, .ordered,
+            .serviceLifecycle,
         ]),
     .module(
         .services, "DetectorHTTP",
@@ -155,7 +156,7 @@ let services: [Target] = [
         .services, "DetectorCluster",
         [
             "Curl", "DetectorService", "DurableFiles", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient",
-            "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", .deque, .logging,
+            "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", "Roles", .deque, .logging,
             .serviceLifecycle,
         ], settings: .computing),
     .module(
@@ -282,7 +283,7 @@ let tests: [Target] = [
         .services, "DetectorClusterTests",
         [
             "DetectorCluster", "DetectorService", "HeartbeatProtocol", "Incidents", "Notifications", "PhiAccrual",
-            "PhiClient", "TestSupport",
+            "PhiClient", "StateStore", "TestSupport",
         ], settings: .computing),
     .tests(
         .services, "DetectorHTTPTests",

@@ -9,6 +9,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case alerts  // simulates histories from the nodes to the receivers, and checks their alerts: 36, or 2,000 new ones
     case availability  // asks about 30 days of history of 10 or 1,000 nodes; in full also how that delays verdicts
     case cable  // pulls the cable between a detector and 200 nodes, and puts it back: once, or ten times for up to 20 s
+    case cluster  // replaces the sender of a cluster; in full all three detectors, and etcd fails and fills up
     case coldStart = "cold-start"  // kills and stops young nodes, and closes connections: for 20 s or 20 minutes
     case corruption  // damages files of a state folder after a crash: 60 or 1,000 times
     case faults  // simulates random mixtures of all faults: the same 2,000 each time, or 20,000 new ones
@@ -32,6 +33,7 @@ package enum Soak: String, CaseIterable, Sendable {
     case quorum  // counts the votes of three detectors that are cut off, stopped, and killed; in full also with loss
     case verdicts  // simulates every kind of fault, and checks what the detector says: with one seed, or with a hundred
     case stops  // stops a detector of a thousand nodes: once, or many times for up to 30 s
+    case twins  // simulates one detector beside three that fail, and compares them: 24 times, or with 1,000 new seeds
     case weight  // counts bytes per node, and allocations and system calls per heartbeat; in full also two weeks' churn
 
     private static let environment = ProcessInfo.processInfo.environment

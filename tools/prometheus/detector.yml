@@ -10,7 +10,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The detector has a problem of the kind {{ $labels.kind }}"
-          runbook_url: file:///usr/share/doc/phi/docs/how-to/troubleshoot.md#is-all-well
+          runbook_url: file:///usr/share/doc/phi/docs/how-to/troubleshoot.md
           runbook: >-
             A node may be unwatched, now or soon. 'phi status' describes the problem.
 

@@ -29,7 +29,7 @@ class Fleet(Nodes):
     def __init__(self, run, members, size, *options):
         self.etcd = Etcd(run, members)
         self.cables = [Cable(run, *self.etcd.ports) for _ in range(3)]
-        detectors = [HTTPDetector(run, "--cluster=shop", f"--name=d{number}", *(f"--etcd=http://{address}" for address in cable.addresses), f"--state=state-{number}", *options)
+        detectors = [HTTPDetector(run, "--cluster=shop", f"--name=d{number}", *(f"--etcd=http://{address}" for address in cable.addresses), f"--state=state-{number}", "--replicas=2", *options)
                      for number, cable in enumerate(self.cables)]
         super().__init__(run, detectors, size, 0.5 if run.short else 1)
         self.options = ["--cluster=shop", self.etcd.option]
@@ -396,7 +396,7 @@ def refusals(run):
         (["--cluster=a/b", etcd.option], 64, "invalid cluster name"), (["--cluster=shop"], 2, "needs etcd"), ([etcd.option], 2, "add --cluster"),
         (["--cluster=shop", "--etcd=etcd:2379"], 64, "not a URL of etcd"), ([*member, etcd.option], 2, "named twice"),
         (["--cluster=shop", "--etcd=http://192.0.2.1:2379"], 2, "--insecure"), ([*member, "--shard=1/2"], 2, "leave out --shard"),
-        ([*member, "--presence=gone"], 2, "expected suspect, evict, or off"), ([*member, "--replicas=3"], 2, "has --replicas 2"),
+        ([*member, "--presence=gone"], 2, "expected suspect, evict, or off"), ([*member, "--replicas=2"], 2, "has --replicas 3"),
         ([*member, "--level=evict=phi=3", "--level=suspect=phi=8"], 2, "levels suspect, evict, and this detector has evict, suspect"),
         ([*member, "--presence=evict"], 2, "has --presence suspect"), ([*member, "--cluster-id=other"], 2, "this detector belongs to other"),
     ]:

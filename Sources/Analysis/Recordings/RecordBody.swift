@@ -59,6 +59,9 @@ extension BinaryWriter {
         case .runStart(let details, let key, let now):
             begin(.runStart, now, key)
             write(details)
+        case .sharedJob(let job, let key, let now):
+            begin(.sharedJob, now, key)
+            write(job)
         case .wallOffset(let offset, let now):
             begin(.wallOffset, now)
             write(offset)
@@ -154,6 +157,10 @@ extension DetectorInput {
             let key: NodeKey = try reader.state()
             let details: PingDetails = try reader.state()
             self = kind == .runStart ? .runStart(details, of: key, at: now) : .pingDetails(details, of: key, at: now)
+        case .sharedJob:
+            let now = try reader.instant()
+            let key: NodeKey = try reader.state()
+            self = .sharedJob(try reader.state(), of: key, at: now)
         case .wallOffset:
             let now = try reader.instant()
             self = .wallOffset(try reader.integer(), at: now)

@@ -2,7 +2,7 @@ import BinaryCoding
 import CZlib
 import PhiAccrual
 
-// The byte format of a recording; `docs/reference/recordings.md` describes it completely.
+// The byte format of a recording; `docs/internals/recording-format.md` describes it completely.
 
 /// Constants of the file format. No text file and no gzip file begins with `magic`.
 enum RecordingFormat {
@@ -77,6 +77,7 @@ enum RecordKind: UInt8, CaseIterable {
     case pingDetails = 37
     case runStart = 38
     case wallOffset = 39
+    case sharedJob = 40
 
     case clock = 64
 }

@@ -24,13 +24,15 @@ package struct DetectorSearch: Sendable {
         let other = beside ?? (socket == .heartbeats ? nil : Self.endpoints(inVariableOf: otherSocket).first)
         // If the other socket is named, this one must not come from an invitation, which may be to another detector.
         if let other { return [neighbour(of: other) ?? DetectorAddress.local.endpoint(socket)] }
-        return [((try invitation(noting: note))?.address ?? .local).endpoint(socket)]
+        return (try invitation(noting: note)?.addresses ?? [.local]).map { $0.endpoint(socket) }
     }
 
     /// The invitation whose keys an endpoint gets if no other key is named. Other detectors on this machine need none.
     package func invitation(for endpoint: Endpoint, isInsecure: Bool) throws(InvalidInvitation) -> Invitation? {
         if endpoint.isRemote, !isInsecure { return try invitation() }
-        return (try? invitation()).flatMap { $0.address.endpoint(socket).address == endpoint.address ? $0 : nil }
+        return (try? invitation()).flatMap {
+            $0.addresses.contains { $0.endpoint(socket).address == endpoint.address } ? $0 : nil
+        }
     }
 
     /// The first invitation that is meant for this socket.
@@ -80,7 +82,10 @@ package struct DetectorSearch: Sendable {
         if text.hasPrefix("["), text.contains("://") {
             text = text.dropFirst().dropLast().filter { !"'\"".contains($0) }
         }
-        return wildcards.reduce(text) { $0.replacing($1.key, with: $1.value) }.addressesInList.map { Endpoint($0) }
+        return wildcards.reduce(text) { $0.replacing($1.key, with: $1.value) }.addressesInList.flatMap { item in
+            item.contains("://")
+                ? [Endpoint(item)] : item.split { $0 == "," || $0.isWhitespace }.map { Endpoint(String($0)) }
+        }
     }
 }
 
@@ -88,12 +93,18 @@ extension Endpoint {
     /// Finds the detector as the command `phi` does: by the variables, by the file of `phi join`, or on this machine.
     ///
     /// The variables are `PHI_HEARTBEATS`, `PHI_EVENTS`, `PHI_CONTROL`, `PHI_KEY`, `PHI_SERVER_KEY`, `PHI_INSECURE`, and
-    /// `PHI_INVITATION`. If a variable lists several endpoints, this is the first.
+    /// `PHI_INVITATION`. If there are several endpoints, this is the first.
     ///
     /// - Throws: `InvalidInvitation` or `InvalidKey`.
-    public static func ofDetector(_ socket: DetectorSocket) throws -> Endpoint {
+    public static func ofDetector(_ socket: DetectorSocket) throws -> Endpoint { try ofAllDetectors(socket)[0] }
+
+    /// The same for all detectors of a cluster. A node must send its heartbeats to each of them.
+    public static func ofAllDetectors(_ socket: DetectorSocket) throws -> [Endpoint] {
         let search = DetectorSearch(for: socket)
-        let endpoint = try search.endpoints()[0]
+        return try search.endpoints().map { try secured($0, by: search) }
+    }
+
+    private static func secured(_ endpoint: Endpoint, by search: DetectorSearch) throws -> Endpoint {
         if let file = environmentValue("PHI_KEY")?.trimmedSetting, !file.isEmpty, file.asFlag != false {
             guard let server = environmentValue("PHI_SERVER_KEY") else {
                 throw InvalidInvitation("PHI_KEY needs PHI_SERVER_KEY")

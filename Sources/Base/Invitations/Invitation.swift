@@ -14,6 +14,8 @@ package struct Invitation: Hashable, Sendable {
         case subscriber, `operator`
     }
     package let address: DetectorAddress
+    /// The other detectors of its cluster, which have the same key.
+    package var others: [DetectorAddress] = []
     package let server: CurvePublicKey
     package let key: CurveSecretKey
     package let purpose: Purpose
@@ -25,6 +27,7 @@ package struct Invitation: Hashable, Sendable {
         self.purpose = purpose
     }
 
+    package var addresses: [DetectorAddress] { [address] + others }
     package var security: Endpoint.Security { .keys(key, server: server) }
     package var patterns: [String] { if case .nodes(let patterns) = purpose { patterns } else { [] } }
     package var sockets: [DetectorSocket] { patterns.isEmpty ? [.events, .control] : [.heartbeats] }
@@ -62,7 +65,9 @@ extension Invitation {
     package var token: String {
         let purposeText = patterns.isEmpty ? "\(purpose)" : patterns.joined(separator: ",")
         let body = Array(
-            [key.revealed, server.description, address.description, purposeText].joined(separator: "\n").utf8)
+            [key.revealed, server.description, addresses.map(\.description).joined(separator: ","), purposeText].joined(
+                separator: "\n"
+            ).utf8)
         let bytes = body + Self.checksum(of: body)
         var text = [UInt8](repeating: 0, count: sodium_base64_encoded_len(bytes.count, Self.variant))
         sodium_bin2base64(&text, text.count, bytes, bytes.count, Self.variant)
@@ -89,10 +94,13 @@ extension Invitation {
         let fields = body.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map {
             String(decoding: $0, as: UTF8.self)
         }
-        guard fields.count >= 4, let key = try? CurveSecretKey(fields[0]), let server = try? CurvePublicKey(fields[1]),
-            let address = DetectorAddress(fields[2]), let purpose = Purpose(fields[3])
+        let addresses = (fields.dropFirst(2).first ?? "").split(separator: ",").map { DetectorAddress(String($0)) }
+        guard fields.count >= 4, !addresses.contains(nil), let key = try? CurveSecretKey(fields[0]),
+            let server = try? CurvePublicKey(fields[1]),
+            let address = addresses.first ?? nil, let purpose = Purpose(fields[3])
         else { throw InvalidInvitation("this version of Phi cannot read the token") }
         self.init(to: address, server: server, key: key, purpose: purpose)
+        others = addresses.dropFirst().compactMap(\.self)
     }
 
     /// Nil unless the checksum is right.

@@ -31,6 +31,8 @@ package struct FeedMirror: Sendable {
     /// Whether the tracker has a snapshot, and gets each event.
     private var isTracking = false
     private var trouble: String?
+    /// For each node, the number of levels at which a quorum has been undecided for long.
+    private var undecided: [NodeIdentity: Int] = [:]
 
     package init(source: String, level: String?, at now: Instant) {
         self.source = source
@@ -51,7 +53,10 @@ package struct FeedMirror: Sendable {
     /// Call it about once a second.
     package func checkSource(at now: Instant) -> [Input] {
         let blindness = blindness
-        return blindness == nil || now >= connectsBy ? [.blindness(.source(source), blindness)] : []
+        guard blindness == nil || now >= connectsBy else { return [] }
+        let advice = "each detector must hear all nodes, so shards cannot vote"
+        let tie = blindness == nil ? Blindness.sentence(undecidedOn: Array(undecided.keys), advice: advice) : nil
+        return [.blindness(.source(source), blindness), .blindness(.undecided, tie)]
     }
 
     package mutating func receive(_ message: EventMessage) -> [Input] {
@@ -69,6 +74,10 @@ package struct FeedMirror: Sendable {
             for index in verdicts.values.indices where verdicts.values[index][node]?.verdict == .suspected {
                 verdicts.values[index][node] = nil
             }
+        case .notice(let notice) where notice.code == "undecided" || notice.code == "decided":
+            guard let node = message.node else { break }
+            let count = undecided[node, default: 0] + (notice.code == "undecided" ? 1 : -1)
+            undecided[node] = count > 0 ? count : nil
         case .notice: break
         }
         if !isTracking, message.isNeededBesideState, amendments.count < IncidentTracker.maxDroppedNodes {

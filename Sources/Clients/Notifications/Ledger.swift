@@ -30,6 +30,7 @@ struct Ledger: Sendable {
 
     var pending: Int { alerts.values.count(where: \.record.isPending) }
     var saved: [AlertRecord] { alerts.values.sorted { $0.number < $1.number }.map(\.record) }
+    var incidentIDs: [String] { alerts.keys.map(\.incident) }
     var hasFailedPages: Bool { alerts.values.contains { $0.retries.failures > 0 && $0.record.phase == .firing } }
     var hasRefusedAlerts: Bool { alerts.values.contains(where: \.retries.isRefused) }
     /// Whether a message waits that the receiver would take if it worked.
@@ -57,6 +58,11 @@ struct Ledger: Sendable {
             }
             if alerts[record.id]?.record.wasSent != true { add(record, at: now) }
         }
+    }
+
+    /// Leaves alerts to another sender, without a message.
+    mutating func abandon(where isLeft: (Incident) -> Bool) {
+        alerts = alerts.filter { !isLeft($0.value.record.incident) }
     }
 
     /// Give it all open incidents next, so that the new selection takes effect.

@@ -23,15 +23,18 @@ package final class Notifier: Sendable {
     private let isUnsaved = Mutex(false)
     private let canJudge: @Sendable () -> Bool
     private let file: DurableFile?
+    private let share: (@Sendable ([UInt8]) -> Void)?
     private let log: @Sendable (_ sentence: String, _ isProblem: Bool) -> Void
 
     /// Sends nothing before an `IncidentLoop` runs with it. End it with `stop`.
     /// - Parameters:
     ///   - files: Nil without a state folder. The ledgers are saved at most five times a second.
+    ///   - share: In a cluster, it gets what the next sender needs. Call `assume` then.
     ///   - canJudge: Whether the source of the incidents works. A dead man's switch is called only then.
     /// - Throws: At the system's limits on threads and open files.
     package init(
-        _ receivers: [Receiver], files: AlertFiles?, canJudge: @escaping @Sendable () -> Bool,
+        _ receivers: [Receiver], files: AlertFiles?, share: (@Sendable ([UInt8]) -> Void)? = nil,
+        canJudge: @escaping @Sendable () -> Bool,
         log: @escaping @Sendable (_ sentence: String, _ isProblem: Bool) -> Void
     ) throws {
         var ledgers = SavedLedgers()
@@ -39,9 +42,11 @@ package final class Notifier: Sendable {
             log("the state of the receivers is ignored, because \(error): open incidents are sent again", true)
         }
         let reconciler = Reconciler(
-            receivers, restoring: ledgers, seed: .random(in: 0 ... .max), at: MonotonicClock.now)
+            receivers, restoring: ledgers, isInCluster: share != nil, seed: .random(in: 0 ... .max),
+            at: MonotonicClock.now)
         self.canJudge = canJudge
         self.log = log
+        self.share = share
         file = files?.ledgers
         sender = try Sender()
         state = Mutex(State(reconciler: reconciler))
@@ -65,6 +70,11 @@ package final class Notifier: Sendable {
     /// Receivers get nothing before the first call.
     package func setOrigin(_ origin: Origin) {
         if state.withLock({ $0.reconciler.origin }) != origin { change { $0.origin = origin } }
+    }
+
+    /// As `Reconciler.assume`.
+    package func assume(_ role: SendingRole?, inheritance: [UInt8]) {
+        change { $0.assume(role, inheritance: inheritance, at: MonotonicClock.now, time: .present) }
     }
 
     package func reload(_ receivers: [Receiver]) {
@@ -154,6 +164,11 @@ package final class Notifier: Sendable {
                 return state.reconciler
             }
             guard let reconciler else { return false }
+            if let alerts = state.withLock({ $0.reconciler.shared(at: .present) }),
+                let json = try? WireJSON.encode(alerts)
+            {
+                share?(json)
+            }
             do {
                 try file?.write(reconciler.saved.bytes)
                 isUnsaved = false

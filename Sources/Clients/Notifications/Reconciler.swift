@@ -25,12 +25,23 @@ struct Reconciler: Sendable {
     private var random: SplitMix64
     /// Whether `saved` has changed since this was reset.
     var isUnsaved = false
+    /// Nil unless it is a detector of a cluster.
+    private var duty: AlertDuty?
 
     private static let timeToLeave = Duration.seconds(600)
 
-    init(_ receivers: [Receiver], restoring saved: SavedLedgers = SavedLedgers(), seed: UInt64, at now: Instant) {
+    init(
+        _ receivers: [Receiver], restoring saved: SavedLedgers = SavedLedgers(), isInCluster: Bool = false,
+        seed: UInt64, at now: Instant
+    ) {
         random = SplitMix64(seed: seed)
         configure(receivers, at: now)
+        restore(saved, at: now)
+        if isInCluster { duty = AlertDuty(restored: alertedIncidents) }
+    }
+
+    private mutating func restore(_ saved: SavedLedgers, at now: Instant) {
+        let receivers = configured.compactMap { outboxes[$0]?.receiver }
         for (key, records) in saved.receivers.sorted(by: { $0.key < $1.key }) {
             guard let successor = receivers.successor(of: key, formerRoles: saved.roles) else { continue }
             outboxes[successor]?.ledger.restore(records, at: now)
@@ -39,7 +50,10 @@ struct Reconciler: Sendable {
 
     var keys: [String] { configured + leaving.keys.sorted() }
     var statuses: [ReceiverStatus] { configured.compactMap { outboxes[$0]?.status } }
-    var saved: SavedLedgers {
+    /// For the state folder. The alerts of a cluster are kept in etcd instead.
+    var saved: SavedLedgers { duty.map { ledgers.filter($0.isOwn) } ?? ledgers }
+    private var alertedIncidents: Set<String> { Set(outboxes.values.flatMap(\.ledger.incidentIDs)) }
+    private var ledgers: SavedLedgers {
         let kept = outboxes.filter { leaving[$0.key] == nil }
         return SavedLedgers(receivers: kept.mapValues(\.ledger.saved), roles: kept.mapValues(\.receiver.role))
     }
@@ -53,7 +67,10 @@ struct Reconciler: Sendable {
         open = [:]
         let withoutNodes = closed + incidents.filter { $0.kind == .blind }
         update(IncidentUpdate(states: withoutNodes.map(IncidentState.init)), at: now, time: time)
-        let ids = Set(incidents.map(\.id))
+        endAll(but: Set(incidents.map(\.id)), at: now, time: time)
+    }
+
+    private mutating func endAll(but ids: Set<String>, at now: Instant, time: Timestamp) {
         for key in configured where outboxes[key]?.ledger.endAll(but: ids, at: now, time: time) == true {
             isUnsaved = true
         }
@@ -61,6 +78,9 @@ struct Reconciler: Sendable {
 
     mutating func update(_ update: IncidentUpdate, at now: Instant, time: Timestamp) {
         let changed = update.states.map(OpenIncident.init)
+        for end in update.states where end.incident.ended != nil {
+            if let last = open?[end.incident.id] { duty?.noteEnd(end, of: last.state, at: time) }
+        }
         for each in changed { open?[each.state.incident.id] = each.state.incident.ended == nil ? each : nil }
         updateLedgers(with: changed, departures: update.departures, at: now, time: time)
     }
@@ -68,6 +88,12 @@ struct Reconciler: Sendable {
     private mutating func updateLedgers(
         with changed: [OpenIncident], departures: [NodeKey: Incident.EndReason], at now: Instant, time: Timestamp
     ) {
+        var changed = changed
+        if duty != nil {
+            let alerted = alertedIncidents
+            duty?.forget(allBut: alerted)
+            changed = changed.compactMap { duty?.outgoing($0, alerted: alerted, at: now) }
+        }
         for key in configured
         where outboxes[key]?.ledger.update(changed, departures: departures, at: now, time: time) == true {
             isUnsaved = true
@@ -89,6 +115,10 @@ struct Reconciler: Sendable {
                 (outboxes[key], leaving[key]) = (outbox, now + Self.timeToLeave)
             }
         }
+        repeatOpenIncidents(at: now, time: time)
+    }
+
+    private mutating func repeatOpenIncidents(at now: Instant, time: Timestamp) {
         let oldestFirst = (open ?? [:]).sorted {
             ($0.value.state.incident.began, $0.key) < ($1.value.state.incident.began, $1.key)
         }
@@ -108,7 +138,7 @@ struct Reconciler: Sendable {
     /// - Parameter canJudge: Whether the source of the incidents works.
     mutating func next(for key: String, canJudge: Bool = true, at now: Instant) -> Turn? {
         guard let traits = outboxes[key]?.traits else { return nil }
-        guard let origin else { return .wait(until: nil) }
+        guard let origin, duty?.isInDoubt != true else { return .wait(until: nil) }
         if let end = leaving[key] {
             guard now < end, outboxes[key]?.ledger.pending != 0, let turn = outboxes[key]?.next(from: origin, at: now)
             else {
@@ -120,7 +150,8 @@ struct Reconciler: Sendable {
         }
         guard let open else { return .wait(until: nil) }
         if !traits.getsIncidents,
-            !canJudge || isCutOff || open.values.contains(where: { $0.state.incident.kind == .blind })
+            !canJudge || duty?.role ?? .sender != .sender || isCutOff
+                || open.values.contains(where: \.state.incident.hidesFailures)
         {
             return .wait(until: now + .seconds(1))
         }
@@ -174,6 +205,43 @@ struct Reconciler: Sendable {
             ? "incidents wait and no receiver accepts them, so the calls of alive stop"
             : "incidents are delivered again, so alive is called"
         return [LogEntry(sentence, isProblem: wasCutOff)]
+    }
+}
+
+// MARK: In a cluster
+
+extension Reconciler {
+    /// - Parameters:
+    ///   - role: Nil while it is not known.
+    ///   - inheritance: The last `shared` of any detector; empty if there is none.
+    mutating func assume(_ role: SendingRole?, inheritance: [UInt8], at now: Instant, time: Timestamp) {
+        duty?.isInDoubt = role == nil
+        guard let role, let former = duty, role != former.role, let open else { return }
+        isUnsaved = true
+        duty?.change(to: role)
+        guard role != .standby else {
+            for key in configured { outboxes[key]?.ledger.abandon { !former.isOwn($0) } }
+            return
+        }
+        let nothing = SharedAlerts(at: Timestamp(unixNanoseconds: .min), ledgers: SavedLedgers())
+        var shared = (try? WireJSON.decode(SharedAlerts.self, from: inheritance)) ?? nothing
+        guard former.role == .standby || shared.at > former.includedUntil else { return }
+        // An alert of its own has the same key, so the end of the inherited one would end it too.
+        let firing = Set(ledgers.receivers.values.joined().filter { $0.end == nil }.map { Alert.Topic($0.incident) })
+        shared.ledgers = shared.ledgers.filter { !firing.contains(Alert.Topic($0)) }
+        restore(shared.ledgers, at: now)
+        for state in duty?.inherit(shared, open: Set(open.keys), at: now, time: time) ?? [] {
+            updateLedgers(with: [OpenIncident(state)], departures: [:], at: now, time: time)
+        }
+        repeatOpenIncidents(at: now, time: time)
+        endAll(but: Set(open.keys.compactMap { duty?.knownID(of: $0) }), at: now, time: time)
+    }
+
+    /// What its successor needs; nil unless it is the sender.
+    mutating func shared(at time: Timestamp) -> SharedAlerts? {
+        guard duty?.role == .sender else { return nil }
+        duty?.includedUntil = time
+        return SharedAlerts(at: time, ledgers: ledgers.filter { !$0.isAboutOneDetector })
     }
 }
 

@@ -29,7 +29,9 @@ public struct Problem: Codable, Hashable, Sendable {
 
     /// Whether views show it in a table of its own, with more details.
     package var hasOwnView: Bool { kind == Kind.receiver.rawValue || kind == Kind.incident.rawValue }
-    package var sentence: String { text.prefix(1).uppercased() + text.dropFirst() + "." }
+    package var sentence: String {
+        (node.map(text.hasPrefix) == true ? text : text.prefix(1).uppercased() + text.dropFirst()) + "."
+    }
 }
 
 /// The one rule that says which facts are problems. The status, its exit status, the headline, and the metric all follow its list.
@@ -79,6 +81,7 @@ package struct ProblemFacts {
         if let cluster, cluster.scope == .local, let reason = cluster.problem {
             all.append(Problem(.cluster, "this detector takes no part in its cluster: \(reason)"))
         }
+        all += (cluster?.differences ?? []).map { Problem(.cluster, $0) }
         all += invalidRoles.map { Problem(.roles, "invalid role file, whose old rules stay in effect: \($0)") }
         all += receivers.filter { $0.failure != nil }.map { Problem(.receiver, "the receiver \($0.name) fails") }
         all += incidents.filter { !$0.isSilenced }.map { Problem(.incident, $0.summary) }

@@ -10,6 +10,23 @@ package enum Blindness: Hashable, Sendable {
     case stalled
     /// A subscriber lacks what it needs from a source: the beacons of a detector, a quorum, or etcd.
     case source(String)
+    /// The detector cannot use the etcd of its cluster.
+    case alone
+    /// A detector of the cluster has gone.
+    case missingMember
+    /// The votes of a cluster or a quorum give no verdict on some nodes.
+    case undecided
+}
+
+extension Incident {
+    /// Whether a node could fail unnoticed while it lasts.
+    package var hidesFailures: Bool { kind == .blind && subject != Blindness.missingMember.subject.name }
+
+    /// Whether only the detector that has opened it can know of it.
+    package var isAboutOneDetector: Bool {
+        let common: [Blindness] = [.missingMember, .undecided, .hold(group: group)]
+        return kind == .blind && !common.contains { $0.subject.name == subject }
+    }
 }
 
 /// Incidents of an observer that cannot judge.
@@ -32,11 +49,11 @@ struct BlindSpots: Sendable {
 
     var nextDeadline: Instant? { timers.next }
 
-    /// Whether the observer would learn of a node that is heard now. A hold and a lost state store do not prevent that.
+    /// Whether the observer would learn of a node that is heard now. Only trouble with its source or its loop prevents that.
     var canHear: Bool {
         !spots.contains { subject, spot in
-            spot.end == nil && subject != Blindness.stateStore.subject
-                && subject != Blindness.hold(group: subject.group).subject
+            let harmless: [Blindness] = [.stateStore, .hold(group: subject.group), .missingMember, .undecided, .alone]
+            return spot.end == nil && !harmless.contains { $0.subject == subject }
         }
     }
 
@@ -141,6 +158,13 @@ struct BlindSpots: Sendable {
 }
 
 extension Blindness {
+    /// Nil without nodes.
+    package static func sentence(undecidedOn nodes: [NodeIdentity], advice: String) -> String? {
+        guard let first = nodes.map(\.description).min() else { return nil }
+        let others = nodes.count > 1 ? " and \(counted(nodes.count - 1, "other node"))" : ""
+        return "The detectors reach no verdict on \(first)\(others): \(advice)"
+    }
+
     fileprivate var subject: Subject {
         switch self {
         case .hold(let group): Subject(.blind, group.map { "hold/\($0)" } ?? "hold", group: group)
@@ -148,14 +172,18 @@ extension Blindness {
         case .stateStore: Subject(.blind, "state-store")
         case .stalled: Subject(.blind, "stalled")
         case .source(let name): Subject(.blind, "source/\(name)")
+        case .alone: Subject(.blind, "etcd")
+        case .missingMember: Subject(.blind, "members")
+        case .undecided: Subject(.blind, "undecided")
         }
     }
 
     /// How long it must last. With the defaults, a hold expires earlier, and only its nodes make an incident.
     fileprivate func delay(after: Duration) -> Duration {
         switch self {
-        case .stateStore: .zero
-        case .stalled, .source: after
+        case .stateStore, .undecided: .zero
+        case .stalled, .source, .alone: after
+        case .missingMember: max(after, .seconds(45))
         case .hold, .overload: max(after, min(after * 4, .seconds(60)))
         }
     }
@@ -167,6 +195,9 @@ extension Blindness {
         case .stateStore: "The detector persists its state again"
         case .stalled: "The detector runs again"
         case .source(let name): "Verdicts arrive from \(name) again"
+        case .alone: "The detector takes part in its cluster again"
+        case .missingMember: "No detector of the cluster is missing any more"
+        case .undecided: "The detectors reach a verdict on each node again"
         }
     }
 }

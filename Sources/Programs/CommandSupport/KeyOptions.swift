@@ -24,9 +24,24 @@ package struct KeyOptions: ParsableArguments {
 
     /// The endpoints of a socket of the detector, with their keys. See `DetectorSearch`.
     package func endpoints(of socket: DetectorSocket, given: [Endpoint], beside: Endpoint? = nil) throws -> [Endpoint] {
-        try secured(
+        let found = try secured(
             DetectorSearch(for: socket, note: Self.noteOnce).endpoints(given: given, beside: beside), for: socket)
+        guard socket != .heartbeats, given.isEmpty, found.count > 1,
+            let best = Self.answeringDetector?.endpoint(socket).address
+        else { return found }
+        return found.filter { $0.address == best } + found.filter { $0.address != best }
     }
+
+    /// The first detector of an invitation to a cluster that is up. Most commands ask only one.
+    private static let answeringDetector: DetectorAddress? = {
+        guard let invitation = try? DetectorSearch(for: .control).invitation(), !invitation.others.isEmpty else {
+            return nil
+        }
+        return invitation.addresses.first {
+            TrialHandshake(as: .dealer, with: $0.endpoint(.control).with(invitation.security), within: .seconds(1))
+                == .succeeded
+        }
+    }()
 
     /// The same for a command that sends heartbeats, and may bind as well.
     package func secured(connect: [Endpoint], bind: [Endpoint]) throws -> (connect: [Endpoint], bind: [Endpoint]) {
@@ -93,7 +108,9 @@ package struct ServerKeyOption: ParsableArguments {
 
 extension [Endpoint] {
     package func requireLocal(unless isAllowed: Bool) throws {
-        if !isAllowed, let remote = first(where: \.isRemote) { throw ValidationError(remote.missingKeysSentence) }
+        if !isAllowed, let remote = first(where: \.isRemote) {
+            throw ValidationError(remote.missingKeysSentence + "; 'phi join' gives this machine keys")
+        }
     }
 
     /// Reports endpoints that are insecure, and then, once a minute until the program ends, those whose keys do not fit.

@@ -100,6 +100,7 @@ package struct BeatCommand: AsyncParsableCommand {
     var arguments: [String] = []
 
     package func validate() throws {
+        if invalidInvitation != nil { return try validateProgram() }
         _ = try group
         guard try lines || node != nil || !once && invitation != nil else {
             throw ValidationError(
@@ -152,6 +153,12 @@ package struct BeatCommand: AsyncParsableCommand {
         arguments.isEmpty ? command.map(Program.init(shell:)) : Program(arguments: arguments)
     }
     private var invitation: Invitation? { get throws { try DetectorSearch(for: .heartbeats).invitation() } }
+    /// Why a job with a program has no name. That must not cost its run.
+    private var invalidInvitation: (any Error)? {
+        guard once, statedGroup == nil, program != nil, case .failure(let error) = Result(catching: { try invitation })
+        else { return nil }
+        return error
+    }
     private var group: String {
         get throws {
             if let group = try statedGroup ?? invitation?.group { return group }
@@ -189,6 +196,11 @@ package struct BeatCommand: AsyncParsableCommand {
         if let every, Float(every.nanoseconds.seconds) > HeartbeatFrame.longestInterval {
             Console.note(
                 "--every is longer than a year: a detector ignores it, and learns the interval from the heartbeats")
+        }
+        if let error = invalidInvitation, let program {
+            let status = await run(program, under: try Supervisor()) { _ in }
+            Console.error("the run is not reported: \(error)")
+            throw ExitCode(status == 0 ? 2 : status)
         }
         if lines { return try await runLines() }
         if once { return try await runOnce() }

@@ -32,11 +32,21 @@ package struct JoinCommand: ParsableCommand {
 
     package func run() throws {
         let invitation = try Invitation(parsing: text)
-        for socket in invitation.sockets { try check(socket, with: invitation) }
+        // One detector of a cluster may be down just now.
+        var failures: [any Error] = []
+        for address in invitation.addresses {
+            do { for socket in invitation.sockets { try check(socket, at: address, with: invitation) } } catch {
+                failures.append(error)
+            }
+        }
+        if failures.count == invitation.addresses.count { throw failures[0] }
+        for failure in failures { Console.error("\(failure)") }
+        let detectors =
+            "detector\(invitation.others.isEmpty ? "" : "s") at \(invitation.addresses.map(\.description).joined(separator: ", "))"
         let file = output.map { InvitationFile(path: $0.expandingHome) } ?? .place(for: invitation)
         let former = try? file.read()
         try file.write(invitation)
-        Console.print("Joined the detector at \(invitation.address). This machine may \(invitation.rights).")
+        Console.print("Joined the \(detectors). This machine may \(invitation.rights).")
         Console.print("The invitation is in \(file.path).")
         if let former, former != invitation {
             Console.print("It replaces one to \(former.rights) at \(former.address).")
@@ -71,11 +81,11 @@ package struct JoinCommand: ParsableCommand {
         return String(decoding: bytes, as: UTF8.self).filter { $0 != "\u{FEFF}" }
     }
 
-    private func check(_ socket: DetectorSocket, with invitation: Invitation) throws {
-        let endpoint = invitation.address.endpoint(socket).with(invitation.security)
+    private func check(_ socket: DetectorSocket, at address: DetectorAddress, with invitation: Invitation) throws {
+        let endpoint = address.endpoint(socket).with(invitation.security)
         guard !endpoint.resolved(within: Self.timeToConnect).isEmpty else {
             throw InvalidInvitation(
-                "cannot look up the name \(invitation.address.host): check this machine's DNS, or run 'phi invite' with another --address"
+                "cannot look up the name \(address.host): check this machine's DNS, or run 'phi invite' with another --address"
             )
         }
         let kind: Socket.Kind =

@@ -92,6 +92,7 @@ package final class DetectorPoller: Sendable {
         }
         var answers = Answers(scopes: detectors.map { _ in nil })
         var hearing: [NodeIdentity: Int] = [:]
+        var pauses: [[NodeIdentity: Incident.Pause]] = []
         var dropped: [[DroppedNode]] = []
         for (index, detector) in detectors.enumerated() {
             do {
@@ -101,10 +102,7 @@ package final class DetectorPoller: Sendable {
                 answers.scopes[index] = status.alertScope
                 let needsLabels = wanted.needsLabels && answers.labels == nil
                 let paused = wanted.needsPauses || needsLabels ? try Self.nodes(in: .paused, at: &client) : []
-                if wanted.needsPauses {
-                    answers.pauses = Self.pauses(of: paused).merging(
-                        answers.pauses ?? [:], uniquingKeysWith: Incident.Pause.later)
-                }
+                if wanted.needsPauses { pauses.append(Self.pauses(of: paused)) }
                 if needsLabels {
                     answers.labels = Self.labels(of: try Self.nodes(in: .suspected, at: &client) + paused)
                 }
@@ -119,6 +117,7 @@ package final class DetectorPoller: Sendable {
                 // The feed reports a detector that is away. This one is asked again in the next round.
             }
         }
+        if !pauses.isEmpty { answers.pauses = Self.ofMajority(pauses) }
         if wanted.needsPauses, answers.pauses == nil { wishes.withLock { $0.needsPauses = true } }
         if wanted.needsLabels, answers.labels == nil { wishes.withLock { $0.needsLabels = true } }
         // As many detectors as make a verdict are enough. One that stays away must not hide a dead node.
@@ -132,6 +131,13 @@ package final class DetectorPoller: Sendable {
             answers.learning = Dictionary(learning.map { ($0.group, 1) }, uniquingKeysWith: +)
         }
         return answers
+    }
+
+    /// The pauses that most of the detectors that answered have. One that has missed `phi resume` must not hide a dead node.
+    private static func ofMajority(_ lists: [[NodeIdentity: Incident.Pause]]) -> [NodeIdentity: Incident.Pause] {
+        Dictionary(grouping: lists.joined(), by: \.key).compactMapValues { versions in
+            versions.map(\.value).sorted { $0.until > $1.until }.dropFirst(lists.count / 2).first
+        }
     }
 
     private static func labels(of found: [(NodeIdentity, NodesAnswer.Node)]) -> [NodeIdentity: [String: String]] {

@@ -9,6 +9,13 @@ package struct EventText: Sendable {
 
     package init(times: TimeText) { self.times = times }
 
+    /// The names of the columns.
+    func header(above message: EventMessage) -> String {
+        let time = "TIME".padded(to: times.format(message.place.at, decimals: 3).count)
+        return Colour.grey(
+            "\(time)  \("LEVEL".padded(to: 8)) \("NODE".padded(to: 24)) \("CHANGE".padded(to: 21)) REASON")
+    }
+
     /// - Parameter namesNode: False where all events are about the same node.
     package func line(_ message: EventMessage, namesNode: Bool = true) -> String {
         let time = Colour.grey(times.format(message.place.at, decimals: 3))

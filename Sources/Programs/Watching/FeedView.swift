@@ -79,6 +79,9 @@ package final class FeedView: Sendable {
                 if let hooks { hooks.select(message, json: json) } else {
                     filter.admits(message) ? (message: message, json: json) : nil
                 }
+            if let text, let selected, state.withLock(\.tally.isEmpty), Console.isTerminal {
+                Console.print(text.header(above: selected.message))
+            }
             state.withLock { state in
                 state.isConnected = true
                 if filter.concerns(message) || selected != nil { state.tally.count(message, isShown: selected != nil) }

@@ -29,7 +29,7 @@ package struct SubscriberScope: Sendable {
     package func scope(at now: Instant) -> String? {
         if let known = named ?? learned { return known }
         guard now >= deadline else { return nil }
-        if case .cluster(let name, _) = feed { return AlertScope.ofCluster(name, id: "") }
+        if let name = feed.clusterName { return AlertScope.ofCluster(name, id: "") }
         let scopes = zip(ofDetectors, feed.detectors).map { scope, detector in
             scope ?? AlertScope.ofUnknownDetector(at: detector.events.address, isLocal: !detector.events.isRemote)
         }
@@ -44,7 +44,7 @@ package struct SubscriberScope: Sendable {
     }
 
     package mutating func note(clusterID: String) {
-        if case .cluster(let name, _) = feed { learn(AlertScope.ofCluster(name, id: clusterID)) }
+        if let name = feed.clusterName { learn(AlertScope.ofCluster(name, id: clusterID)) }
     }
 
     private mutating func learn(_ scope: String) {

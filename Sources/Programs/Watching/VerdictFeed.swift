@@ -4,11 +4,13 @@ import PhiAccrual
 import PhiClient
 import PhiConfiguration
 
-/// Where a subscriber gets its verdicts. All three kinds of feed deliver the same items.
+/// Where a subscriber gets its verdicts. All kinds of feed deliver the same items.
 package enum VerdictFeed: Sendable {
     case detector(VantagePoint)
     case quorum(Quorum)
     case cluster(String, EtcdAccess)
+    /// A cluster, through any of these endpoints for requests.
+    case members(of: String, [Endpoint])
 
     package enum Item: Sendable {
         /// An event, and its bytes as they are printed.
@@ -58,7 +60,14 @@ package enum VerdictFeed: Sendable {
         switch self {
         case .detector(let detector): "the detector at \(detector.events.address)"
         case .quorum(let quorum): "the quorum of \(quorum.detectors.map(\.events.address).joined(separator: ", "))"
-        case .cluster(let name, _): "the cluster \(name)"
+        case .cluster(let name, _), .members(let name, _): "the cluster \(name)"
+        }
+    }
+
+    var clusterName: String? {
+        switch self {
+        case .cluster(let name, _), .members(let name, _): name
+        case .detector, .quorum: nil
         }
     }
 
@@ -67,7 +76,7 @@ package enum VerdictFeed: Sendable {
         switch self {
         case .detector(let detector): [detector]
         case .quorum(let quorum): quorum.detectors
-        case .cluster: []
+        case .cluster, .members: []
         }
     }
 
@@ -93,6 +102,11 @@ package enum VerdictFeed: Sendable {
                         deliver(.trouble(hasVotes ? nil : "too few detectors vote in \(name)"))
                     }
                 }
+            }
+        case .members(let cluster, let detectors):
+            return try SubscriberThread { stop in
+                var feed = MemberFeed(cluster: cluster, at: detectors, from: start, stop: stop, deliver: deliver)
+                try feed.run()
             }
         case .cluster(let cluster, let etcd):
             let afterRevision = start.revision.map {

@@ -30,6 +30,10 @@ package struct ClusterFeed: ~Copyable {
     package var mirrorsState = false
     /// Whether the subscriber uses the votes on an event. If it does not, the event comes without them.
     package var needsVotes: @Sendable (EventMessage) -> Bool = { _ in true }
+    /// If set, it reads only the events of at most so many past revisions, and then ends.
+    var backlogLimit: Int64?
+    /// It waits while the cluster has an id for which this is false.
+    var isWanted: @Sendable (_ id: String) -> Bool = { _ in true }
     private let reader: ClusterReader
     private let start: PhiEvents.Start
     /// Nil if that of the position is not known.
@@ -53,6 +57,7 @@ package struct ClusterFeed: ~Copyable {
         let reader = reader
         var (isCompacted, needsState) = (false, position == nil && start == .snapshot)
         try reader.repeatSessions { definition, revision in
+            guard isWanted(definition.id) else { return reader.etcd.pause(.milliseconds(300)) }
             let end = ClusterEvent.lastSequence(of: revision)
             // After a restore, other programs may have moved the revision past the position.
             if let old = position, try epoch ?? definition.epoch != definition.epoch || old > end || isNewestLost() {
@@ -66,7 +71,8 @@ package struct ClusterFeed: ~Copyable {
             if isCompacted || needsState { try readState(definition, deliver) }
             (isCompacted, needsState) = (false, false)
             do {
-                try follow(definition, from: position ?? (start == .now ? end : 0), revision, deliver)
+                let oldest = backlogLimit.map { revision > $0 ? ClusterEvent.lastSequence(of: revision - $0) : 0 } ?? 0
+                try follow(definition, from: max(oldest, position ?? (start == .now ? end : 0)), revision, deliver)
             } catch let error as EtcdError where error.reason == .compacted {
                 isCompacted = true
             }
@@ -110,7 +116,8 @@ package struct ClusterFeed: ~Copyable {
         /// etcd does not say when a watch has caught up, so a silent second stands for that. Nil afterwards.
         var lastChange: Instant? = MonotonicClock.now
         var lag = LagMeter()
-        try reader.watch(reader.keys.feed, after: whole, in: definition) { [onDetectors, needsVotes] changes, news in
+        try reader.watch(reader.keys.feed, after: whole, in: definition) {
+            [onDetectors, needsVotes, backlogLimit] changes, news in
             if let news { deliver(.note(news)) }
             if lastChange == nil, let count = reader.detectors { onDetectors?(count) }
             let newestRevision = max(reader.lastRevision, changes.last?.revision ?? 0)
@@ -132,6 +139,7 @@ package struct ClusterFeed: ~Copyable {
                 last >= ClusterEvent.lastSequence(of: present) || MonotonicClock.now - since >= .seconds(1)
             else { return }
             lastChange = nil
+            reader.isDone = backlogLimit != nil
             deliver(.live(epoch: definition.epoch, sequence: last))
         }
     }

@@ -8,6 +8,7 @@ struct ClusterFiles {
     private let folder: String?
     private let logger: Logger
     private(set) var id: String?
+    private(set) var progress: RecordExchange.Progress?
     /// The files whose last write failed.
     private var failing: Set<String> = []
     private var nextWrite = Instant(nanoseconds: .min)
@@ -17,6 +18,9 @@ struct ClusterFiles {
         (self.folder, self.logger) = (folder, logger)
         let text = (try? file("cluster-id")?.read()).map { String(decoding: $0, as: UTF8.self) }
         id = text?.split(whereSeparator: \.isNewline).first.map(String.init)
+        progress = (try? file("cluster-records")?.read()).flatMap {
+            try? WireJSON.decode(RecordExchange.Progress.self, from: $0)
+        }
     }
 
     private func file(_ name: String) -> DurableFile? {
@@ -38,6 +42,14 @@ struct ClusterFiles {
         guard id != self.id else { return }
         self.id = id
         _ = write(Array("\(id)\n".utf8), to: "cluster-id", what: "the id of the cluster")
+    }
+
+    mutating func store(_ progress: RecordExchange.Progress) {
+        guard progress != self.progress else { return }
+        self.progress = progress
+        _ = write(
+            (try? WireJSON.encode(progress)) ?? [], to: "cluster-records",
+            what: "which records of the cluster this detector has")
     }
 
     /// Takes at most a twentieth of the thread's time, unless it is urgent.

@@ -6,16 +6,20 @@ import PhiAccrual
 /// Two clusters may have the same name. So each has a random id, and a detector keeps that of the first one that it joins.
 struct ClusterIdentity: Sendable {
     let cluster: String
-    private let settings: ClusterDefinition
+    private var settings: ClusterDefinition
+    /// Whether the detector takes the number of replicas that the cluster has.
+    private let acceptsAnyReplicas: Bool
     /// Nil until it has joined, unless it is configured or stored.
     private(set) var id: String?
     /// Whether etcd had a cluster with that id.
     private(set) var isAdmitted = false
 
-    init(cluster: String, id: String?, levels: [String], replicas: Int, presence: String?) {
+    init(cluster: String, id: String?, levels: [String], replicas: Int?, presence: String?) {
         (self.cluster, self.id) = (cluster, id)
+        acceptsAnyReplicas = replicas == nil
+        // With two, one detector could block a true verdict.
         settings = ClusterDefinition(
-            id: "", epoch: 0, levels: levels, replicas: replicas, presence: presence, presenceLease: 0)
+            id: "", epoch: 0, levels: levels, replicas: replicas ?? 3, presence: presence, presenceLease: 0)
     }
 
     /// For a cluster that does not exist, or no longer.
@@ -37,6 +41,7 @@ struct ClusterIdentity: Sendable {
                 "the cluster of this name in etcd has the id \(found.id), and this detector belongs to \(id): "
                     + "use another name, or move the detector with --cluster-id \(found.id)")
         }
+        if acceptsAnyReplicas { settings.replicas = found.replicas }
         if let difference = found.difference(from: settings) { throw refusal(difference) }
         (id, isAdmitted) = (found.id, true)
         return found

@@ -10,6 +10,8 @@ final class ClusterReader {
     private(set) var detectors: Int?
     /// The revision that etcd had at the last check of the present watch.
     private(set) var lastRevision: Int64 = 0
+    /// Set it to end the reading.
+    var isDone = false
     private var hasDetectors = true
     private let cluster: String
 
@@ -23,7 +25,7 @@ final class ClusterReader {
     /// Runs `session` with the cluster's definition and the present revision, again and again until the reader is stopped.
     /// - Parameter onProblem: Called after each attempt that fails, unless another member may still work.
     func repeatSessions(_ session: (ClusterDefinition, Int64) throws -> Void, onProblem: (String) -> Void) throws {
-        while !etcd.isStopped {
+        while !etcd.isStopped, !isDone {
             do {
                 try etcd.logIn()
                 let (version, revision) = try etcd.read(keys.definition)
@@ -51,7 +53,7 @@ final class ClusterReader {
         detectors = nil
         lastRevision = 0
         var nextCheck = MonotonicClock.now + Self.checkInterval
-        while !etcd.isStopped {
+        while !etcd.isStopped, !isDone {
             etcd.wait(for: nextCheck - MonotonicClock.now)
             let changes = try etcd.dequeueChanges()
             var news: String?

@@ -14,6 +14,7 @@ struct ClusterRun: ~Copyable {
     private let logger: Logger
     private var session: ClusterSession<EtcdClient>
     private var files: ClusterFiles
+    private var invitations: SharedInvitations?
     private var isJoined = false
     private var problems = ReportedProblems()
     private var hasEverJoined = false
@@ -21,7 +22,10 @@ struct ClusterRun: ~Copyable {
     private var nextWarningCheck = MonotonicClock.now
     /// When a warning was last logged; nil while there is none.
     private var warned: Instant?
+    /// Pings for the jobs of other detectors, which arrived while etcd was away.
+    private var keptPings: [Ping] = []
 
+    private static let maxKeptPings = 10_000
     /// How often the detector's listening and holds are read.
     private static let tick = Duration.milliseconds(100)
 
@@ -35,6 +39,10 @@ struct ClusterRun: ~Copyable {
             cluster: status.name, id: own.id ?? files.id, levels: levels, replicas: own.replicas,
             presence: own.presenceLevel(among: levels))
         session = ClusterSession(member, identity, etcd: etcd)
+        session.sharing = ClusterSharing(files.progress, started: etcd.civilTime)
+        session.sharing?.address = configuration.security.listen?.description ?? ""
+        invitations = SharedInvitations(configuration)
+        link.update { $0.id = identity.id }
         (self.etcd, self.link, self.logger, self.files) = (etcd, link, logger, files)
     }
 
@@ -46,7 +54,7 @@ struct ClusterRun: ~Copyable {
                 try takePart()
             } catch let error as EtcdError {
                 session.note(error)
-                Self.receiveIfLate(&session.member, link, started: started)
+                Self.receiveIfLate(&session, link, started: started)
                 if etcd.failOver() { goOnAlone(because: "\(error)") }
             } catch let error as ClusterRefusal {
                 // Later, subscribers may rely on the local feed.
@@ -58,6 +66,9 @@ struct ClusterRun: ~Copyable {
         }
         persist(isUrgent: true)
         // The others take over at once.
+        link.alerts.standing.withLock { $0.isSender = false }
+        exchangeWithDetector()
+        if isJoined, session.sharing?.unsharedAlerts != nil { _ = try? session.act() }
         if let lease = session.lease, isJoined { try? etcd.revoke(lease) }
     }
 
@@ -88,7 +99,12 @@ struct ClusterRun: ~Copyable {
     private static let leaseEnded = "the lease of this detector has ended"
 
     private mutating func persist(isUrgent: Bool = false) {
-        if session.identity.isAdmitted, let id = session.identity.id { files.store(id: id) }
+        if session.identity.isAdmitted, let id = session.identity.id {
+            files.store(id: id)
+            link.admittedID.withLock { $0 = id }
+            link.update { $0.id = id }
+        }
+        if let progress = session.sharing?.records.progress { files.store(progress) }
         guard session.member.hasNewTokens else { return }
         session.member.hasNewTokens = !files.store(session.member.tokens, isUrgent: isUrgent) { MonotonicClock.now }
     }
@@ -96,16 +112,33 @@ struct ClusterRun: ~Copyable {
     // MARK: The detector
 
     private mutating func exchangeWithDetector() {
-        Self.exchange(&session.member, link)
+        Self.exchange(&session, link)
         link.apply(session.dequeuePings())
         let (detectors, shards) = (isJoined ? session.member.view.detectors.count : 0, session.member.shards.count)
-        link.update { ($0.detectors, $0.shards) = (detectors, shards) }
+        let view = isJoined ? session.member.view : nil
+        if let view, let changes = invitations?.reconcile(with: view, at: MonotonicClock.now) {
+            session.receive(.changed(changes), at: MonotonicClock.now)
+        }
+        var differences = view?.differences(from: session.member.registration.settings ?? [:])
+        if let problem = invitations?.problem { differences?.append(problem) }
+        link.update { status in
+            status.detectors = detectors
+            status.shards = shards
+            status.members = view?.detectors.keys.sorted()
+            status.sender = view?.sender.value
+            status.differences = differences
+        }
+        session.sharing?.confirm(unless: link.status.problem)
         persist()
         reportWarning(at: MonotonicClock.now)
     }
 
-    private func sharePings() throws(EtcdError) {
+    private mutating func sharePings() throws(EtcdError) {
+        while !keptPings.isEmpty, try session.share(Array(keptPings.prefix(ClusterMember.maxBatch))) {
+            keptPings.removeFirst(min(keptPings.count, ClusterMember.maxBatch))
+        }
         var rest = link.unsharedPings.drain()[...]
+        defer { keep(rest) }
         while !rest.isEmpty {
             let batch = rest.prefix(ClusterMember.maxBatch)
             guard try session.share(batch.map(\.ping)) else { return }
@@ -114,19 +147,34 @@ struct ClusterRun: ~Copyable {
         }
     }
 
-    private static func exchange(_ member: inout ClusterMember, _ link: ClusterLink) {
+    /// A job that this detector watches has the ping with its true time, and is shared as a whole when etcd is back.
+    private mutating func keep(_ pings: ArraySlice<PendingPing>) {
+        for pending in pings {
+            if !session.member.isWatched(pending.ping.node.identity) { keptPings.append(pending.ping) }
+            pending.receipt?.noteShared()
+        }
+    }
+
+    private static func exchange(_ session: inout ClusterSession<EtcdClient>, _ link: ClusterLink) {
         let now = MonotonicClock.now
-        member.note(
-            isListening: link.listening == .yes, holds: link.heldGroups.map { $0.map(GroupName.init) ?? .all }, at: now)
-        for report in link.reports.drain() { member.receive(report, at: now) }
-        link.send(member.dequeueRequests())
+        let isListening = link.listening == .yes && session.sharing?.mayVote == true
+        session.member.note(
+            isListening: isListening, holds: link.heldGroups.map { $0.map(GroupName.init) ?? .all }, at: now)
+        for report in link.reports.drain() { session.receive(report, at: now) }
+        session.member.registration.settings = link.settings.withLock { $0 }
+        session.sharing?.knowsVerdicts = link.alerts.knowsVerdicts
+        session.sharing?.canSend = link.alerts.canSend
+        if let alerts = link.alerts.unshared.withLock({ $0.take() }) { session.sharing?.unsharedAlerts = alerts }
+        link.send(session.member.dequeueRequests())
     }
 
     /// Restored nodes must be heard before their deadlines, however long etcd takes to say which.
-    private static func receiveIfLate(_ member: inout ClusterMember, _ link: ClusterLink, started: Instant) {
+    private static func receiveIfLate(
+        _ session: inout ClusterSession<EtcdClient>, _ link: ClusterLink, started: Instant
+    ) {
         let now = MonotonicClock.now
-        if now - started > .seconds(1), !member.locals.isEmpty { member.goOnAlone(at: now) }
-        exchange(&member, link)
+        if now - started > .seconds(1), !session.member.locals.isEmpty { session.member.goOnAlone(at: now) }
+        exchange(&session, link)
     }
 
     /// The status has it while it lasts, and the log every ten minutes.
@@ -143,7 +191,11 @@ struct ClusterRun: ~Copyable {
 
     private mutating func noteSuccess() {
         etcd.noteSuccess()
-        guard !isJoined, session.member.isRegistered else { return }
+        guard session.member.isRegistered, let sharing = session.sharing, sharing.mayVote else { return }
+        link.alerts.standing.withLock { [member = session.member] in
+            sharing.update(&$0, of: member, at: MonotonicClock.now)
+        }
+        guard !isJoined, sharing.records.isCaughtUp else { return }
         (isJoined, hasEverJoined, problems) = (true, true, ReportedProblems())
         let (cluster, name) = (session.identity.cluster, session.member.name)
         logger.info("joined the cluster", metadata: ["cluster": "\(cluster)", "name": "\(name)"])
@@ -155,7 +207,9 @@ struct ClusterRun: ~Copyable {
         guard !etcd.isStopped else { return }
         session.member.goOnAlone(at: MonotonicClock.now)
         link.update { ($0.scope, $0.problem) = (.local, reason) }
-        _ = link.unsharedPings.drain()  // their clients try again
+        link.alerts.standing.withLock { $0.problem = reason }
+        // Further pings wait in their mailbox, and are refused when that is full.
+        if keptPings.count < Self.maxKeptPings { keep(link.unsharedPings.drain()[...]) }
         if problems.isEmpty { link.publish(.clusterLost(reason)) }
         isJoined = false
         guard problems.note(reason) else { return }

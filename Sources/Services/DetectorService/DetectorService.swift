@@ -68,16 +68,12 @@ package final class DetectorService: Service {
             limits: LimitLedger(configuration.limits), delivered: delivered, access: access, clocks: clocks,
             logger: logger)
         let feed = FeedReport(levels: configuration.levels.count)
-        cluster = try configuration.cluster.name.map {
-            try ClusterLink(
-                ClusterStatus(name: $0, detector: configuration.cluster.detectorName), links)
-        }
-        cluster?.reports.put(.restored(recovered.verdicts))
-        cluster?.reports.put(.paused(Array(recovered.nodePauses.keys)))
+        let cluster = try Self.linkToCluster(configuration, recovered, links)
+        self.cluster = cluster
         let labels = recovered.labels(of: configuration)
         var start = DetectorLoopStart(
             configuration: configuration, recovered: recovered, labels: labels, context: context,
-            source: source,
+            source: source, cluster: cluster,
             queueReader: queueReader, links: links, stop: stopDetectorLoop, failure: failure)
         let (detectorLoop, bound) = try configuration.model.open(&start)
         self.detectorLoop = detectorLoop
@@ -93,17 +89,22 @@ package final class DetectorService: Service {
                 configuration,
                 scope: Self.alertScope(
                     at: endpoints, agent: source?.agent, folder: configuration.state, logger: logger),
-                http: http, log: log, labels: labels, pauses: recovered.nodePauses, links, failure: failure)
+                http: http, log: log, labels: labels, pauses: recovered.nodePauses, cluster: cluster, links,
+                failure: failure)
             (self.incidents, started) = (incidents, incidents)
             monitor = ServiceMonitor(
                 levels: configuration.levels.map(\.name), bounds: configuration.limits, feed: feed, cluster: cluster,
                 incidents: incidents.link, store: recovered.store, links: links)
             connectionWatch = try ConnectionWatch(of: endpoints, agent: source?.agent, links)
+            let outbox = try cluster.map {
+                ClusterOutbox(
+                    $0, try ClusterJournal(configuration, hasOwnPast: log.lastSequence > 0, $0.alerts.nodes, links))
+            }
             publisher = try SocketThread(
                 name: "phi-feed",
                 owning: EventPublisher(
                     sockets: eventSockets, log: log, store: recovered.store,
-                    levels: configuration.levels, endpoints: endpoints, feed: feed, cluster: cluster,
+                    levels: configuration.levels, endpoints: endpoints, feed: feed, cluster: outbox,
                     incidents: incidents.link, links, stop: stopPublisher)
             ) { publisher in
                 var publisher = publisher
@@ -115,6 +116,19 @@ package final class DetectorService: Service {
             started?.stop()
             throw error
         }
+    }
+
+    private static func linkToCluster(
+        _ configuration: ServiceConfiguration, _ recovered: RecoveredState, _ links: ServiceLinks
+    ) throws -> ClusterLink? {
+        guard let name = configuration.cluster.name else { return nil }
+        let link = try ClusterLink(
+            ClusterStatus(name: name, detector: configuration.cluster.detectorName), configuration, links)
+        let verdicts = recovered.verdicts()
+        link.reports.put(.restored { verdicts })
+        link.reports.put(.paused(Array(recovered.nodePauses.keys)))
+        link.alerts.change { $0.receive(own: verdicts, at: $1, time: $2) }
+        return link
     }
 
     /// The agents of a gossip cluster all know the same nodes, so they share their alerts.

@@ -44,6 +44,9 @@ package final class Authenticator: Sendable {
         let (rules, key, address) = (access.rules, request[6], InternetAddress(texts[3]))
         let number = rules.number(of: key)
         if let number, rules[number]?.rights.mayConnect(to: port) == true {
+            if port == .heartbeats {
+                access.problems.noteHandshake(of: fingerprint(of: key), from: address?.description ?? "localhost")
+            }
             return reply("200", user: "\(Peer(key: number, address: address).userNumber)")
         }
         guard key != unreported.bytes else { return refusal }
@@ -57,7 +60,8 @@ package final class Authenticator: Sendable {
         let node = address?.isLoopback == false ? access.problems.node(at: source) : nil
         if node != nil || number != nil {
             access.problems.noteRefusal(
-                of: node == nil ? .key(name) : .address(source), at: MonotonicClock.now,
+                of: address?.isLoopback == false ? .address(source) : .key(name), key: fingerprint(of: key),
+                at: MonotonicClock.now,
                 "a sender at \(source)\(node.map { ", the address of \($0)," } ?? "") is refused: it has the key \(name), and \(reason)"
             )
         }

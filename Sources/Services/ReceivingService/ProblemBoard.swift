@@ -15,12 +15,16 @@ package final class ProblemBoard: Sendable {
         let first: Instant
         var last: Instant
         var attempts = 1
+        /// The key, if it was refused at a handshake.
+        let key: String?
 
         /// A nightly job must still be listed in the morning. A sender that tried again and again, and then stopped, is gone.
         var end: Instant {
             let day = Duration.seconds(25 * 3600)
-            guard problem.node != nil else { return last + .seconds(60) }
-            return last + (attempts < 3 ? day : min(day, max(.seconds(60), (last - first) / (attempts - 1) * 3)))
+            // One report of a job tries for ten seconds.
+            return last
+                + (attempts < 3 || last - first < .seconds(15) && key != nil
+                    ? day : min(day, max(.seconds(60), (last - first) / (attempts - 1) * 3)))
         }
     }
     private struct State {
@@ -41,7 +45,8 @@ package final class ProblemBoard: Sendable {
     }
 
     /// Only for the holder of a key that is or was listed, or for the address of such a holder. Strangers are no problem.
-    package func noteRefusal(of sender: Sender, at now: Instant, _ text: @autoclosure () -> String) {
+    package func noteRefusal(of sender: Sender, key: String? = nil, at now: Instant, _ text: @autoclosure () -> String)
+    {
         state.withLock { state in
             if let known = state.refusals[sender], known.end > now {
                 // The frames of one report count once.
@@ -53,12 +58,18 @@ package final class ProblemBoard: Sendable {
             if state.refusals.count >= Problem.maxOfKind,
                 let oldest = state.refusals.min(by: { $0.value.end < $1.value.end })
             {
-                guard oldest.value.end <= now else { return }
+                // Mistyped names must not hide a later refusal, and a flood must not cost a text for each frame.
+                guard oldest.value.end <= now || now - oldest.value.first >= .seconds(1) else { return }
                 state.refusals[oldest.key] = nil
             }
-            let node: NodeIdentity? = if case .node(let identity) = sender { identity } else { nil }
+            let node: NodeIdentity? =
+                switch sender {
+                case .node(let identity): identity
+                case .address(let address): state.nodes[address]
+                case .key: nil
+                }
             state.refusals[sender] = Refusal(
-                problem: Problem(.refusedSender, text(), about: node), first: now, last: now)
+                problem: Problem(.refusedSender, text(), about: node), first: now, last: now, key: key)
         }
     }
 
@@ -67,6 +78,15 @@ package final class ProblemBoard: Sendable {
             if !state.refusals.isEmpty { state.refusals[.node(node)] = nil }
             guard let address, state.nodes[address] == nil, state.nodes.count < Self.maxAddresses else { return }
             state.nodes[address] = node
+        }
+    }
+
+    /// The machine has joined again, or its key is listed again.
+    func noteHandshake(of key: @autoclosure () -> String, from address: String) {
+        state.withLock { state in
+            guard !state.refusals.isEmpty else { return }
+            let key = key()
+            state.refusals = state.refusals.filter { $0.key != .address(address) && $0.value.key != key }
         }
     }
 

@@ -14,6 +14,8 @@ package struct InvitedKeys: ~Copyable {
         /// Patterns of nodes, `subscriber`, or `operator`.
         package let purpose: String
         package let expires: Timestamp?
+        /// The name of its role file, and its line there.
+        package let line: String
         fileprivate let key: String
     }
     private static let marker = "invited"
@@ -22,10 +24,11 @@ package struct InvitedKeys: ~Copyable {
     private let folder: String
     private let lock: Int32
 
-    /// Waits until no other `phi invite` uses the files.
-    package init(in folder: String) throws {
+    /// - Parameter waits: Whether to wait while another program uses the files. Otherwise it throws.
+    package init(in folder: String, waits: Bool = true) throws {
         let lock = open(folder, O_RDONLY | O_CLOEXEC)
-        guard lock >= 0, flock(lock, LOCK_EX) == 0 else {
+        guard lock >= 0, flock(lock, waits ? LOCK_EX : LOCK_EX | LOCK_NB) == 0 else {
+            defer { if lock >= 0 { close(lock) } }
             throw InvalidSecurity("cannot open \(folder): \(lastErrorText)")
         }
         self.folder = folder
@@ -33,23 +36,39 @@ package struct InvitedKeys: ~Copyable {
     }
     deinit { close(lock) }
 
-    /// - Throws: If a role file is invalid, because the detector would then ignore each change of it.
+    /// - Throws: If one of their role files is invalid, because the detector would then ignore each change of it.
     package func entries() throws -> [Entry] {
-        let files = try RoleFolder(at: folder).files
-        return Self.roles.flatMap { role in
-            (files[role]?.lines ?? []).compactMap { line -> Entry? in
-                let words = line.name.split(separator: " ")
-                guard words.count >= 3, words[0] == Self.marker, let key = CurvePublicKey(bytes: line.credential) else {
-                    return nil
-                }
-                let reader = line.rights.requests == [.read] ? "subscriber" : "operator"
-                return Entry(
-                    name: String(words[1]), fingerprint: key.fingerprint,
-                    purpose: role == .publishers ? line.rights.nodes.map(\.description).joined(separator: ",") : reader,
-                    expires: line.validity.upperBound == .max
-                        ? nil : Timestamp(unixNanoseconds: line.validity.upperBound),
-                    key: key.description)
+        try Self.roles.flatMap { try entries(in: text(of: $0), as: $0) }
+    }
+
+    /// Adds the `line` of another detector's entry. It does nothing unless that is one invitation, for the key with this fingerprint.
+    package func add(line: String, fingerprint: String) throws {
+        let text = String(line.drop { $0 != " " }.dropFirst())
+        guard let role = Self.roles.first(where: { line.hasPrefix("\($0.rawValue) ") }),
+            !text.contains(where: \.isNewline),
+            (try? entries(in: text, as: role).map(\.fingerprint)) == [fingerprint]
+        else { return }
+        try edit(role) { $0.append(text) }
+    }
+
+    private func entries(in text: String, as role: Role) throws -> [Entry] {
+        let file: RoleFile
+        do { file = try RoleFile(parsing: text, as: role, canFilter: true) } catch {
+            throw InvalidSecurity("\(folder)/\(role.rawValue):\(error.number): \(error.reason); nothing was changed")
+        }
+        let texts = Self.lines(in: text)
+        return file.lines.compactMap { line -> Entry? in
+            let words = line.name.split(separator: " ")
+            guard words.count >= 3, words[0] == Self.marker, let key = CurvePublicKey(bytes: line.credential) else {
+                return nil
             }
+            let reader = line.rights.requests == [.read] ? "subscriber" : "operator"
+            return Entry(
+                name: String(words[1]), fingerprint: key.fingerprint,
+                purpose: role == .publishers ? line.rights.nodes.map(\.description).joined(separator: ",") : reader,
+                expires: line.validity.upperBound == .max
+                    ? nil : Timestamp(unixNanoseconds: line.validity.upperBound),
+                line: "\(role.rawValue) \(texts.dropFirst(line.number - 1).first ?? "")", key: key.description)
         }
     }
 
@@ -76,13 +95,22 @@ package struct InvitedKeys: ~Copyable {
         }
     }
 
+    private func text(of role: Role) throws -> String {
+        let path = "\(folder)/\(role.rawValue)"
+        guard let text = FileStatus(of: path).map({ readText(of: path, size: $0.size) }) ?? "" else {
+            throw InvalidSecurity("cannot read \(path): \(lastErrorText)")
+        }
+        return text
+    }
+
+    private static func lines(in text: String) -> [String] {
+        text.split(omittingEmptySubsequences: false) { ["\n", "\r", "\r\n"].contains($0) }.map(String.init)
+    }
+
     private func edit(_ role: Role, _ change: (inout [String]) -> Void) throws {
         let path = "\(folder)/\(role.rawValue)"
         let status = FileStatus(of: path)
-        guard let text = status.map({ readText(of: path, size: $0.size) }) ?? "" else {
-            throw InvalidSecurity("cannot read \(path): \(lastErrorText)")
-        }
-        var lines = text.split(omittingEmptySubsequences: false) { ["\n", "\r", "\r\n"].contains($0) }.map(String.init)
+        var lines = Self.lines(in: try text(of: role))
         if lines.last == "" { lines.removeLast() }
         let before = lines
         change(&lines)

@@ -53,9 +53,21 @@ package struct KeyFolder {
         )
     }
 
+    /// The addresses at which the detectors of the cluster listen.
+    package var clusterAddresses: [DetectorAddress] { lines(of: "cluster").compactMap { DetectorAddress($0) } }
+
+    /// Empty if the file is missing.
+    package func lines(of name: String) -> [String] {
+        (readText(of: "\(path)/\(name)", size: 1 << 20) ?? "").split(whereSeparator: \.isNewline).map(String.init)
+    }
+
+    package func keep(_ lines: [String], in name: String) throws {
+        try update("\(path)/\(name)", to: lines.map { $0 + "\n" }.joined())
+    }
+
     /// A full disk must not keep a detector from starting again.
     private func update(_ file: String, to text: String) throws {
-        if readText(of: file, size: 8192) != text { try replaceFile(at: file, with: text, permissions: 0o644) }
+        if readText(of: file, size: 1 << 20) != text { try replaceFile(at: file, with: text, permissions: 0o644) }
     }
 
     static func absolute(_ path: String) -> String {

@@ -31,7 +31,7 @@ import Testing
         #expect(
             html.contains("the 50 longest of 80") && html.contains("1 s, 1 s, 1 s, 1 s, 1 s")
                 && !html.contains("<script"))
-        #expect(html.ranges(of: "<figure>").count == 4)
+        #expect(html.ranges(of: "<figure>").count == 3)
     }
 
     @Test func `charts the mean threshold of each period`() {
@@ -54,7 +54,6 @@ import Testing
 
     @Test(arguments: [0, 1, 2] as [Int64]) func `claims no rate for a short trace`(heartbeats: Int64) {
         #expect(
-            replay(heartbeats: heartbeats).html.contains(
-                "month</dt><dd>unknown"))
+            !replay(heartbeats: heartbeats).html.contains("month"))
     }
 }

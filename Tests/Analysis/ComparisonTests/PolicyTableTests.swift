@@ -5,7 +5,7 @@ import Planning
 import TestSupport
 import Testing
 
-/// The tables of timeouts in `docs/how-to/choose-a-policy.md`. Run this test with `PHI_GOLDEN=write` to write them anew.
+/// The tables of timeouts in `docs/internals/evaluation.md`. Run this test with `PHI_GOLDEN=write` to write them anew.
 @Suite struct `The tables of policies` {
     @Test func `have the timeouts and false suspicions that the code gives`() async throws {
         let adaptive = try Row.adaptive
@@ -14,7 +14,7 @@ import Testing
         let mobile = try await PolicyTable.rows(all, on: .mobile)
         let newcomer = try await PolicyTable.rows([adaptive[0]], on: .quiet, inGroupOf: 20)
 
-        let guide = Page("docs/how-to/choose-a-policy.md")
+        let guide = Page("docs/internals/evaluation.md")
         try guide.check("quiet", PolicyTable.lines(quiet))
         try guide.check("mobile", PolicyTable.lines(mobile))
         try guide.check("newcomer", PolicyTable.lines(newcomer))

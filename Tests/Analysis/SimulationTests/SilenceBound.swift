@@ -2,7 +2,7 @@ import PhiAccrual
 import Simulation
 import TestSupport
 
-/// Checks a simulated run against the bound in `docs/explanation/failures.md` ("How long a dead node can go unnoticed").
+/// Checks a simulated run against the bound in `docs/internals/deadlines.md`.
 ///
 /// It sees what the detector received and emitted, and none of its state. Where a history leaves room for doubt, it demands less.
 struct SilenceBound {

@@ -70,6 +70,8 @@ import Testing
             #"{"do":"pause","id":0,"nodes":"lab/b-*","seconds":60,"until_heard":true}"#,
             .detector(.pause(pause(.all(NodeSelection(patterns: [pattern("lab/b-*")])), untilHeard: .seconds(60))))
         ),
+        (#"{"do":"suggest","group":"lab","id":0}"#, .detector(.suggest(NodeSelection(groups: ["lab"])))),
+        (#"{"do":"wait","id":0,"limit":5,"since":3}"#, .events(EventQuery(.news, since: 3, epoch: nil, limit: 5))),
         (#"{"do":"forget","id":0,"node":"lab/a"}"#, .detector(.forget(.node(lab("a"))))),
         (#"{"do":"record","id":0,"on":true}"#, .detector(.record(true))),
         (

@@ -92,7 +92,7 @@ import Testing
     }
     @Test func `to what-if counts mistakes after closed connections apart`() throws {
         var answer = whatIf
-        #expect(answer.sentences.count == 4)
+        #expect(answer.sentences.count == 3)
         answer.closingMistakes = 2
         #expect(String(decoding: try WireJSON.encode(answer), as: UTF8.self).contains(#""closing_mistakes":2"#))
         #expect(

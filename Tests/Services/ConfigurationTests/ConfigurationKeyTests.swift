@@ -22,7 +22,7 @@ import Testing
         let settings = try option.settings([option.example])
         #expect(settings.count == 1)
         let effective = try read(
-            "security: {key: a, roles: b}\ncluster: {name: a, etcd: 'https://e'}", options: settings,
+            "state: s\nsecurity: {key: a, roles: b}\ncluster: {name: a, etcd: 'https://e'}", options: settings,
             lateness: { _ in try .bare() })
         #expect(effective.yaml.contains { $0.hasSuffix("# \(name)") }, "\(effective.yaml)")
         #expect(try option.settings([]).isEmpty)
@@ -37,7 +37,8 @@ import Testing
     /// A key whose values a reload neither applies nor refuses would be ignored without a word.
     @Test func `are applied or refused by a reload`() throws {
         let changes = [
-            "heartbeats: tcp://localhost:1", "connect: ipc://a\nheartbeats: tcp://127.0.0.1:7710", "probe: p.yaml",
+            "listen: 192.0.2.1\nstate: s", "heartbeats: tcp://localhost:1",
+            "connect: ipc://a\nheartbeats: tcp://127.0.0.1:7710", "probe: p.yaml",
             "shard: 1/2",
             "events: tcp://localhost:1", "control: tcp://localhost:1", "detector: normal", "profile: wifi",
             "levels: {a: phi=1}",

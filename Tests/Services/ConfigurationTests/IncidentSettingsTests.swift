@@ -47,7 +47,7 @@ import Testing
         #expect(reload.refused.contains { $0.hasPrefix("incidents.level is sure") })
     }
 
-    @Test(arguments: ["shard: 1/2", "cluster: {name: a, etcd: 'http://localhost:1'}"])
+    @Test(arguments: ["shard: 1/2"])
     func `count no group in a detector that watches a share of it`(share: String) throws {
         let effective = try read("\(share)\ngroups: {api: {min_trusted: 2}}")
         #expect(effective.configuration.incidentsOfDetector.minTrusted.isEmpty)

@@ -25,7 +25,7 @@ import Testing
         Mistake("join-within: 3s", #"phi.yaml:1: unknown key "join-within": did you mean "join_within"?"#),
         Mistake(
             "colour: red",
-            #"phi.yaml:1: unknown key "colour": expected one of heartbeats, connect, probe, shard, events, control, detector, profile, "#
+            #"phi.yaml:1: unknown key "colour": expected one of listen, heartbeats, connect, probe, shard, events, control, detector, profile, "#
                 + "levels, retention, join_within, interval, groups, nodes, maintenance, hold, on_close, damping, trust_again_after, incidents, notify, external_url, state, record, limits, http, cluster, security, insecure, log, log_level"
         ),
         Mistake("limits:\n  node: 5", #"phi.yaml:2: unknown key "node": did you mean "nodes"?"#),

@@ -18,6 +18,14 @@ import Testing
         #expect(board.present(at: at(12 * interval + 60)).isEmpty)
     }
 
+    @Test func `is listed for a day after the handshakes of one report, also behind many mistyped names`() throws {
+        for index in 0..<30 {
+            board.noteRefusal(of: .node(try NodeIdentity(group: "typo", name: "\(index)")), at: at(0), "typo")
+        }
+        for second in 60..<70 { board.noteRefusal(of: .address("192.0.2.2"), key: "k", at: at(second), "nightly") }
+        #expect(board.present(at: at(86_400)).contains { $0.text == "nightly" })
+    }
+
     @Test func `cannot fill the list, and leaves it once it is admitted`() throws {
         let nodes = try (0..<1000).map { try NodeIdentity(group: "web", name: "\($0)") }
         for node in nodes { board.noteRefusal(of: .node(node), at: at(0), "refused") }

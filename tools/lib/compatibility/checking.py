@@ -31,7 +31,8 @@ def check_commands(build: Build, releases: list[Release]) -> list[Finding]:
 
 def check_configuration(build: Build, release: Release) -> list[Finding]:
     present = configuration.observe(build, release.folder / "configuration")
-    return list(broken(release.version, release.promises("configuration"), present, "Keep accepting it, at least as an alias."))
+    promised = release.promises("configuration") | configuration.combinations(release.version)
+    return list(broken(release.version, promised, present, "Keep accepting it, at least as an alias."))
 
 
 def check_words(build: Build, releases: list[Release]) -> list[Finding]:

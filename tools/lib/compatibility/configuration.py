@@ -65,6 +65,14 @@ def collect(build: Build, folder: Path) -> None:
     (folder / "keys.yaml").write_text(yaml(keys))
 
 
+#: Settings that a release accepted together, although none of its sealed files has both.
+COMBINATIONS = {"cluster and notify": ("0.3.0", "cluster: {name: shop, etcd: 'http://127.0.0.1:2379'}\nnotify: [{exec: cat}]\n")}
+
+
+def combinations(version: str) -> Facts:
+    return {("combination", name): ACCEPTED for name, (release, _) in COMBINATIONS.items() if release == version}
+
+
 def observe(build: Build, folder: Path) -> Facts:
     """What the program makes of the files in the folder, and of the variables that belong to their keys."""
     facts: Facts = {}
@@ -79,6 +87,10 @@ def observe(build: Build, folder: Path) -> Facts:
             # A file that is excepted for its open ports must be accepted in all else.
             insecure = plain if plain == ACCEPTED else outcome(PHI_CONFIG=file.name, PHI_INSECURE="true")
             facts["configuration", f"{file.name} with PHI_INSECURE"] = insecure
+
+        for name, (_, text) in COMBINATIONS.items():
+            (stage.folder / "combination.yaml").write_text(text)
+            facts["combination", name] = outcome(PHI_CONFIG="combination.yaml")
 
         values = settings((folder / "keys.yaml").read_text())
         variables = {}

@@ -1,13 +1,14 @@
 """Client of Phi, a phi-accrual failure detector.
 
 `heartbeat` and `Node` tell a detector that this process is up, and `job` that a scheduled run has ended. `events` follows the detector's
-verdicts, and `Client` sends it requests.
+verdicts, and `Client` sends it requests. `cluster_events` follows the verdicts of a cluster.
 
-All five take `key`, `server_key`, and `insecure`, which default to PHI_KEY, PHI_SERVER_KEY, and PHI_INSECURE. Their endpoints default to
+All of them take `key`, `server_key`, and `insecure`, which default to PHI_KEY, PHI_SERVER_KEY, and PHI_INSECURE. Their endpoints default to
 PHI_HEARTBEATS, PHI_EVENTS, and PHI_CONTROL, and then to a detector on this machine. Problems go to the logger `phi_detector`.
 """
 from ._answers import Change, Explanation, Incidents, NodeStatus, Policies, State, Status
 from ._client import Client
+from ._cluster import cluster_events
 from ._core.event import Cause, Cursor, Event, Kind, Verdict
 from ._errors import CursorError, Error, NoAnswer, Refused
 from ._events import Events, events
@@ -17,5 +18,5 @@ from ._node import Node, Publisher, heartbeat
 __version__ = "0.5.0"
 __all__ = [
     "Cause", "Change", "Client", "Cursor", "CursorError", "Error", "Event", "Events", "Explanation", "Incidents", "Job", "Kind", "NoAnswer", "Node",
-    "NodeStatus", "Policies", "Publisher", "Refused", "State", "Status", "Verdict", "events", "heartbeat", "job",
+    "NodeStatus", "Policies", "Publisher", "Refused", "State", "Status", "Verdict", "cluster_events", "events", "heartbeat", "job",
 ]

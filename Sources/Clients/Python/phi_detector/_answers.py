@@ -85,6 +85,7 @@ class Status(TypedDict, total=False):
     limits: list[dict[str, Any]]
     open_incidents: int
     alert_scope: str
+    problems: list[dict[str, Any]]
     receivers: list[dict[str, Any]]
     state_store: dict[str, Any]
 
@@ -98,6 +99,8 @@ class Explanation(TypedDict, total=False):
     failure: str
     job: dict[str, Any]
     learned: list[str]
+    votes: dict[str, str]
+    elsewhere: bool
     held_seconds: float
     pause: Pause
     discarded: dict[str, Any]

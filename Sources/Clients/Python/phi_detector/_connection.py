@@ -14,9 +14,9 @@ from . import _liveness
 from ._core.attempts import Attempts
 from ._endpoints import Endpoint
 from ._host.descriptors import Uninherited, check_free, is_connection
+from ._host.retransmission import pace
 from ._host.threads import is_green, real_sleep
 from ._lookup import Lookup
-from ._retransmission import pace
 
 Socket = zmq.Socket[bytes]
 Options = Sequence[tuple[int, int | bytes]]

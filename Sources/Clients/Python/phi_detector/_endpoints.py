@@ -2,6 +2,7 @@
 import ipaddress
 import os
 import re
+import socket
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
@@ -66,6 +67,7 @@ def addresses(given: str | Sequence[str] | None, variable: str, beside: str | No
     if given is None:
         given = _neighbour(beside, variable) or _endpoints_in(variable) or _fallback(variable, beside)
     found = _NEXT_IN_LIST.split(given.strip(" \t\r\n,")) if isinstance(given, str) else list(given)
+    found = [part for item in found for part in ([item] if "://" in item else re.split(r"[\s,]+", item))]
     found = [_completed(address, variable, variable) or address for address in found]
     if not found:
         raise ValueError(f"no endpoint to connect to: give one, such as tcp://127.0.0.1:{_DEFAULT_PORTS[variable]}")
@@ -136,7 +138,19 @@ def _fallback(variable: str, beside: str | None) -> str:
     if other := beside or _endpoints_in(_OTHER_SOCKET.get(variable, "")):
         return _neighbour(other, variable) or "127.0.0.1"
     invited = invitation.find(for_nodes=variable == "PHI_HEARTBEATS")
-    return _completed(invited.address if invited else "", "PHI_HEARTBEATS", variable) or "127.0.0.1"
+    hosts = invited.addresses if invited else []
+    if len(hosts) > 1 and variable != "PHI_HEARTBEATS":
+        hosts = [next(filter(_is_up, hosts), hosts[0])]
+    return ",".join(_completed(host, "PHI_HEARTBEATS", variable) or host for host in hosts) or "127.0.0.1"
+
+
+def _is_up(detector: str) -> bool:
+    control = Endpoint(_completed(detector, "PHI_HEARTBEATS", "PHI_CONTROL") or "")
+    try:
+        socket.create_connection((control.host, int(control.address.rpartition(":")[2])), timeout=1).close()
+    except (OSError, ValueError):
+        return False
+    return True
 
 
 def _with_invitation(endpoint: Endpoint, insecure: bool, for_nodes: bool) -> Endpoint:
@@ -148,7 +162,8 @@ def _with_invitation(endpoint: Endpoint, insecure: bool, for_nodes: bool) -> End
         if needs_keys:
             raise
         return endpoint
-    if invited and (needs_keys or any(endpoint.address == _completed(invited.address, "PHI_HEARTBEATS", name) for name in _DEFAULT_PORTS)):
+    own = [_completed(host, "PHI_HEARTBEATS", name) for host in (invited.addresses if invited else []) for name in _DEFAULT_PORTS]
+    if invited and (needs_keys or endpoint.address in own):
         return Endpoint(endpoint.address, invited.secret_key, invited.server_key, invited.purpose)
     return endpoint
 

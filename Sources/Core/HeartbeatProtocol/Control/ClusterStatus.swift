@@ -23,5 +23,19 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     /// Which nodes do not send their heartbeats to the detectors that should watch them; nil if this detector knows of none.
     public var warning: String?
 
+    /// The random id of the cluster; nil until it is known, and from a detector before version 0.5, as are the following.
+    public var id: String?
+    /// The names of the registered detectors.
+    public var members: [String]?
+    /// The detector that sends the alerts; nil if none does.
+    public var sender: String?
+    /// A sentence for each detector whose settings or version differ from those of this one.
+    public var differences: [String]?
+
     package init(name: String, detector: String) { (self.name, self.detector) = (name, detector) }
+}
+
+extension EventQuery {
+    /// A prefix that begins with this asks for the cluster's verdicts, instead of the detector's own.
+    package static let clusterPrefix = "cluster/"
 }

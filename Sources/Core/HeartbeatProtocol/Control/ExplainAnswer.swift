@@ -74,6 +74,10 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
     public var job: JobAnswer?
     /// Sentences on a new pace, slow phases, and recurring stalls of the node; nil if none was learned.
     public var learned: [String]?
+    /// In a cluster, what each detector says at the first level: a verdict, or why it has no vote.
+    public var votes: [String: String]?
+    /// True if the detector knows the node only from its cluster.
+    public var isElsewhere: Bool?
 
     package static let verdictLimit = 10
 
@@ -89,7 +93,8 @@ public struct ExplainAnswer: Codable, Hashable, Sendable {
         (self.disconnectedSeconds, self.pause, self.heldSeconds) = (disconnectedSeconds, pause, heldSeconds)
     }
     private enum CodingKeys: String, CodingKey {
-        case at, node, levels, verdicts, pause, discarded, failure, job, learned
+        case at, node, levels, verdicts, pause, discarded, failure, job, learned, votes
+        case isElsewhere = "elsewhere"
         case disconnectedSeconds = "disconnected_seconds"
         case heldSeconds = "held_seconds"
     }
@@ -101,12 +106,21 @@ extension ExplainAnswer {
     /// The current situation in sentences.
     public var sentences: [String] {
         let reasons = (learned ?? []) + levels.compactMap(\.timeoutReason)
-        return presence + reasons + levels.map(sentence) + circumstances
+        return presence + reasons + levels.map(sentence) + circumstances + ballot
+    }
+
+    private var ballot: [String] {
+        guard let votes, !votes.isEmpty else { return [] }
+        let list = votes.sorted { $0.key < $1.key }.map { "\($0): \($1)" }.joined(separator: ", ")
+        return ["For the cluster, the node is \(node.state ?? "new"). The votes are \(list).".escapingControls]
     }
 
     private var presence: [String] {
         let unnamed = "The node with key \(node.key), whose name is not known yet,"
         let subject = node.node.map { "\(node.group ?? "-")/\($0)" } ?? unnamed
+        if isElsewhere == true {
+            return ["This detector has no heartbeats of \(subject), and shows the verdict of its cluster."]
+        }
         if let job, let at { return job.sentences(about: subject, at: at) }
         guard let silence = node.silenceSeconds?.formattedDuration else {
             let isReported = node.cause == Evidence.Cause.failureReported.rawValue

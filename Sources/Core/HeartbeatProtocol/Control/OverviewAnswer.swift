@@ -163,4 +163,6 @@ package struct NodeFilter: Hashable, Sendable {
     package var state: NodeStatus.State?
     /// Nil: all.
     package var fields: Set<String>?
+
+    package static let all = NodeFilter()
 }

@@ -5,7 +5,7 @@ import BinaryCoding
 ///
 /// A `Family` defines the expected arrival, the unit of lateness, and which states of the recent past it distinguishes.
 /// Each family has histograms of lateness. A level uses the family and the lateness with the lowest cost. φ always uses
-/// one family. `docs/explanation/arithmetic.md` derives the formulas.
+/// one family. `docs/internals/arithmetic.md` derives the formulas.
 ///
 /// When `PaceTest` or `CalmTest` finds that the model no longer fits, it starts anew. Only the node's `Habits` outlast that.
 package struct AdaptiveModel: ArrivalModel {

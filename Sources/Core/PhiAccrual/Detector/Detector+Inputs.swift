@@ -37,6 +37,7 @@ extension Detector {
             for slot in keys.compactMap({ nodes.slot(of: $0) }) { nodes[verdictsOf: slot].noteKnownCause() }
         case .pingDetails(let details, let key, _): nextPing = (key, details)
         case .runStart(let details, let key, let now): applyStart(details, of: key, at: now, into: &events)
+        case .sharedJob(let job, let key, let now): adopt(job, of: key, at: now, into: &events)
         case .wallOffset(let offset, let now): setWallOffset(offset, at: now)
         }
     }

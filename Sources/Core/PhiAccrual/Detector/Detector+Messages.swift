@@ -159,6 +159,22 @@ extension Detector {
         return outcome
     }
 
+    /// Takes a job over from another detector. It is ignored for a node that sends numbered heartbeats.
+    mutating func adopt(_ shared: SharedJob, of key: NodeKey, at now: Instant, into events: inout [Event]) {
+        guard let slot = nodes.slot(of: key), nodes[slot].isJob || !nodes[slot].state.isWatched else { return }
+        let before = nodes[slot].state
+        jobs.adopt(shared, slot, in: &nodes, clocks: &clocks, at: now)
+        if shared.isSuspected, !shared.job.hasFailed, before == NodeState() {
+            nodes.suspect(slot, 0, because: .timeout, at: now, into: &events)
+            clocks.failureReported(slot, in: nodes, at: now)
+        }
+        emitChanges(slot, since: before, at: now, into: &events)
+        if shared.job.hasFailed { applyFailure(slot, at: now, into: &events) }
+        if clocks.armedInstant(of: slot) <= now, !nodes[slot].isPaused {
+            handleDeadline(now, slot, ownLate: .zero, into: &events)
+        }
+    }
+
     /// Begins a run. It is ignored for a node that sends numbered heartbeats.
     mutating func applyStart(_ details: PingDetails, of key: NodeKey, at now: Instant, into events: inout [Event]) {
         guard let slot = nodes.slot(of: key), nodes[slot].isJob || !nodes[slot].state.isWatched else { return }

@@ -34,6 +34,8 @@ package enum DetectorInput: Hashable, Sendable {
     case pingDetails(PingDetails, of: NodeKey, at: Instant)
     /// A job has begun a run.
     case runStart(PingDetails, of: NodeKey, at: Instant)
+    /// What another detector of the cluster knows of a job.
+    indirect case sharedJob(SharedJob, of: NodeKey, at: Instant)
     /// What turns an instant into Unix nanoseconds from now on.
     case wallOffset(Int64, at: Instant)
 
@@ -44,7 +46,7 @@ package enum DetectorInput: Hashable, Sendable {
             .heartbeats(_, let now), .advance(let now), .policies(_, _, let now), .pause(_, _, _, _, let now),
             .resumption(_, let now), .forgetting(_, let now), .closing(_, let now), .rules(_, let now),
             .peerAnswer(_, let now), .refusal(_, _, let now), .commonCause(_, let now),
-            .pingDetails(_, _, let now), .runStart(_, _, let now), .wallOffset(_, let now):
+            .pingDetails(_, _, let now), .runStart(_, _, let now), .wallOffset(_, let now), .sharedJob(_, _, let now):
             now
         case .ignoredSilence(let start, _): start
         case .timestampUncertainty, .backlog, .formerRules: nil

@@ -45,9 +45,9 @@ struct InviteCommand: ParsableCommand {
     var expires: Duration?
     @Option(
         help: ArgumentHelp(
-            "The name or address at which others reach the detector (default: that of --listen).",
+            "The name or address at which others reach the detector (repeatable; default: that of --listen, and those of its cluster).",
             valueName: "host[:port]"))
-    var address: String?
+    var address: [String] = []
     @Flag(help: "List the invitations. Their tokens are not kept.")
     var list = false
     @Option(help: ArgumentHelp("Revoke the invitation with this name or key.", valueName: "name"))
@@ -66,7 +66,7 @@ struct InviteCommand: ParsableCommand {
         guard [!patterns.isEmpty, subscriber, isOperator, list, revoke != nil].count(where: \.self) == 1 else {
             throw ValidationError("name some nodes, or use one of --subscriber, --operator, --list, and --revoke")
         }
-        if list || revoke != nil, name != nil || expires != nil || address != nil {
+        if list || revoke != nil, name != nil || expires != nil || !address.isEmpty {
             throw ValidationError("--name, --expires, and --address are for a new invitation")
         }
         for pattern in patterns {
@@ -78,7 +78,7 @@ struct InviteCommand: ParsableCommand {
         if let name, !Self.isWord(name) || name.contains("=") || name == "#" || name.utf8.count > Self.maxNameLength {
             throw ValidationError("--name must be one word of at most \(Self.maxNameLength) bytes, without '='")
         }
-        if let address, DetectorAddress(address) == nil {
+        if let address = address.first(where: { DetectorAddress($0) == nil }) {
             throw ValidationError("--address must be HOST or HOST:PORT, found \"\(address)\"")
         }
     }
@@ -88,17 +88,20 @@ struct InviteCommand: ParsableCommand {
     }
 
     func run() throws {
-        let detector = try KeyFolder(inState: (state ?? environmentValue("PHI_STATE") ?? "/var/lib/phi").expandingHome)
-            .read()
+        let folder = KeyFolder(inState: (state ?? environmentValue("PHI_STATE") ?? "/var/lib/phi").expandingHome)
+        let detector = try folder.read()
         let keys = try InvitedKeys(in: detector.roles)
         if list { return show(try keys.entries()) }
         if let revoke { return try self.revoke(revoke, in: keys) }
 
         let role: Invitation.Purpose = subscriber ? .subscriber : .operator
-        let invitation = Invitation(
-            to: address.flatMap { DetectorAddress($0, defaultPort: detector.address.port) } ?? detector.address,
+        let stated = address.compactMap { DetectorAddress($0, defaultPort: detector.address.port) }
+        var invitation = Invitation(
+            to: stated.first ?? detector.address,
             server: detector.key,
             key: try CurveSecretKey(), purpose: patterns.isEmpty ? role : .nodes(patterns))
+        invitation.others =
+            stated.isEmpty ? folder.clusterAddresses.filter { $0 != detector.address } : Array(stated.dropFirst())
         guard invitation.token.count <= Invitation.maxLength else {
             throw ValidationError("too many nodes for one token: use patterns")
         }
@@ -110,6 +113,8 @@ struct InviteCommand: ParsableCommand {
             Timestamp(unixNanoseconds: Timestamp.now.unixNanoseconds.addingSaturated($0.nanoseconds))
         }
         let given = try keys.add(invitation, named: wish.isEmpty ? "nodes" : wish, expiring: end)
+        // The detector reads its role files within this time, so the token works as soon as it is printed.
+        usleep(500_000)
         Console.note(
             "This token is a secret: whoever has it can \(invitation.rights). 'phi invite --revoke \(given)' ends that."
         )

@@ -23,7 +23,7 @@ struct StatusCommand: AsyncParsableCommand {
             It is 2 if no detector answers.
 
             With several --from, it shows the opinions of those detectors side by side. The exit status is then 1 if a quorum \
-            suspects a node, or if a detector does not answer, and 2 if fewer than a quorum answer.
+            suspects a node, if a detector does not answer, or if most nodes are known to too few detectors, and 2 if fewer than a quorum answer.
 
             Examples:
             phi status --group db --all
@@ -124,6 +124,7 @@ struct StatusCommand: AsyncParsableCommand {
                     Console.print(line)
                 }
             }
+            if let warning = table.warning { Console.note(warning) }
             let answered = reports.compactMap { try? $0.get() }
             if !watch, table.exitStatus == 0, answered.allSatisfy(\.lacksSelection) { throw try noMatch() }
             guard watch else { throw ExitCode(table.exitStatus) }
@@ -235,7 +236,9 @@ struct StatusCommand: AsyncParsableCommand {
             cluster.scope == .cluster
             ? "\(counted(cluster.detectors, "detector")) registered"
             : "its verdicts are local: \(cluster.problem ?? "it has not joined yet")"
-        return "\(part); \(scope)".escapingControls
+        let members = cluster.members.map { ": \($0.joined(separator: ", "))" } ?? ""
+        let sender = cluster.sender.map { "; \($0) sends the alerts" } ?? ""
+        return "\(part); \(scope)\(members)\(sender)".escapingControls
     }
 
     private static func lines(_ security: SecurityStatus) -> [String] {

@@ -14,6 +14,9 @@ struct ClusterOptions: ParsableArguments {
 
     func validate() throws { try validateSettings() }
 
+    /// The cluster, if no option says how to reach its etcd.
+    var withoutEtcd: String? { (try? settings.count) == 1 ? cluster : nil }
+
     /// For a command that reads a cluster, and has no configuration file. Nil without any of these options.
     func access(isInsecure: Bool) throws -> (cluster: String, etcd: EtcdAccess)? {
         guard try !settings.isEmpty else { return nil }

@@ -41,8 +41,18 @@ struct OpinionTable {
 
     private var answering: Int { detectors.count { $0.error == nil } }
 
+    /// Nil unless most nodes can get no verdict, although all detectors answer.
+    var warning: String? {
+        let count = rows.count { $0.opinions.count { $0 != nil } < required }
+        guard answering == detectors.count, 2 * count > rows.count else { return nil }
+        return
+            "\(count) of \(counted(rows.count, "node")) can get no verdict, because fewer than \(required) detectors know each: "
+            + "shards cannot vote, so ask each of them alone"
+    }
+
     var exitStatus: Int32 {
-        answering < required ? 2 : answering < detectors.count || rows.contains { $0.suspicions >= required } ? 1 : 0
+        guard answering >= required else { return 2 }
+        return answering < detectors.count || warning != nil || rows.contains { $0.suspicions >= required } ? 1 : 0
     }
 
     func lines(listsAll: Bool, states: [NodeStatus.State], limit: Int?) -> [String] {

@@ -40,10 +40,8 @@ struct DetectCommand: AsyncParsableCommand {
 
     func run() async throws {
         let read: @Sendable () throws -> EffectiveConfiguration = {
-            let effective = try options.read(
+            try options.read(
                 adding: invited.settings + cluster.settings + member.settings, secretsMayBeHidden: isCheckBeforeReload)
-            if !testNotify { try Self.refuseReceiversOfCluster(in: effective.configuration) }
-            return effective
         }
         let effective = try InvalidConfiguration.reported(read)
         if testNotify {
@@ -76,14 +74,6 @@ struct DetectCommand: AsyncParsableCommand {
         }
         // What the prober says after the detector has ended is not heard.
         try await process.run(with: probes?.source, endingLast: probes?.prober)
-    }
-
-    /// A detector of a cluster forgets the nodes of a shard that it hands over, which would resolve their alerts.
-    private static func refuseReceiversOfCluster(in configuration: ServiceConfiguration) throws {
-        guard let name = configuration.cluster.name, !configuration.notify.isEmpty else { return }
-        throw ValidationError(
-            "a detector of a cluster cannot have 'notify', because it sees only its share of the nodes: "
-                + "move the receivers to a file of their own, and run 'phi watch --cluster \(name) --notify FILE'")
     }
 
     /// Fails if a key or a role file cannot be used.

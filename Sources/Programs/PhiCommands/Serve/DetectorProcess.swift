@@ -2,6 +2,7 @@ import CommandSupport
 import DetectorCluster
 import DetectorHTTP
 import DetectorService
+import DurableFiles
 import EventLoop
 import Logging
 import PhiAccrual
@@ -55,11 +56,13 @@ struct DetectorProcess {
         let (http, binding) = try await startHTTP()
         defer { http?.stop() }
         let service = try await startDetector(with: source, http: binding)
+        service.cluster?.state(effective, access)
         let reloads = ReloadOnHangUp(
             hangUps: hangUps, read: read, start: configuration, files: files, access: access, logger: logger
-        ) { [onReload] in
+        ) { [onReload, access] in
             try onReload()
             service.reload($0)
+            service.cluster?.state($1, access)
             http?.show(yaml: $1.yaml, pending: $0.refused)
         }
         let health = HealthReports(monitor: service.monitor, http: http) { logReady(service.endpoints, address) }
@@ -118,6 +121,16 @@ struct DetectorProcess {
     }
 }
 
+extension ClusterLink {
+    /// Lets the other detectors compare their settings with these.
+    fileprivate func state(_ effective: EffectiveConfiguration, _ access: AccessControl) {
+        var common = effective.commonSettings
+        // An invitation has one key for all detectors.
+        if access.settings.listen != nil { common["security.key"] = [access.status.key ?? ""] }
+        settings.withLock { $0 = common.mapValues { String(DurableFiles.fingerprint($0).prefix(8)) } }
+    }
+}
+
 /// Tells the HTTP server and systemd that the detector runs, that its loop turns, and that it stops.
 private struct HealthReports: Service {
     let monitor: ServiceMonitor
@@ -173,7 +186,9 @@ private struct ReloadOnHangUp: Service {
                 current = reload.configuration
                 for sentence in reload.applied { logger.info("configuration: \(sentence)") }
                 for sentence in reload.refused { logger.warning("configuration: \(sentence)") }
-                access.problems.set(.reload, to: nil)
+                access.problems.set(
+                    .reload,
+                    to: reload.refused.isEmpty ? nil : "a part of the last reload needs a restart: the log says which")
                 logger.info("configuration reloaded")
             } catch {
                 let lines = (error as? InvalidConfiguration)?.lines ?? ["\(error)"]

@@ -40,7 +40,8 @@ struct WatchCommand: AsyncParsableCommand {
             docs/how-to/high-availability.md shows the steps. If commands are slow, a suspicion that has already ended \
             may be left out.
 
-            With --cluster and --etcd, it prints the verdicts of a cluster of detectors. Each has the revision in which etcd \
+            With --cluster, it prints the verdicts of a cluster. It asks one detector, and turns to the next --from if that one \
+            fails. With --etcd, it reads them from etcd instead. Each then has the revision in which etcd \
             stored it. If etcd has compacted the events after a cursor, the last change of each node since then follows instead.
 
             With --notify, it finds incidents in those verdicts and sends them to receivers, as 'phi detect' does. A detector \
@@ -144,7 +145,7 @@ struct WatchCommand: AsyncParsableCommand {
         guard (0...1000).contains(retry) else {
             throw ValidationError("--retry must be from 0 to 1000, found \(retry)")
         }
-        if detectors.isVoting, cursor != nil || start == .beginning {
+        if detectors.isVoting, cluster.withoutEtcd == nil, cursor != nil || start == .beginning {
             throw ValidationError(
                 "a quorum has no event log, so it cannot use --cursor or --start beginning: use --start snapshot or now"
             )
@@ -153,13 +154,13 @@ struct WatchCommand: AsyncParsableCommand {
             throw ValidationError(
                 "--undecided-after and --require-cause are about votes: add --quorum, or a second --from")
         }
-        if try cluster.access(isInsecure: keys.isInsecure) != nil,
-            detectors.isVoting || !(detectors.from + detectors.control).isEmpty
+        if try etcd != nil && !(detectors.from + detectors.control).isEmpty
+            || cluster.cluster != nil && detectors.quorum != nil
         {
             throw ValidationError(
-                "a cluster counts the votes itself: use either --cluster, or --from, --control, and --quorum")
+                "a cluster counts the votes itself: use --cluster without --quorum, and with either --etcd or --from")
         }
-        if let afterRevision, cluster.cluster == nil || start != nil || !(0..<1 << 49).contains(afterRevision) {
+        if let afterRevision, cluster.etcd.isEmpty || start != nil || !(0..<1 << 49).contains(afterRevision) {
             throw ValidationError(
                 "--after-revision needs --cluster and the revision of one of its events, and replaces --start")
         }
@@ -170,6 +171,10 @@ struct WatchCommand: AsyncParsableCommand {
         if command == nil, let option = needsCommand.first(where: \.1)?.0 {
             throw ValidationError("\(option) is about commands: add --exec with the command to run for each event")
         }
+    }
+
+    private var etcd: (cluster: String, etcd: EtcdAccess)? {
+        get throws { cluster.withoutEtcd == nil ? try cluster.access(isInsecure: keys.isInsecure) : nil }
     }
 
     private var filter: EventFilter {
@@ -194,9 +199,9 @@ struct WatchCommand: AsyncParsableCommand {
         }
         let signals = await trapStopSignals()  // before the first command starts
         if command != nil || notify.file != nil { Console.neverBlock() }
-        var quorum = try detectors.detectors(with: cluster.cluster == nil ? keys : nil)
+        var quorum = try detectors.detectors(with: etcd == nil ? keys : nil)
         (quorum.undecidedAfter, quorum.requiresTimeout) = (undecidedAfter ?? quorum.undecidedAfter, requireCause != nil)
-        if let warning = quorum.warning { Console.note(warning) }
+        if let warning = quorum.warning, cluster.cluster == nil { Console.note(warning) }
         let file = try cursor.map { try CursorFile(path: $0) }
         let known = try file?.read()
         let (first, (problems, report)) = (FirstProblem(), AsyncStream<Void>.makeStream())
@@ -215,8 +220,14 @@ struct WatchCommand: AsyncParsableCommand {
             first.note(error)
             report.finish()
         }
-        let feed = try VerdictFeed(
-            quorum, isVoting: detectors.isVoting, cluster: cluster.access(isInsecure: keys.isInsecure))
+        let feed =
+            try cluster.withoutEtcd.map {
+                .members(
+                    of: $0,
+                    try detectors.from.count > 1
+                        ? quorum.detectors.map(\.control)
+                        : keys.endpoints(of: .control, given: detectors.control, beside: detectors.from.first))
+            } ?? VerdictFeed(quorum, isVoting: detectors.isVoting, cluster: etcd)
         let notifier = try await WatchNotifier(notify, reading: feed) { report.finish() }
         let subscriber = try subscribe(view, to: feed, after: known, hooks: hooks)
         await untilStopped(by: signals) { [time, timeout, quorum, name = cluster.cluster] in

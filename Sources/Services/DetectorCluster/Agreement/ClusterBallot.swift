@@ -18,12 +18,16 @@ struct ClusterBallot {
         var votes: Votes
         /// The detectors whose evidence explains it. Only they write it.
         var authors: [String]
+        /// Whether an operator has asked for it.
+        var isRequested = false
     }
     let voters: [Voter]
     let record: NodeRecord?
     let levels: [String]
     /// Whether a detector may yet hear a node that its owners do not.
     var isSearchOpen = false
+    /// Whether an operator has forgotten the node since its last verdict.
+    var isForgottenByOperator = false
 
     /// A start of the node that the cluster has not accepted yet, with the verdict on it at the first level.
     var newStart: (incarnation: UInt32, motion: Motion)? {
@@ -38,9 +42,20 @@ struct ClusterBallot {
         return isKnown ? majority(on: incarnation, level: level) : silence(of: incarnation, level: level)
     }
 
+    /// Whether as many voters suspect the node at the first level as do not.
+    var isTied: Bool {
+        let verdicts = voters.filter { $0.absence == nil && $0.opinion?.isEstablished == true }.map {
+            $0.opinion?[0].verdict
+        }
+        let suspicions = verdicts.count { $0 == .suspected }
+        return suspicions > 0 && suspicions == verdicts.count { $0 == .trusted }
+    }
+
     /// Whether every detector that knew the node has forgotten it.
     var isForgotten: Bool {
         let opinions = voters.compactMap(\.opinion)
+        // Detectors that have never heard the node cannot say that they have forgotten it.
+        if isForgottenByOperator, established.isEmpty { return true }
         return !opinions.isEmpty && opinions.allSatisfy(\.isForgotten)
     }
 
@@ -55,7 +70,9 @@ struct ClusterBallot {
     }
 
     func forgetting(level: Int) -> Motion {
-        count(.forgotten, level: level, hasVote: { $0 != nil }, agrees: \.isForgotten)
+        var motion = count(.forgotten, level: level, hasVote: { $0 != nil }, agrees: \.isForgotten)
+        motion.isRequested = isForgottenByOperator
+        return motion
     }
 
     private var established: [Opinion] { voters.compactMap(\.opinion).filter(\.isEstablished) }
@@ -124,7 +141,7 @@ struct ClusterBallot {
 extension ClusterBallot.Motion {
     /// Nil if an operator has forgotten the node at any detector. A node that no detector knows is removed after the retention.
     var causeOfForgetting: String? {
-        votes.agreeing.contains { $0.cause == nil }
+        isRequested || votes.agreeing.contains { $0.cause == nil }
             ? nil : votes.agreeing.first?.cause ?? Evidence.Cause.retention.rawValue
     }
 

@@ -1,10 +1,12 @@
+import DetectorService
 import PhiAccrual
 
 /// The keys of one cluster in etcd. `docs/reference/cluster.md` describes their values.
 struct ClusterKeys: Sendable {
     /// What a key that detectors read stands for.
     enum Meaning: Equatable {
-        case definition, formerLife
+        case definition, formerLife, sender, alerts
+        case member(String), record(SharedRecord.Name)
         case detector(String), hold(GroupName), leader(GroupName)
         case node(NodeIdentity), opinion(NodeIdentity, detector: String), presence(NodeIdentity)
     }
@@ -15,6 +17,10 @@ struct ClusterKeys: Sendable {
     var definition: String { prefix + "cluster" }
     var formerLife: String { prefix + "life" }
     var lastWriter: String { prefix + "last-writer" }
+    var sender: String { prefix + "sender" }
+    var alerts: String { prefix + "alerts" }
+    func member(_ name: String) -> String { "\(prefix)members/\(name)" }
+    func record(_ name: SharedRecord.Name) -> String { prefix + name.key }
     var detectors: KeyRange { .below(prefix + "detectors/") }
     func detector(_ name: String) -> String { detectors.start + name }
     func hold(_ scope: GroupName) -> String { "\(prefix)hold/\(scope)" }
@@ -50,8 +56,15 @@ struct ClusterKeys: Sendable {
         case ("nodes", 3): node.map(Meaning.node)
         case ("opinions", 4): node.map { .opinion($0, detector: parts[3]) }
         case ("present", 3): node.map(Meaning.presence)
-        default: nil
+        case ("sender", 1): .sender
+        case ("alerts", 1): .alerts
+        case ("members", 2): .member(parts[1])
+        default: SharedRecord.Name(parts: parts).map(Meaning.record)
         }
+    }
+
+    func recordName(of key: String) -> SharedRecord.Name? {
+        if case .record(let name)? = meaning(of: key) { name } else { nil }
     }
 }
 

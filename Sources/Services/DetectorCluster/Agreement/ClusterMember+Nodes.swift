@@ -8,6 +8,8 @@ extension ClusterMember {
     /// Starts that a record keeps.
     private static var maxFormer: Int { 4 }
 
+    private static var timeToShareJobs: Duration { .seconds(8) }
+
     /// Nil if the keys are as they should be, or if another detector has to change them.
     mutating func writes(
         for node: NodeIdentity, presenceLease: Int64, _ events: inout EventWriter, at now: Instant
@@ -19,7 +21,7 @@ extension ClusterMember {
         }
         let shard = NodeKey(of: node).firstByte
         let (nodeOwners, isWatched) = (owners[shard], shards.contains(shard))
-        due[node] = nil
+        waits.due[node] = nil
         shards.note(need(of: node, stored, owners: nodeOwners, at: now), of: node, in: shard)
         follow(node, stored, isOwner: nodeOwners.contains(name), isWatched: isWatched, at: now)
 
@@ -39,6 +41,7 @@ extension ClusterMember {
         operations += stale.map { .delete(keys.opinion(on: node, of: $0)) }
 
         let ballot = ballot(on: node, stored, own: own, owners: nodeOwners, at: now)
+        ties.note(node, isTied: ballot.isTied && pauses[node] == nil, at: now)
         let shared = isWatched ? sharedWrites(for: node, ballot, presenceLease: presenceLease, &events, at: now) : []
         func unchanged(_ detector: String) -> Transaction.Condition {
             .revision(of: keys.opinion(on: node, of: detector), is: all.opinions[detector]?.revision ?? 0)
@@ -69,19 +72,19 @@ extension ClusterMember {
         if isOwner || isSearched, let trusted, locals[node]?.isHeard != true {
             let time = timeToHear(stored.record.value?.timeouts.dropFirst(trusted).first ?? nil)
             // Again, if nothing came of it: the detector may have had no room for the node, or was made to forget it.
-            let end = expected[node].map { $0 + time + SelfObservation.reconnectionTime }
+            let end = waits.expected[node].map { $0 + time + SelfObservation.reconnectionTime }
             if end.map({ locals[node] == nil && pauses[node] == nil && !isBefore($0, for: node, at: now) }) ?? true {
-                expected[node] = now
+                waits.expected[node] = now
                 requests.append(.expect(node, within: time))
-                due[node] = now + time + SelfObservation.reconnectionTime
+                waits.due[node] = now + time + SelfObservation.reconnectionTime
             }
-        } else if expected.removeValue(forKey: node) != nil {
+        } else if waits.expected.removeValue(forKey: node) != nil {
             requests.append(.expectNoLonger(node))
         }
         let isOrphan =
             isOwner && trusted == nil && stored.record.exists && stored.opinions.isEmpty && locals[node] == nil
-        orphans[node] = isOrphan ? orphans[node] ?? now + retention : nil
-        if let end = orphans[node] { due[node] = end }
+        waits.orphans[node] = isOrphan ? waits.orphans[node] ?? now + retention : nil
+        if let end = waits.orphans[node] { waits.due[node] = end }
         let group = GroupName(node.group)
         if let leader = view.groups[group]?.leader, view.isOutdated(leader), leader.value?.node == node.name {
             pendingGroups.insert(group)
@@ -102,7 +105,11 @@ extension ClusterMember {
         if pauses[node] == .away { opinion.isAway = true }
         // Before it joined, the detector was down, stopped, or cut off. What it concluded from that time may be out of date.
         let hasNews = local.newsAt.map { $0 > joined } ?? false
-        let upToDate = hasNews ? now : joined + timeToHear(local.transitions[0]?.threshold.seconds ?? 0)
+        var upToDate = hasNews ? now : joined + timeToHear(local.transitions[0]?.threshold.seconds ?? 0)
+        // A job is up to date as soon as the other detectors have shared the pings that they got while etcd was away.
+        if view.records[.job(node)] != nil, local.transitions[0]?.isJob == true {
+            upToDate = connected + Self.timeToShareJobs
+        }
         guard let record = stored.value else {
             let isEarly = opinion.isHeard && opinion[0].verdict == .suspected && isBefore(upToDate, for: node, at: now)
             return isEarly ? nil : opinion
@@ -112,7 +119,7 @@ extension ClusterMember {
             locals[node]?.missedGoodbye = nil
             return opinion
         }
-        if let began = expected[node] {
+        if let began = waits.expected[node] {
             // The detector suspects an expected node at all levels at once.
             for (level, timeout) in zip(levels.indices, record.timeouts)
             where isBefore(began + timeToHear(timeout), for: node, at: now) {
@@ -129,7 +136,7 @@ extension ClusterMember {
             guard local.heardAtRevision < stored.revision else { return opinion }
             locals[node]?.awaited = local.awaited ?? (now, view.revision)
             requests.append(.reportSilence(node))
-            due[node] = now
+            waits.due[node] = now
             return nil
         }
         return isBefore(upToDate, for: node, at: now) ? nil : opinion
@@ -137,7 +144,7 @@ extension ClusterMember {
 
     /// The detector publishes nothing about a paused node that it expects in vain.
     private mutating func opinionOnUnheard(_ node: NodeIdentity, _ record: NodeRecord?, at now: Instant) -> Opinion? {
-        guard let state = pauses[node], state != .heard, let began = expected[node], let level = presenceLevel,
+        guard let state = pauses[node], state != .heard, let began = waits.expected[node], let level = presenceLevel,
             !isBefore(began + timeToHear(record?.timeouts.dropFirst(level).first ?? nil), for: node, at: now)
         else { return nil }
         return Opinion(incarnation: 0, isHeard: false, levels: levels.map { _ in Opinion.AtLevel() }, isAway: true)
@@ -171,7 +178,7 @@ extension ClusterMember {
 
     /// If so, the node is examined again at that instant.
     private mutating func isBefore(_ instant: Instant, for node: NodeIdentity, at now: Instant) -> Bool {
-        if now < instant { due[node] = min(due[node] ?? instant, instant) }
+        if now < instant { waits.due[node] = min(waits.due[node] ?? instant, instant) }
         return now < instant
     }
 
@@ -198,6 +205,7 @@ extension ClusterMember {
             for index in voters.indices where voters[index].absence == .hold { voters[index].absence = nil }
         }
         var ballot = ClusterBallot(voters: voters, record: stored.record.value, levels: levels)
+        ballot.isForgottenByOperator = view.records[.forgotten(node)]?.revision ?? 0 > stored.record.revision
         let opinions = voters.compactMap(\.opinion)
         if stored.record.value?[0] == .trusted, opinions.contains(where: \.isMiss),
             !opinions.contains(where: { $0.isEstablished || $0[0].verdict == .left }),
@@ -219,7 +227,7 @@ extension ClusterMember {
             return ([keys.node(node), keys.restartNotice(node)] + levels.map { keys.verdict(on: node, level: $0) }).map
             { .delete($0) }
         }
-        let isOver = ballot.record != nil && (ballot.isForgotten || orphans[node].map { $0 <= now } == true)
+        let isOver = ballot.record != nil && (ballot.isForgotten || waits.orphans[node].map { $0 <= now } == true)
         var (record, operations) = verdicts(on: node, ballot, isOver: isOver, &events)
         if let record, !operations.isEmpty { operations.append(.put(keys.node(node), json: record)) }
         guard let level = presenceLevel else { return operations }

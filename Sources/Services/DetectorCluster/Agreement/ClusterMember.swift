@@ -18,7 +18,7 @@ struct ClusterMember: Sendable {
     private(set) var lease: Int64 = 0
     /// When it got its lease, or when the cluster's epoch began, whichever is later.
     private(set) var joined = Instant(nanoseconds: 0)
-    private(set) var registration = Registration()
+    var registration = Registration()
     private(set) var owners = ShardOwners(among: [], replicas: 0)
     var shards = WatchedShards()
     var hearing = Hearing()
@@ -29,13 +29,11 @@ struct ClusterMember: Sendable {
     var locals: [NodeIdentity: LocalNode] = [:]
     var pending = PendingNodes()
     var pendingGroups: Set<GroupName> = []
-    /// Since when it waits for nodes that the cluster trusts, and that this detector has not heard yet.
-    var expected: [NodeIdentity: Instant] = [:]
-    /// When to examine nodes again without a change.
-    var due: [NodeIdentity: Instant] = [:]
-    /// When to forget nodes on which no detector has an opinion.
-    var orphans: [NodeIdentity: Instant] = [:]
+    var waits = NodeWaits()
     var requests: [ClusterLink.Request] = []
+    var ties = Ties()
+    /// When it last connected to etcd.
+    var connected = Instant(nanoseconds: 0)
     var notices = PendingNotices()
     private var notListeningSince: Instant?
     private var nextSweep = Instant(nanoseconds: .min)
@@ -72,6 +70,7 @@ struct ClusterMember: Sendable {
         case .restored(let events): for event in events() { receive(event, at: nil) }
         case .paused(let nodes): for node in nodes where isWatched(node) { pauses.insert(node, at: now) }
         case .silence(let node, let silence): note(silence, of: node)
+        case .changed, .caughtUp, .confirm, .votes: break
         }
     }
 
@@ -99,6 +98,7 @@ struct ClusterMember: Sendable {
         if locals[node]?.isForgotten == true, view.nodes[node] == nil {
             locals[node] = nil
             pauses.remove(node)
+            ties.note(node, isTied: false, at: joined)
             shards.note(nil, of: node, in: 0)
             return pending.remove(node)
         }
@@ -153,14 +153,14 @@ struct ClusterMember: Sendable {
         for change in changes {
             switch view.apply(change) {
             case .detector: detectorsChanged = true
-            case .node(let node), .opinion(let node, _): examineSoon(node)
+            case .node(let node), .opinion(let node, _), .record(.forgotten(let node)): examineSoon(node)
             case .leader(let group):
                 pendingGroups.insert(group)
                 if tokens.note(view.groups[group]?.leader, of: group) { hasNewTokens = true }
             case .presence(let node):
                 examineSoon(node)
                 pendingGroups.insert(GroupName(node.group))
-            case .definition, .formerLife, .hold, nil: break
+            case .definition, .formerLife, .hold, .record, .member, .sender, .alerts, nil: break
             }
         }
         if detectorsChanged { followDetectors(at: now) }
@@ -175,10 +175,11 @@ struct ClusterMember: Sendable {
     mutating func advance(to now: Instant) {
         guard now >= nextSweep else { return }
         nextSweep = now + .seconds(1)
+        ties.advance(to: now)
         if areNeedsKnown { changeShards { $0.followNeeds(at: now) } }
         hearing.note(isAlone: view.detectors.keys.allSatisfy(view.isDeaf), for: joinWithin, at: now)
         if presenceLevel != nil { requests += pauses.dequeueDue(at: now).map(ClusterLink.Request.reportSilence) }
-        for (node, time) in due where time <= now { examineSoon(node) }
+        for (node, time) in waits.due where time <= now { examineSoon(node) }
     }
 
     // MARK: Shards
@@ -205,7 +206,7 @@ struct ClusterMember: Sendable {
             pauses.remove(node)
             examineSoon(node)
         }
-        for node in Set(expected.keys).union(shards.needingNodes) { examineSoon(node) }
+        for node in Set(waits.expected.keys).union(shards.needingNodes) { examineSoon(node) }
     }
 
     mutating func examineSoon(_ node: NodeIdentity, isUrgent: Bool = false) {
@@ -213,4 +214,14 @@ struct ClusterMember: Sendable {
         let isDisputed = own.flatMap { record.map($0.contradicts) }
         pending.insert(node, isUrgent: isUrgent || isDisputed == true)
     }
+}
+
+/// What a member waits for, apart from changes.
+struct NodeWaits: Sendable {
+    /// Since when it waits for nodes that the cluster trusts, and that this detector has not heard yet.
+    var expected: [NodeIdentity: Instant] = [:]
+    /// When to examine nodes again without a change.
+    var due: [NodeIdentity: Instant] = [:]
+    /// When to forget nodes on which no detector has an opinion.
+    var orphans: [NodeIdentity: Instant] = [:]
 }

@@ -57,9 +57,13 @@ struct Registration: Codable, Hashable, Sendable {
     var version: Int? = 2
     /// See `Hearing`. Nil stands for false.
     var isDeaf: Bool?
+    /// Since when some detector of the cluster has always listened, in Unix nanoseconds. Nil until this one has caught up.
+    var since: Int64?
+    /// A fingerprint of each setting that all detectors should share. Nil before release 0.5.0.
+    var settings: [String: String]?
 
     private enum CodingKeys: String, CodingKey {
-        case holds, version
+        case holds, version, since, settings
         case isDeaf = "deaf"
         case isListening = "listening"
     }

@@ -1,3 +1,4 @@
+import DetectorService
 import HeartbeatProtocol
 import PhiAccrual
 
@@ -23,6 +24,11 @@ struct ClusterView: Sendable {
     private(set) var holds: [GroupName: Int64] = [:]
     private(set) var nodes: [NodeIdentity: Node] = [:]
     private(set) var groups: [GroupName: Group] = [:]
+    private(set) var records: [SharedRecord.Name: KeyVersion] = [:]
+    /// The detectors that should be registered, each with the address of its `listen`, or an empty text.
+    private(set) var members: [String: String] = [:]
+    private(set) var sender = Stored<String>()
+    private(set) var alerts: [UInt8]?
     /// How many keys of presence and leaders each lease has.
     private(set) var leases: [Int64: Int] = [:]
     private var lastWriter: KeyVersion?
@@ -37,6 +43,7 @@ struct ClusterView: Sendable {
 
     /// Whether no detector of release 0.2.0 is registered. Until then, all keep to what that one understands.
     var isUpgraded: Bool { detectors.values.allSatisfy { $0.value?.version != nil } }
+    var missingMembers: [String] { members.keys.filter { detectors[$0] == nil }.sorted() }
     func isDeaf(_ detector: String) -> Bool { detectors[detector]?.value?.isDeaf == true }
 
     /// Whether its detector still has the lease under which it wrote an opinion.
@@ -81,6 +88,10 @@ struct ClusterView: Sendable {
 
     func presence(of node: NodeIdentity) -> Int64 { groups[GroupName(node.group)]?.present[node]?.revision ?? 0 }
 
+    func record(_ name: SharedRecord.Name) -> SharedRecord? {
+        records[name]?.value.flatMap { SharedRecord(name, json: $0) }
+    }
+
     @discardableResult
     mutating func apply(_ version: KeyVersion) -> ClusterKeys.Meaning? {
         revision = max(revision, version.revision)
@@ -100,6 +111,10 @@ struct ClusterView: Sendable {
         case .presence(let node):
             moveKey(from: groups[GroupName(node.group)]?.present[node]?.lease, to: version)
             change(GroupName(node.group)) { $0.present[node] = exists ? Stored(version) : nil }
+        case .record(let name): records[name] = exists ? version : nil
+        case .member(let name): members[name] = exists ? Stored<String>(version).value ?? "" : nil
+        case .sender: sender = Stored(version)
+        case .alerts: alerts = version.value
         case nil: break
         }
         return meaning

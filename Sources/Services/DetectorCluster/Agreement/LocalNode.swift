@@ -56,7 +56,8 @@ struct LocalNode: Sendable {
         if level == 0, transition.from == .new { isHeard = false }
         // Three heartbeats have two gaps. A job reports its failure, or its start, only once.
         let cause = transition.cause.flatMap(Evidence.Cause.init)
-        let isReported = isJob && (cause == .failureReported || cause == .runTimeout)
+        let isReported =
+            isJob && (cause == .failureReported || cause == .runTimeout || transition.run?.lastSuccess != nil)
         if transition.to == .trusted || transition.from == .trusted || transition.samples >= 2 || isReported {
             isHeard = true
         }

@@ -1,3 +1,4 @@
+import DetectorService
 import HeartbeatProtocol
 import PhiAccrual
 
@@ -6,6 +7,8 @@ import PhiAccrual
 /// It never waits, and has no clock or connection but those of its store. So tests run it in virtual time.
 struct ClusterSession<Store: ClusterStore> {
     var member: ClusterMember
+    /// Nil for a member that only votes.
+    var sharing: ClusterSharing?
     private(set) var identity: ClusterIdentity
     /// Nil before the first, and after its end.
     private(set) var lease: Int64?
@@ -15,6 +18,7 @@ struct ClusterSession<Store: ClusterStore> {
     private(set) var nameTimeout = Duration.seconds(12)
     private let etcd: Store
     private var nextRenewal = Instant(nanoseconds: .min)
+    private var nextProbe = Instant(nanoseconds: .min)
     private var presence = PresenceLeases()
     private var batch = BatchLimit()
     private var needsSnapshot = true
@@ -22,12 +26,12 @@ struct ClusterSession<Store: ClusterStore> {
     private var epoch: UInt64 = 0
     /// Whether etcd has lost revisions of that epoch.
     private var isRolledBack = false
-    /// Then presence must end, because it would go out of date.
-    private var isReadOnly = false
     /// The next transaction waits until the watch has brought the last one, or for a moment if that had no effect.
     private var awaited: (revision: Int64?, until: Instant)?
     /// Transactions in a row that had no effect.
     private var misses = 0
+    /// Whether the last transaction was one of `sharing`.
+    private var hasShared = false
     private var nameTakenSince: Instant?
     /// From other detectors.
     private var pings: [Ping] = []
@@ -43,7 +47,6 @@ struct ClusterSession<Store: ClusterStore> {
     /// Call `join` next.
     mutating func note(_ error: EtcdError) {
         if error.reason == .compacted { needsSnapshot = true }
-        isReadOnly = error.reason == .full || error.reason == .forbidden
     }
 
     // MARK: Joining
@@ -53,7 +56,7 @@ struct ClusterSession<Store: ClusterStore> {
     /// - Parameter onPage: Called now and then while it reads.
     /// - Returns: False if it has to begin anew.
     /// - Throws: `EtcdError` or `ClusterRefusal`.
-    mutating func join(onPage: (inout ClusterMember) -> Void) throws -> Bool {
+    mutating func join(onPage: (inout Self) -> Void) throws -> Bool {
         (awaited, nameTakenSince, isWorking) = (nil, nil, false)
         let (version, present) = try etcd.read(member.keys.definition, at: 0)
         if !isRolledBack, try !hasSameHistory(upTo: present) { (isRolledBack, needsSnapshot) = (true, true) }
@@ -64,6 +67,7 @@ struct ClusterSession<Store: ClusterStore> {
             return try define(definition, inPlaceOf: stored)
         }
         var definition = try identity.admit(to: stored.value)
+        try probe()
         nextRenewal = etcd.now
         if try !renewIfDue() {
             let granted = try etcd.grantLease(0, seconds: Self.leaseSeconds)
@@ -84,8 +88,10 @@ struct ClusterSession<Store: ClusterStore> {
             }
             (epoch, needsSnapshot, isRolledBack, misses) = (definition.epoch, false, false, 0)
             presence = PresenceLeases()
+            sharing?.noteNewCopy()
             member.replace(view, lease: lease, at: etcd.now)
         }
+        member.connected = etcd.now
         etcd.watch(member.keys.state, after: member.view.revision)
         return true
     }
@@ -105,16 +111,16 @@ struct ClusterSession<Store: ClusterStore> {
         return true
     }
 
-    private mutating func readAll(_ definition: ClusterDefinition, _ onPage: (inout ClusterMember) -> Void) throws
+    private mutating func readAll(_ definition: ClusterDefinition, _ onPage: (inout Self) -> Void) throws
         -> ClusterView
     {
         var (view, isLong) = (ClusterView(member.keys), false)
         let revision = try etcd.read(member.keys.state) { page in
             for version in page { view.apply(version) }
-            onPage(&member)
+            onPage(&self)
             _ = try renewIfDue()
             // It does not know yet which leases are in use.
-            if isLong, !isReadOnly, definition.presence != nil {
+            if isLong, definition.presence != nil {
                 try presence.renew(ClusterView.presenceLeases(of: definition), in: etcd)
             }
             isLong = true
@@ -136,6 +142,17 @@ struct ClusterSession<Store: ClusterStore> {
             Transaction(
                 conditions: [.revision(of: key, is: stored.revision)], operations: [.put(key, json: definition)]))
         return false
+    }
+
+    /// Fails if etcd is full, or the user may only read. The detector then lets its leases end, so that all readers notice.
+    ///
+    /// etcd checks its quota and the permissions before the condition, which is false. So this adds no revision.
+    private mutating func probe() throws(EtcdError) {
+        nextProbe = etcd.now + .seconds(5)
+        _ = try etcd.commit(
+            Transaction(
+                conditions: [.revision(of: member.keys.lastWriter, is: .max)],
+                operations: [.put(member.keys.lastWriter, json: member.name)]))
     }
 
     /// - Returns: False if the detector has no lease.
@@ -163,10 +180,16 @@ struct ClusterSession<Store: ClusterStore> {
             needsSnapshot = true
             return false
         }
-        guard !isReadOnly else { return true }
+        sharing?.follow(changes, for: &member, at: etcd.now)
+        if etcd.now >= nextProbe { try probe() }
         let inUse = member.view.leases
         try presence.renew(ClusterView.presenceLeases(of: definition).filter { inUse[$0] != nil }, in: etcd)
         return true
+    }
+
+    mutating func receive(_ report: ClusterLink.Report, at now: Instant) {
+        member.receive(report, at: now)
+        sharing?.receive(report, for: member, at: now)
     }
 
     mutating func dequeuePings() -> [Ping] { exchange(&pings, with: []) }
@@ -195,27 +218,34 @@ struct ClusterSession<Store: ClusterStore> {
             awaited = nil
         }
         if awaited == nil { try write(at: now) }
-        if isWorking { isReadOnly = false }
         return awaited.map { $0.until - now } ?? (member.hasWork ? .zero : nil)
     }
 
     private mutating func write(at now: Instant) throws(EtcdError) {
-        guard let transaction = member.nextTransaction(limit: batch.count, at: now, civil: etcd.civilTime) else {
+        // The two take turns, so that neither many jobs nor many verdicts keep the others waiting.
+        let isTurnOfVotes = hasShared && member.hasWork
+        let shared =
+            isTurnOfVotes
+            ? nil : sharing?.nextTransaction(for: member, limit: batch.count, at: now, time: etcd.civilTime)
+        hasShared = shared != nil
+        guard let transaction = shared ?? member.nextTransaction(limit: batch.count, at: now, civil: etcd.civilTime)
+        else {
             if !member.hasWork { (isWorking, misses) = (true, 0) }
             return
         }
-        for id in transaction.leases where id != lease && !isReadOnly { try presence.prepare(id, in: etcd) }
+        for id in transaction.leases where id != lease { try presence.prepare(id, in: etcd) }
         let start = etcd.now
         do throws(EtcdError) {
             let revision = try etcd.commit(transaction)
             batch.noteSuccess(after: etcd.now - start)
-            if revision != nil { member.notices.noteCommit() }
+            if revision != nil, !hasShared { member.notices.noteCommit() }
             (isWorking, misses) = (true, revision == nil ? misses + 1 : 0)
             if misses >= Self.maxMisses { needsSnapshot = true }
             awaited = (revision, etcd.now + (revision == nil ? .milliseconds(20) : .seconds(5)))
         } catch {
             // A lease may have ended sooner than it should.
             if case .other = error.reason { presence = PresenceLeases() }
+            if hasShared, error.reason == .tooLarge(limit: "--max-request-bytes"), sharing?.shrink() == true { return }
             guard batch.noteFailure(error.reason, after: etcd.now - start) else { throw error }
         }
     }

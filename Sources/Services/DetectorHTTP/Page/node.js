@@ -42,7 +42,7 @@ function condition({ node, levels: all, down = false }) {
 }
 
 /** The state without statistics. */
-function facts({ node, levels: [first], job: runs }) {
+function facts({ node, levels: [first], job: runs, elsewhere }) {
   const state = [
     node.state === 'suspected' && node.since && `Suspected for ${duration(Math.max(1, Math.round((now() - Date.parse(node.since)) / 1000)))}, since ${time(node.since)}.`,
     node.pause && `Paused for another ${duration(node.pause.seconds_left)}${node.pause.reason && `: ${node.pause.reason}`}.`,
@@ -53,12 +53,12 @@ function facts({ node, levels: [first], job: runs }) {
     first.threshold_seconds != null && `Its timeout is ${duration(first.threshold_seconds)}.`,
     condition({ node, levels: [first] }) === 'no-timeout' && 'It has no timeout yet: Phi needs more heartbeats, or an announced interval, to tell when it is late.',
   ];
-  return [...state, ...(runs ? [] : heartbeats)].filter(Boolean).join(' ');
+  return [...state, ...(elsewhere ? ['This detector knows it only from its cluster.'] : runs ? [] : heartbeats)].filter(Boolean).join(' ');
 }
 
-/** Asks again only after a new verdict or another policy. The page does without the suggestion if the request fails. */
+/** Asks again only after a further suspicion or another policy. The page does without the suggestion if the request fails. */
 async function showSuggestion({ verdicts, levels: [first] }) {
-  const state = JSON.stringify([name, first.policy, verdicts.map((verdict) => verdict.sequence)]);
+  const state = JSON.stringify([name, first.policy, verdicts.findLast((verdict) => verdict.from === 'suspected')?.sequence]);
   if (state === suggestedFor) return;
   suggestedFor = state;
   const { suggestions = [], notes = [] } = await get('suggest', { node: literally(name) }).catch(() => ({}));

@@ -808,6 +808,7 @@ components:
         levels: {type: array, items: {$ref: "#/components/schemas/Level"}}
         sentences: {$ref: "#/components/schemas/Texts"}
         learned: {$ref: "#/components/schemas/Texts"}
+        elsewhere: {type: boolean, description: The detector knows the node only from its cluster}
         verdicts: {type: array, items: {$ref: "#/components/schemas/Event"}}
         failure: {type: string, description: Why the last probe or run failed}
         job: {$ref: "#/components/schemas/Job"}

@@ -57,6 +57,11 @@ struct EventLog: Sendable {
         }
     }
 
+    /// Nil if the topic has none, or its node is forgotten.
+    func lastTransition(on topic: FeedTopic) -> PackedEvent? {
+        latest[PackedTopic(topic)].flatMap(state.place).map { state[$0] }
+    }
+
     /// Position of the next event on `topic`.
     func nextPlace(on topic: FeedTopic, at time: Timestamp) -> EventPosition {
         EventPosition(epoch: epoch, sequence: lastSequence + 1, previous: latest[PackedTopic(topic)] ?? 0, at: time)
@@ -141,7 +146,7 @@ struct EventLog: Sendable {
     func complete(_ node: inout NodesAnswer.Node, levels: [Level]) {
         for level in levels {
             let topic = FeedTopic(level: level.name, group: node.group, node: node.node)
-            let last = latest[PackedTopic(topic)].flatMap(state.place).map { state[$0] }
+            let last = lastTransition(on: topic)
             let since = node.levels[level.name]?.since ?? last.map { Timestamp(unixNanoseconds: $0.at) }
             node.levels[level.name]?.since = since
             guard node.since == nil, node.levels[level.name]?.state == node.state else { continue }

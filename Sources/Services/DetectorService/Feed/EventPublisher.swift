@@ -58,7 +58,7 @@ struct EventPublisher: ~Copyable {
 
     init(
         sockets: consuming EventSockets, log: EventLog, store: StoreWriter?, levels: [Level],
-        endpoints: ServiceEndpoints, feed: FeedReport, cluster: ClusterLink?, incidents: IncidentLink,
+        endpoints: ServiceEndpoints, feed: FeedReport, cluster: ClusterOutbox?, incidents: IncidentLink,
         _ links: ServiceLinks, stop: WakeUp
     ) {
         loop = EventLoop(until: stop, clock: links.clocks.monotonic)
@@ -72,10 +72,10 @@ struct EventPublisher: ~Copyable {
         counter = FeedCounter(feed, at: started)
         operatorLog = OperatorLog(logger: links.logger)
         self.store = store
-        self.cluster = cluster.map(ClusterOutbox.init)
-        self.incidents = IncidentOutbox(incidents)
+        self.cluster = cluster
+        self.incidents = IncidentOutbox(incidents, cluster: cluster?.link.alerts)
         self.links = links
-        incidents.availability.inputs.put(.past(EarlierEvents(in: log, store: store)))
+        incidents.availability.inputs.put(.past(EarlierEvents.all(in: log, store: store, journal: cluster?.journal)))
     }
 
     /// - Throws: Only if a socket can no longer be used. Nothing that a peer sends causes that.
@@ -109,6 +109,7 @@ struct EventPublisher: ~Copyable {
         try number(.stopped, at: links.now)
         try publishPending()
         try sendBeacon()
+        cluster?.journal.store?.close(within: Self.timeToClose)
         store?.close(within: Self.timeToClose)
         try publishStoreLoss()
     }
@@ -129,6 +130,9 @@ struct EventPublisher: ~Copyable {
             switch input {
             case .events(let batch): lanes.append(batch)
             case .numbered(let input): lanes.append(input)
+            case .common(let input):
+                cluster?.journal.apply(
+                    input, to: incidents.link.availability, time: links.clocks.civilTime(of: links.now))
             case .answered(let input): lanes.append(input)
             // A node that is forgotten later must find it among the pages, and not come after them.
             case .learned(let page): store?.learned(page)
@@ -162,7 +166,8 @@ struct EventPublisher: ~Copyable {
             let worst = incidents.link.report.worst
             read(
                 FeedState(
-                    log: log, levels: levels, mistakes: counter.recentMistakes, incidents: worst, sources: sources))
+                    log: log, verdicts: cluster?.journal.log ?? log, levels: levels, mistakes: counter.recentMistakes,
+                    incidents: worst, sources: sources))
         case .request(let request): answer(request)
         case .reply(let reply): reply.deliver()
         case .past(let question, let sink): incidents.link.availability.ask(question, to: sink)
@@ -232,12 +237,14 @@ struct EventPublisher: ~Copyable {
         let event = StoredEvent(message)
         log.append(event, of: message)
         pendingEvents.append(event)
-        incidents.link.availability.add(AvailabilityEvent(message, json: event.json))
+        if cluster == nil { incidents.link.availability.add(AvailabilityEvent(message, json: event.json)) }
+        cluster?.journal.add(own: message, to: incidents.link.availability)
         if pendingEvents.count >= Self.eventsPerCommit { try publishPending() }
     }
 
     private mutating func publishPending() throws(ZeroMQError) {
         defer { incidents.flush() }
+        cluster?.journal.persist()
         guard !pendingEvents.isEmpty || !changes.isEmpty else { return }
         links.limits.note(kept: log.storedBytes, by: .eventLog)
         store?.append(pendingEvents, changes)
@@ -304,6 +311,7 @@ struct EventPublisher: ~Copyable {
         try sockets.publish(beacon)
         incidents.link.put(beacon, at: now)
         sockets.subscribers.answer(from: log, isTimeUp: true)
+        cluster?.journal.answerSubscribers(isTimeUp: true)
         sendReplies()
     }
 
@@ -318,12 +326,15 @@ struct EventPublisher: ~Copyable {
             if case .request(let received) = incoming { answer(received) }
         }
         sockets.subscribers.answer(from: log, isTimeUp: false)
+        cluster?.journal.answerSubscribers(isTimeUp: false)
         sendReplies()
     }
 
     private mutating func answer(_ received: ReceivedRequest) {
         do throws(ControlError) {
             switch try received.authorized(audit: sockets.access.audit) {
+            case .events(let query) where cluster != nil && query.prefix.hasPrefix(EventQuery.clusterPrefix):
+                try cluster?.journal.answer(query, received)
             case .events(let query) where query.selection == .news:
                 try sockets.subscribers.add(query, rights: received.sender?.rights, sink: received.sink)
             case .events(let query):
@@ -338,7 +349,7 @@ struct EventPublisher: ~Copyable {
                 if id == nil, received.sender == nil { operatorLog.logBackup(from: received.address) }
                 Reply(content: .answer { try WireJSON.encode(answer) }, sink: received.sink).deliver()
             case .detector(let request):
-                try forward(request, received.sink)
+                try forward(request, cluster?.link.sink(received.sink, for: request) ?? received.sink)
                 if received.sender == nil { operatorLog.log(request, from: received.address) }
             }
         } catch {
@@ -353,7 +364,7 @@ struct EventPublisher: ~Copyable {
 
     /// A page takes milliseconds to make. Only a second one at the same time is made on this thread, which slows its client down.
     private func answer(_ request: HistoryRequest, to sink: ReplySink) {
-        let page = history(request)
+        let page = cluster?.journal.history(request, after: log, store) ?? HistoryPage.maker(for: request, log, store)
         do {
             try historyThread.run(
                 { page().json },
@@ -361,21 +372,6 @@ struct EventPublisher: ~Copyable {
                     inputs.put(.reply(Reply(content: .answer { json }, sink: sink)))
                 })
         } catch { sink.put(.success(page().json)) }
-    }
-
-    /// First what left the event log, and then the log itself, which is in memory.
-    private func history(_ request: HistoryRequest) -> @Sendable () -> HistoryPage {
-        let position = HistoryPage.Position(cursor: request.cursor)
-        let hasStore = store.map { $0.loss == nil } ?? false
-        if case .stored(let id) = position, hasStore {
-            let query = HistoryQuery(since: request.from.unixNanoseconds, until: request.to.unixNanoseconds, after: id)
-            let entries = store?.history(matching: query, limit: HistoryPage.limit) ?? []
-            return { HistoryPage(entries, for: request) }
-        }
-        let recent = log.recentEvents(since: position.event, limit: HistoryPage.memoryLimit)
-        let stored = position.event == 0 && hasStore ? store?.events(before: log.firstInMemory) ?? [] : []
-        let isLast = (recent.last?.sequence ?? stored.last?.sequence).map { $0 == log.lastSequence } ?? true
-        return { HistoryPage((stored + recent.map(\.unpacked))[...], for: request, isLast: isLast, hasStore) }
     }
 
     private var sources: ProblemSources {

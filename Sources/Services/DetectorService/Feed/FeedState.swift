@@ -4,6 +4,8 @@ import PhiAccrual
 /// What only the event publisher knows. It lends this to answers that need it; one that kept it would make the next event copy the log.
 struct FeedState: ~Copyable {
     let log: EventLog
+    /// That of the cluster, if the detector is in one.
+    let verdicts: EventLog
     let levels: [Level]
     let mistakes: MistakeCount
     let incidents: OpenIncidents
@@ -11,7 +13,7 @@ struct FeedState: ~Copyable {
     let sources: ProblemSources
 
     func complete(_ node: inout NodesAnswer.Node) {
-        log.complete(&node, levels: levels)
+        verdicts.complete(&node, levels: levels)
     }
 
     func complete(_ answer: inout ExplainAnswer, of identity: NodeIdentity) {
@@ -19,6 +21,6 @@ struct FeedState: ~Copyable {
         for index in answer.levels.indices {
             answer.levels[index].since = answer.node.levels[answer.levels[index].name]?.since
         }
-        answer.verdicts = log.lastEvents(of: identity, limit: ExplainAnswer.verdictLimit)
+        answer.verdicts = verdicts.lastEvents(of: identity, limit: ExplainAnswer.verdictLimit)
     }
 }

@@ -66,6 +66,30 @@ struct HistoryPage {
         }
     }
 
+    /// First what left the event log, and then the log itself, which is in memory.
+    static func maker(for request: HistoryRequest, _ log: EventLog, _ store: StoreWriter?)
+        -> @Sendable () -> HistoryPage
+    {
+        let position = HistoryPage.Position(cursor: request.cursor)
+        let hasStore = store.map { $0.loss == nil } ?? false
+        if case .stored(let id) = position, hasStore {
+            let query = HistoryQuery(since: request.from.unixNanoseconds, until: request.to.unixNanoseconds, after: id)
+            let entries = store?.history(matching: query, limit: HistoryPage.limit) ?? []
+            return { HistoryPage(entries, for: request) }
+        }
+        let recent = log.recentEvents(since: position.event, limit: HistoryPage.memoryLimit)
+        let stored = position.event == 0 && hasStore ? store?.events(before: log.firstInMemory) ?? [] : []
+        let isLast = (recent.last?.sequence ?? stored.last?.sequence).map { $0 == log.lastSequence } ?? true
+        return { HistoryPage((stored + recent.map(\.unpacked))[...], for: request, isLast: isLast, hasStore) }
+    }
+
+    /// If this is the last page of its log, the client goes on in another log from this time on.
+    func continuing(at time: Timestamp) -> HistoryPage {
+        var page = self
+        page.next = next ?? .init(from: time, cursor: 0)
+        return page
+    }
+
     private mutating func add(_ counted: FirstHeartbeats) {
         let first = HistoryAnswer<StatusAnswer>.FirstHeartbeats(
             at: Timestamp(unixNanoseconds: counted.second), group: counted.group, count: counted.count)

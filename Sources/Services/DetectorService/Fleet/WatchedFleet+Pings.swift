@@ -14,6 +14,7 @@ extension WatchedFleet {
     mutating func receive(_ ping: Ping, at now: Instant) {
         let key = ping.node.key
         let details = details(of: ping, at: now)
+        defer { shareJob(ping.node.identity) }
         guard let heartbeat = ping.heartbeat else { return apply(.runStart(details, of: key, at: now)) }
         if let reason = ping.reason {
             reportUnlessSuspicionWill(reason, of: key, at: now)

@@ -10,6 +10,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     var recorded: RecordingDetector<Model>
     var pauses: PausePlan
+    /// Nil outside a cluster.
+    var sharing: FleetSharing?
     /// The `min_trusted` of each group, for explanations.
     var minTrusted: [String: Int] = [:]
     private(set) var labels: NodeLabels
@@ -66,8 +68,27 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         return true
     }
 
+    /// As an operator asks for it.
     mutating func forget(_ key: NodeKey, at now: Instant) {
         pauses.forget(key)
+        if sharing != nil, let node = detector.status(of: key, at: now)?.identity { shareForgetting(of: node, at: now) }
+        release(key, at: now)
+    }
+
+    /// Forgets a node that the detector does not watch.
+    mutating func forget(unwatched node: NodeIdentity, labels: [String: String], at now: Instant) {
+        report(.forgotten, of: node, labels: labels)
+        shareForgetting(of: node, at: now)
+    }
+
+    private mutating func shareForgetting(of node: NodeIdentity, at now: Instant) {
+        let time = civilTime(of: now).unixNanoseconds
+        sharing?.note(.remove(.job(node)))
+        sharing?.note(.put(.forgotten(node, at: time)))
+    }
+
+    /// Stops watching a node, and leaves its pauses in the plan.
+    mutating func release(_ key: NodeKey, at now: Instant) {
         // A node that was never heard is forgotten without an event, so the state store and subscribers would keep its pause.
         if detector.pause(of: key) != nil, detector.status(of: key, at: now)?.levels[0].verdict == .new {
             apply(.resumption(key, at: now))
@@ -105,6 +126,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     /// The events since the last call; nil if there are none.
     mutating func dequeueEvents(at now: @autoclosure () -> Instant) -> DetectorEvents? {
         guard !events.isEmpty else { return nil }
+        if sharing != nil { shareJobs(after: events) }
         // Another thread owns them now: to keep their capacity would be to allocate as much again.
         return labelled(exchange(&events, with: []), at: now())
     }
@@ -148,6 +170,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         let time = time ?? .nanoseconds(rules.joinWithin(forInterval: nil) ?? .max)
         let key = NodeKey(of: identity)
         apply(.expectation(identity, key, until: now + time, at: now))
+        if sharing != nil { adoptLabels(of: identity, at: now) }
         if !pauses.isEmpty, detector.pause(of: key) == nil { updatePause(of: identity, at: now) }
     }
 
@@ -195,19 +218,24 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     /// Gives a node that is down and no longer watched the pause that the plan derives for it, and returns its end.
     mutating func updatePause(of node: NodeIdentity, dropped: DroppedNode, at now: Instant) -> Instant? {
         guard let planned = pauses.pause(of: node, labels: dropped.labels, at: now) else { return nil }
-        report(.paused(planned.until - now, reason: planned.reason), of: node, labels: dropped.labels)
+        if !isKnownToCluster(node) {
+            report(.paused(planned.until - now, reason: planned.reason), of: node, labels: dropped.labels)
+        }
         return planned.until
     }
 
     /// Ends all pauses of a node that is down and no longer watched. Returns whether it had one.
     mutating func resume(_ node: NodeIdentity, dropped: DroppedNode, at now: Instant) -> Bool {
         pauses.resume(node, labels: dropped.labels, at: now)
-        if dropped.pausedUntil != nil { report(.resumed, of: node, labels: dropped.labels) }
+        if dropped.pausedUntil != nil, !isKnownToCluster(node) { report(.resumed, of: node, labels: dropped.labels) }
         return dropped.pausedUntil != nil
     }
 
+    func isKnownToCluster(_ node: NodeIdentity) -> Bool { sharing?.nodes[NodeKey(of: node)] != nil }
+
     func isSelected(_ node: NodeIdentity, by selection: NodeSelection) -> Bool {
-        selection.contains(group: node.group, node: node.name, labels: selection.labels.isEmpty ? [:] : labels[node])
+        selection.contains(
+            group: node.group, node: node.name, labels: selection.labels.isEmpty ? [:] : presentLabels(of: node))
     }
 
     /// Heartbeats have ended the pauses that waited for their nodes. Other requests may still cover these nodes.

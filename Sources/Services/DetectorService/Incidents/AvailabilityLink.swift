@@ -16,7 +16,7 @@ final class AvailabilityLink: Sendable {
     }
     enum Input: Sendable {
         /// Comes before all events.
-        case past(EarlierEvents)
+        case past([EarlierEvents])
         case manyEvents
         case alertRule(AlertRule)
         case request(Question, ReplySink)

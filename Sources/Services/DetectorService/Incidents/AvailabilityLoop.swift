@@ -76,10 +76,10 @@ struct AvailabilityLoop: ~Copyable {
         }
     }
 
-    private mutating func read(_ earlier: EarlierEvents) {
+    private mutating func read(_ earlier: [EarlierEvents]) {
         guard let restored = restored.take() else { return }
-        store = earlier.store
-        earlier.read(into: &book, labels: restored.labels) { [stop] in stop.isSignalled }
+        store = earlier.last?.store
+        for events in earlier { events.read(into: &book, labels: restored.labels) { [stop] in stop.isSignalled } }
         for (node, end) in restored.pauses { book.restore(pauseOf: node, until: end) }
         book.endRestoration()
     }

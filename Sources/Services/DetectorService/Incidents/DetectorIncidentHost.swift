@@ -8,17 +8,31 @@ struct DetectorIncidentHost: IncidentHost {
     let link: IncidentLink
     let links: ServiceLinks
     let firstLevel: String
+    let origin: AlertOrigin
+    let cluster: ClusterLink?
 
     func time(of instant: Instant) -> Timestamp { links.clocks.civilTime(of: instant) }
 
     /// A beacon reports a stalled detector loop. Nothing reports a stalled event publisher, which a disk that hangs can cause.
     func checkSource(silence: Duration, at now: Instant) -> [IncidentTracker.Input] {
         link.report.noteTurn(at: now)
+        if let cluster { follow(cluster, at: now) }
         let isStalled = silence > IncidentReport.maxBeaconAge
         return [.blindness(.source("the detector"), isStalled ? "The detector publishes no events" : nil)]
     }
 
+    private func follow(_ cluster: ClusterLink, at now: Instant) {
+        let standing = cluster.alerts.standing.withLock { $0 }
+        let role = standing.role(of: cluster.status.detector, at: now)
+        if case .alone = role { links.publisher.put(.common(.listening(since: time(of: now)))) }
+        cluster.alerts.change { $0.advance(standing, to: $1, time: $2) }
+        link.notifier.setOrigin(origin.present)
+        link.notifier.assume(role, inheritance: standing.inheritance)
+    }
+
+    /// In a cluster, a snapshot comes together with the settings that need one.
     func requestSnapshot() {
+        guard cluster == nil else { return }
         links.publisher.put(
             .reading { [link, firstLevel] feed in
                 link.put(.snapshot(VerdictSnapshot(of: feed.log, firstLevel: firstLevel)))

@@ -12,8 +12,8 @@ final class IncidentLink: Sendable {
     let report: IncidentReport
     let availability: AvailabilityLink
 
-    init(_ notifier: Notifier, _ report: IncidentReport) throws {
-        (self.notifier, self.report, inputs) = (notifier, report, try Mailbox())
+    init(_ notifier: Notifier, _ report: IncidentReport, cluster: ClusterAlerts?) throws {
+        (self.notifier, self.report, inputs) = (notifier, report, try cluster?.inputs ?? Mailbox())
         availability = try AvailabilityLink()
     }
 
@@ -104,15 +104,22 @@ package struct IncidentStatistics: Sendable {
 /// The event publisher's side of the link.
 struct IncidentOutbox {
     let link: IncidentLink
+    private let cluster: ClusterAlerts?
     private var events: [EventMessage] = []
 
-    init(_ link: IncidentLink) { self.link = link }
+    init(_ link: IncidentLink, cluster: ClusterAlerts?) {
+        self.link = link
+        self.cluster = cluster
+    }
 
     /// The events include the restarts that have no notice of their own.
     mutating func add(_ event: EventMessage) { events.append(event) }
 
     /// Call it when the events are persisted.
     mutating func flush() {
-        if !events.isEmpty { link.put(.events(exchange(&events, with: []))) }
+        guard !events.isEmpty else { return }
+        let events = exchange(&events, with: [])
+        guard let cluster else { return link.put(.events(events)) }
+        cluster.change { $0.receive(own: events, at: $1, time: $2) }
     }
 }

@@ -12,33 +12,38 @@ import ZeroMQ
 /// Starts, reloads, and stops what turns published verdicts into incidents, notifications, and availability.
 struct IncidentService: Sendable {
     let link: IncidentLink
-    /// The scope of alerts unless the configuration names one.
-    private let ownScope: String
-    /// Where the detector serves the live page.
-    private let httpAddress: String?
+    private let origin: AlertOrigin
+    private let cluster: ClusterAlerts?
     private let stopLoop: WakeUp
     private let threads: [SocketThread]
 
     init(
         _ configuration: ServiceConfiguration, scope ownScope: String, http: HTTPBinding, log: EventLog,
         labels: NodeLabels,
-        pauses: [NodeIdentity: Incident.Pause], _ links: ServiceLinks, failure: ThreadFailure
+        pauses: [NodeIdentity: Incident.Pause], cluster: ClusterLink?, _ links: ServiceLinks, failure: ThreadFailure
     ) throws {
         let logger = links.logger
         let report = IncidentReport(at: links.now)
         // Beside the state store and not in it: alerts must go on after it was lost, and a write may succeed again.
         let files = configuration.state.map { AlertFiles(incidents: "\($0)/incidents", ledgers: "\($0)/notifications") }
         let stop = try WakeUp()
+        let origin = AlertOrigin(configuration, ownScope: ownScope, httpAddress: http.address, cluster: cluster)
+        let share = cluster.map { cluster -> @Sendable ([UInt8]) -> Void in
+            { json in cluster.alerts.unshared.withLock { $0 = json } }
+        }
         let notifier = try Notifier(
-            configuration.notify, files: files,
+            configuration.notify, files: files, share: share,
             canJudge: { [clocks = links.clocks] in report.canJudge(at: clocks.now) },
             log: { sentence, isProblem in logger.log(level: isProblem ? .warning : .info, "\(sentence)") })
         let restored = AvailabilityLoop.Restored(labels: labels, pauses: pauses.mapValues(\.until.unixNanoseconds))
         var threads: [SocketThread] = []
         do {
-            let link = try IncidentLink(notifier, report)
-            let host = DetectorIncidentHost(link: link, links: links, firstLevel: configuration.levels[0].name)
-            link.put(.snapshot(VerdictSnapshot(of: log, firstLevel: host.firstLevel, labels: labels)))
+            let link = try IncidentLink(notifier, report, cluster: cluster?.alerts)
+            let host = DetectorIncidentHost(
+                link: link, links: links, firstLevel: configuration.levels[0].name, origin: origin, cluster: cluster)
+            if cluster == nil {
+                link.put(.snapshot(VerdictSnapshot(of: log, firstLevel: host.firstLevel, labels: labels)))
+            }
             link.put(.pauses(pauses, Timestamp(unixNanoseconds: links.clocks.wall())))
             threads.append(
                 try SocketThread(name: "phi-incidents") {
@@ -59,26 +64,19 @@ struct IncidentService: Sendable {
             notifier.stop()
             throw error
         }
-        self.ownScope = ownScope
-        httpAddress = http.address
+        self.origin = origin
+        self.cluster = cluster?.alerts
         self.threads = threads
         stopLoop = stop
-        setOrigin(configuration)
+        notifier.setOrigin(origin.present)
     }
 
     func reload(_ configuration: ServiceConfiguration) {
-        setOrigin(configuration)
+        origin.configuration.withLock { $0 = configuration }
+        link.notifier.setOrigin(origin.present)
         link.notifier.reload(configuration.notify)
-        link.put(.settings(configuration.incidentsOfDetector))
+        if let cluster { cluster.reload(configuration) } else { link.put(.settings(configuration.incidentsOfDetector)) }
         link.availability.inputs.put(.alertRule(AlertRule(configuration)))
-    }
-
-    /// Shards often share one configuration file, so a name from the file gets the shard too.
-    private func setOrigin(_ configuration: ServiceConfiguration) {
-        let shard = configuration.shard
-        let name = configuration.incidents.scope ?? ownScope
-        let scope = shard == .whole ? name : "\(name)-shard-\(shard.number)-of-\(shard.count)"
-        link.notifier.setOrigin(Origin(scope: scope, page: configuration.externalURL.resolved(servingAt: httpAddress)))
     }
 
     /// Open incidents stay open: a detector that stops says nothing about its nodes.

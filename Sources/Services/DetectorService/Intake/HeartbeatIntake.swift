@@ -249,6 +249,9 @@ struct HeartbeatIntake: ~Copyable {
         return .refused(by: limit)
     }
 
+    /// Another detector has received their pings.
+    mutating func noteChanges(ofJobs keys: [NodeKey]) { pinged += keys }
+
     /// The nodes whose pings arrived since the last call, by any way.
     mutating func dequeuePinged() -> [NodeKey] { pinged.isEmpty ? [] : exchange(&pinged, with: []) }
 

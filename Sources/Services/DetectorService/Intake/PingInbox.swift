@@ -12,7 +12,7 @@ package enum PingOutcome: Hashable, Sendable {
     /// Another detector watches the node.
     case otherShard
     case refused(by: ServiceLimit)
-    /// The other detectors of the cluster do not have it.
+    /// Other detectors of the cluster watch the node, and too many pings wait for them.
     case notShared
     /// The detector is stalled, or too many pings wait for it.
     case noAnswer
@@ -31,7 +31,7 @@ package final class PingReceipt: Sendable {
 
     deinit {
         switch state.withLock({ $0 }) {
-        case (_, false?): deliver(.notShared)
+        case (.otherShard, false?): deliver(.notShared)
         case (.otherShard, true?): deliver(.accepted)
         case (let outcome, _): deliver(outcome)
         }
@@ -64,7 +64,11 @@ final class PingInbox: Sendable {
             let receipt = PingReceipt(mustBeShared: cluster != nil) { continuation.resume(returning: $0) }
             let pending = PendingPing(ping: ping, receipt: receipt)
             mailbox.put(pending)
-            if let cluster, cluster.status.scope == .cluster { cluster.unsharedPings.put(pending) }
+            guard let cluster, cluster.unsharedPings.count < Self.maxPending else { return }
+            // A ping is kept while etcd is away, so its client need not wait.
+            let isJoined = cluster.status.scope == .cluster
+            if !isJoined { receipt.noteShared() }
+            cluster.unsharedPings.put(isJoined ? pending : PendingPing(ping: ping, receipt: nil))
         }
     }
 

@@ -26,6 +26,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private let links: ServiceLinks
     /// A thread that hears nodes for this loop.
     private let source: LocalSource?
+    private let cluster: ClusterLink?
     private var loop: EventLoop
     private let requestSlot: Int
     private let pingSlot: Int
@@ -34,7 +35,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
 
     init(
         _ fleet: consuming WatchedFleet<Model>, _ intake: consuming HeartbeatIntake, recording: LoopRecording,
-        learnedState: LearnedStateWriter?, source: LocalSource?, _ links: ServiceLinks, stop: WakeUp
+        learnedState: LearnedStateWriter?, source: LocalSource?, cluster: ClusterLink?, _ links: ServiceLinks,
+        stop: WakeUp
     ) throws {
         var loop = EventLoop(until: stop, timer: try DeadlineTimer(), clock: links.clocks.monotonic)
         requestSlot = loop.add(links.requests)
@@ -48,6 +50,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         self.learnedState = learnedState
         self.source = source
         self.links = links
+        self.cluster = cluster
         requests = RequestHandler(links)
         log = LoopLog(links.logger)
         turn = DetectorTurn(at: links.now)
@@ -188,7 +191,12 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             links.publisher.put(.notice(.node(notice), at: links.now))
         }
         let changes = fleet.pauses.dequeueChanges()
-        if !changes.isEmpty { links.publisher.put(.numbered(.changed(changes))) }
+        if !changes.isEmpty {
+            links.publisher.put(.numbered(.changed(changes)))
+            cluster?.alerts.change { [plan = fleet.pauses] incidents, _, _ in incidents.pauses = plan }
+        }
+        let shared = fleet.dequeueSharedChanges()
+        if !shared.isEmpty { cluster?.reports.put(.changed(shared)) }
         if let reply { links.publisher.put(reply) }
     }
 

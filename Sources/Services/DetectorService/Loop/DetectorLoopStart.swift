@@ -13,6 +13,7 @@ struct DetectorLoopStart: ModelVisitor {
     let labels: NodeLabels
     let context: Context
     let source: LocalSource?
+    let cluster: ClusterLink?
     let queueReader: SystemQueueReader
     let links: ServiceLinks
     let stop: WakeUp
@@ -47,6 +48,8 @@ struct DetectorLoopStart: ModelVisitor {
         let pauses = recovered.pausePlan(windows: configuration.maintenance, labels: labels, shard: configuration.shard)
         var fleet = WatchedFleet(
             detector, labels: labels, pauses: pauses, wallOffset: detectorConfiguration.wallOffset, at: now)
+        fleet.sharing = cluster.map { FleetSharing($0.alerts.nodes) }
+        cluster?.alerts.change { incidents, _, _ in incidents.pauses = pauses }
         if !events.isEmpty { links.publisher.put(.events(fleet.labelled(events, at: now))) }
         fleet.minTrusted = configuration.incidents.minTrusted
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
@@ -55,7 +58,7 @@ struct DetectorLoopStart: ModelVisitor {
         try recording.start(&fleet, at: clocks.now)
         let detectorLoop = try DetectorLoop(
             fleet, HeartbeatIntake(sockets, newNodes: configuration.limits.newNodes, queueReader: queueReader, links),
-            recording: recording, learnedState: learnedState, source: source, links, stop: stop)
+            recording: recording, learnedState: learnedState, source: source, cluster: cluster, links, stop: stop)
         let failure = failure
         let thread = try SocketThread(
             name: "phi-ingest", owning: detectorLoop

@@ -1,3 +1,4 @@
+import DurableFiles
 import HeartbeatProtocol
 import PhiAccrual
 import StateStore
@@ -13,7 +14,7 @@ struct PauseEntry: Sendable {
 
     static let reasonOfWindows = "maintenance window"
 
-    /// About when it was added, in Unix nanoseconds. It is higher than the ids of all earlier entries.
+    /// About when it was added, in Unix nanoseconds. It is higher than the ids of all earlier entries. That of a window is lower.
     let id: Int64
     let kind: Kind
     let target: NodeTarget
@@ -21,6 +22,11 @@ struct PauseEntry: Sendable {
     var reason = ""
     /// Whether the pause ends for a node that is back.
     var endsWhenHeard = false
+
+    /// The same in all detectors of a cluster, so that a node that is resumed at one of them leaves the window everywhere.
+    static func id(ofWindow nodes: NodeSelection, endingAt end: Int64) -> Int64 {
+        1 + (Int64(fingerprint(["\(nodes)", "\(end)"]).prefix(13), radix: 16) ?? 0)
+    }
 
     var isPause: Bool { kind == .request || kind == .window }
 
@@ -59,6 +65,12 @@ extension PauseEntry {
             kind = .exemption(from: frame.id)
         default: return nil
         }
+    }
+
+    /// Nil for a window.
+    func shared(wallOffset: Int64) -> SharedRecord? {
+        guard kind != .window, let stored = stored(wallOffset: wallOffset) else { return nil }
+        return .pause(id: id, until: stored.until, request: stored.request)
     }
 
     func stored(wallOffset: Int64) -> StoredSelectionPause? {

@@ -32,6 +32,8 @@ struct PausePlan {
     var wallOffset: Int64
     /// Not persisted yet.
     private var changes: [StoreChange] = []
+    /// Not passed to a cluster yet. Windows are left out, since each detector has them in its configuration.
+    private var sharedChanges: [SharedChange] = []
 
     init(_ stored: [StoredSelectionPause], windows: [MaintenanceWindow], wallOffset: Int64) {
         maintenance = MaintenancePlan(windows)
@@ -171,7 +173,8 @@ struct PausePlan {
             remove(of: target) { $0.kind != .request && $0.until < until && !latestEnds.contains(where: $0.isOfWindow) }
             insert(
                 PauseEntry(
-                    id: nextID(at: now), kind: .window, target: target, until: until, reason: PauseEntry.reasonOfWindows
+                    id: PauseEntry.id(ofWindow: window.nodes, endingAt: end), kind: .window, target: target,
+                    until: until, reason: PauseEntry.reasonOfWindows
                 ))
             return window.nodes
         }
@@ -180,6 +183,43 @@ struct PausePlan {
     /// A window is stored only now, so that it begins again if the detector stops halfway.
     mutating func completeWindows(of selection: NodeSelection) {
         for entry in ofSelections where entry.kind == .window && entry.target == .all(selection) { store(entry) }
+    }
+
+    // MARK: A cluster
+
+    var sharedRecords: [SharedRecord] {
+        (ofSelections + ofNodes.values.joined()).compactMap { $0.shared(wallOffset: wallOffset) }
+    }
+
+    mutating func dequeueSharedChanges() -> [SharedChange] {
+        sharedChanges.isEmpty ? [] : exchange(&sharedChanges, with: [])
+    }
+
+    /// Applies the changes of other detectors, and returns whether any was new.
+    mutating func follow(_ shared: [SharedChange]) -> Bool {
+        let own = sharedChanges
+        defer { sharedChanges = own }
+        let count = changes.count
+        var ended: Set<Int64> = []
+        for change in shared {
+            if case .remove(.pause(let id)) = change { ended.insert(id) }
+            guard case .put(.pause(let id, let until, let request)) = change,
+                let entry = PauseEntry(
+                    StoredSelectionPause(id: id, until: until, request: request), wallOffset: wallOffset)
+            else { continue }
+            ended.remove(id)
+            let namesakes =
+                if case .node(let node) = entry.target { ofNodes[NodeKey(of: node)] ?? [] } else { ofSelections }
+            guard !namesakes.contains(where: { $0.id == id }) else { continue }
+            if case .exemption = entry.kind {
+                remove(of: entry.target) { $0.kind == .window && $0.isOfWindow(endingAt: entry.until) }
+            }
+            add(entry)
+        }
+        for entry in ended.isEmpty ? [] : ofSelections + ofNodes.values.joined() where ended.contains(entry.id) {
+            remove(of: entry.target) { $0.id == entry.id }
+        }
+        return changes.count > count
     }
 
     // MARK: Entries
@@ -212,6 +252,7 @@ struct PausePlan {
     private mutating func add(_ entry: PauseEntry) {
         insert(entry)
         store(entry)
+        if let record = entry.shared(wallOffset: wallOffset) { sharedChanges.append(.put(record)) }
     }
 
     private mutating func insert(_ entry: PauseEntry) {
@@ -240,6 +281,7 @@ struct PausePlan {
             ofNodes[key] = ofNodes[key]?.filter(keep)
         }
         changes += removed.map { .selectionPauseEnd($0.id) }
+        sharedChanges += removed.map { .remove(.pause($0.id)) }
         return removed
     }
 }

@@ -7,6 +7,8 @@ struct BulkChange: Sendable {
         case pause(PauseRequest, until: Instant)
         /// Pauses the nodes of a maintenance window, which the plan has already.
         case window
+        /// Gives each node the pause of the plan, which another detector has changed.
+        case follow
         case resume
         case forget
         /// Forgets the nodes of other shards.
@@ -20,6 +22,7 @@ struct BulkChange: Sendable {
     var dropped: [NodeIdentity: DroppedNode] = [:]
     /// The slot of the next node.
     private var cursor = 0
+    private(set) var hasBegun = false
     /// Number of nodes changed so far.
     private var count = 0
     /// Number of forgotten nodes that the configuration expects.
@@ -42,6 +45,11 @@ struct BulkChange: Sendable {
     mutating func proceed<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant)
         throws(ControlError) -> Bool
     {
+        if !exchange(&hasBegun, with: true), sink != nil {
+            for node in fleet.sharing?.nodes.page(from: 0, limit: .max) ?? [] {
+                dropped[node.identity] = fleet.unwatched(node, at: now)
+            }
+        }
         let (page, next) = fleet.detector.inspector.identities(from: cursor, limit: Self.nodesPerStep)
         let selected = page.filter { fleet.isSelected($0.1, by: selection) }
         let selectedDropped =
@@ -59,7 +67,7 @@ struct BulkChange: Sendable {
             }
         case .resume where cursor == 0: hasChangedSelection = fleet.pauses.resume(selection, at: now)
         case .window where next == nil: fleet.pauses.completeWindows(of: selection)
-        case .pause, .window, .resume, .forget, .release: break
+        case .pause, .window, .follow, .resume, .forget, .release: break
         }
         for (key, node) in selected where apply(to: node, key, in: &fleet, at: now) { count += 1 }
         for (key, node) in page where fleet.pauses.presumesLabels(of: key) { fleet.updatePause(of: node, at: now) }
@@ -74,10 +82,11 @@ struct BulkChange: Sendable {
         to node: NodeIdentity, _ key: NodeKey, in fleet: inout WatchedFleet<Model>, at now: Instant
     ) -> Bool {
         switch action {
-        case .pause, .window: note(end: fleet.updatePause(of: node, at: now))
+        case .pause, .window, .follow: note(end: fleet.updatePause(of: node, at: now))
         case .resume: return fleet.resume(node, at: now)
         case .release(let shards) where shards.contains(key.firstByte): return false
-        case .forget, .release: fleet.forget(key, at: now)
+        case .forget: fleet.forget(key, at: now)
+        case .release: fleet.release(key, at: now)
         }
         return true
     }
@@ -89,14 +98,16 @@ struct BulkChange: Sendable {
             !fleet.detector.knows(NodeKey(of: node))
         else { return false }
         switch action {
-        case .window:
+        case .follow where fleet.pauses.pause(of: node, labels: dropped.labels, at: now) == nil:
+            return fleet.resume(node, dropped: dropped, at: now)
+        case .window, .follow:
             // The plan does not know the pauses that an earlier version gave such nodes.
             let planned = fleet.pauses.pause(of: node, labels: dropped.labels, at: now)?.until ?? now
             if let end = dropped.pausedUntil, end >= fleet.civilTime(of: planned) { return false }
             fallthrough
         case .pause: note(end: fleet.updatePause(of: node, dropped: dropped, at: now))
         case .resume: return fleet.resume(node, dropped: dropped, at: now)
-        case .forget: fleet.report(.forgotten, of: node, labels: dropped.labels)
+        case .forget: fleet.forget(unwatched: node, labels: dropped.labels, at: now)
         case .release: return false
         }
         return true

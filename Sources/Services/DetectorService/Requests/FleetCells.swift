@@ -33,7 +33,7 @@ package struct FleetCells: Sendable {
 
     /// Slots must ascend.
     mutating func add(_ glance: NodeGlance, _ condition: NodeCondition, labels: () -> [String: String]) {
-        let slot = glance.slot
+        let slot = glance.isForeign ? codes.count : glance.slot
         guard slot < Self.capacity else { return }
         while codes.count < slot {
             codes.append(UInt8(ascii: "-"))

@@ -46,7 +46,7 @@ struct OverviewSurvey: FleetSurvey {
         for glance in page {
             let condition = glance.condition(downNodes: downNodes)
             count(glance, condition)
-            cells?.add(glance, condition) { fleet.labels[glance.identity] }
+            cells?.add(glance, condition) { fleet.presentLabels(of: glance.identity) }
             guard selectsAll || fleet.isSelected(glance.identity, by: request.nodes) else { continue }
             selected += 1
             let urgency = Self.urgency(of: glance, condition)
@@ -101,13 +101,13 @@ struct OverviewSurvey: FleetSurvey {
         overview.budgetPerDay = budget * 86_400
         (overview.selected, overview.problems) = (selected, problems)
         // Once more, so that all figures of a row are of the same instant.
-        let rows = first.flatMap { fleet.detector.inspector.glances(from: $0.glance.slot, limit: 1, at: now).page }
+        let rows = first.flatMap { fleet.glances(from: $0.glance.slot, limit: 1, at: now).page }
             .compactMap { glance in
-                fleet.detector.status(of: glance.key, at: now).map { status in
+                fleet.describe(glance.key, at: now).map { node in
                     (
-                        glance, fleet.describe(status, at: now), glance.condition(downNodes: downNodes),
+                        glance, node, glance.condition(downNodes: downNodes),
                         glance.state == .suspected
-                            ? fleet.failure(of: status) : nil
+                            ? fleet.detector.status(of: glance.key, at: now).flatMap { fleet.failure(of: $0) } : nil
                     )
                 }
             }
@@ -149,10 +149,10 @@ struct NodeSearch: FleetSurvey {
     mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
         for glance in page where (filter.state ?? glance.state) == glance.state {
             guard fleet.isSelected(glance.identity, by: filter.nodes),
-                let status = fleet.detector.status(of: glance.key, at: now)
+                let node = fleet.describe(glance.key, at: now)
             else { continue }
             guard found.count < limit else { return glance.slot }
-            found.append(fleet.describe(status, at: now))
+            found.append(node)
         }
         return nil
     }

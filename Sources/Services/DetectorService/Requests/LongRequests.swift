@@ -20,6 +20,11 @@ struct LongRequests {
         change.dropped = links.downNodes.dropped
         requests.append(.change(change))
     }
+    /// Gives all nodes the pauses of the plan, unless that is about to begin anyway.
+    mutating func followPauses() {
+        for case .change(let change) in requests where !change.hasBegun { if case .follow = change.action { return } }
+        append(BulkChange(action: .follow, selection: NodeSelection(), sink: nil))
+    }
     mutating func append(_ survey: PolicySurvey) { requests.append(.survey(survey)) }
     /// For the service's own surveys, which are few.
     mutating func append(_ survey: OverviewSurvey) { requests.append(.fleet(survey)) }
@@ -75,7 +80,7 @@ struct LongRequests {
         var (cursor, now) = (first, links.now)
         let limit = now + .microseconds(150)
         while now < limit {
-            let (page, next) = fleet.detector.inspector.glances(from: cursor, limit: 64, at: now)
+            let (page, next) = fleet.glances(from: cursor, limit: 64, at: now)
             let end = survey.add(page, in: fleet, at: now)
             guard end == nil, let next else { return survey.answer(endingAt: end, in: fleet, links, at: now) }
             (cursor, now) = (next, links.now)

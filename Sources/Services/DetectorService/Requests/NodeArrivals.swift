@@ -32,6 +32,14 @@ extension ArrivalsRequest {
         _ fleet: inout WatchedFleet<Model>, _ recording: LoopRecording, on thread: BackgroundThread,
         _ links: ServiceLinks, at now: Instant
     ) throws(ControlError) {
+        let isDown = links.downNodes.keys.contains(NodeKey(of: node))
+        if let explanation = fleet.explain(foreign: node, at: now) {
+            let histogram = GapHistogram(of: [], timeout: nil) { _ in nil }
+            return finish(
+                NodeArrivals(
+                    explanation: explanation, model: recording.session.detector, gaps: [], histogram: histogram,
+                    hasEarlierGaps: true, isDown: isDown), links)
+        }
         let status = try fleet.status(of: node, at: now)
         let (key, end) = (status.key, now + time)
         if fleet.recorded.followed[key] == nil, earlier == nil, let recent = fleet.recorded.recent {
@@ -53,7 +61,11 @@ extension ArrivalsRequest {
         let arrivals = NodeArrivals(
             explanation: fleet.explain(status, at: now), model: recording.session.detector, gaps: gaps,
             histogram: histogram,
-            hasEarlierGaps: fleet.recorded.recent != nil, isDown: links.downNodes.keys.contains(key))
+            hasEarlierGaps: fleet.recorded.recent != nil, isDown: isDown)
+        finish(arrivals, links)
+    }
+
+    private func finish(_ arrivals: NodeArrivals, _ links: ServiceLinks) {
         links.publisher.put(
             .reading { feed in
                 var arrivals = arrivals

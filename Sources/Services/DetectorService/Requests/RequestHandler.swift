@@ -85,6 +85,9 @@ struct RequestHandler {
         if let reply = try UnwatchedNodeRequest(request, links)?.answer(to: sink, in: &fleet, at: now) { return reply }
         switch request {
         case .status: return .answered(.status(status(fleet, intake), to: sink))
+        case .nodes(let cursor, let limit) where fleet.sharing != nil:
+            try longRequests.begin(
+                NodeSearch(filter: .all, limit: min(limit, Self.maxDescribed), sink: sink), from: cursor)
         case .nodes(let cursor, let limit):
             let (page, next) = fleet.detector.inspector.statuses(
                 from: cursor, limit: min(limit, Self.maxDescribed), at: now)
@@ -101,8 +104,10 @@ struct RequestHandler {
             survey.downNodes = links.downNodes.keys
             try longRequests.begin(survey)
         case .node(let identity):
-            let status = try fleet.status(of: identity, at: now)
-            return .nodes(NodesAnswer(nodes: [fleet.describe(status, at: now)], cursor: nil), to: sink)
+            guard let node = fleet.describe(NodeKey(of: identity), at: now) else {
+                throw ControlError(unknown: identity)
+            }
+            return .nodes(NodesAnswer(nodes: [node], cursor: nil), to: sink)
         case .explain(let identity):
             return .explanation(fleet.explain(try fleet.status(of: identity, at: now), at: now), of: identity, to: sink)
         case .policies(nil): longRequests.survey(fleet.detector.policies, to: sink)
@@ -188,6 +193,9 @@ struct RequestHandler {
             .numbered(
                 .tuned(level: request.level, request.scope, tuned, effectivePolicy: effectivePolicy, at: now)))
         fleet.apply(.policies(policies, isGradual: true, at: now))
+        fleet.sharing?.note(
+            tuned.map { .put(.tuning(level: request.level, request.scope, $0)) }
+                ?? .remove(.tuning(level: request.level, request.scope)))
         longRequests.append(PolicySurvey(.tuned(effectivePolicy, level: level), policies, to: sink, at: now))
     }
 
@@ -211,7 +219,14 @@ struct RequestHandler {
         _ request: ClusterLink.Request, replies: Mailbox<ClusterLink.Report>, _ fleet: inout WatchedFleet<Model>,
         _ intake: inout HeartbeatIntake, at now: Instant
     ) {
+        var adoption = Adoption(at: now)
         switch request {
+        case .adopt(let changes): adoption.apply(changes, to: &fleet)
+        case .catchUp(let state):
+            adoption.catchUp(with: state, &fleet)
+            replies.put(.changed(fleet.dequeueSharedChanges()))
+            replies.put(.caughtUp)
+            links.publisher.put(.common(.listening(since: Timestamp(unixNanoseconds: state.listeningSince))))
         case .watch(let shards):
             intake.receiveOnly(shards)
             fleet.updateExpectations(shards: shards, at: now)
@@ -219,6 +234,15 @@ struct RequestHandler {
         case .expect(let node, let time): fleet.expect(node, within: time, at: now)
         case .reportSilence(let node): replies.put(.silence(node, fleet.silence(of: node, at: now)))
         case .expectNoLonger(let node): fleet.expectNoLonger(node, at: now)
+        }
+        if adoption.hasChangedPauses { longRequests.followPauses() }
+        intake.noteChanges(ofJobs: adoption.jobs)
+        for (level, scope, policy) in adoption.tunings {
+            let policies = fleet.detector.policies
+            let effective = policies.effectivePolicy(within: scope, level: level)
+            links.publisher.put(
+                .numbered(
+                    .tuned(level: policies.levels[level].name, scope, policy, effectivePolicy: effective, at: now)))
         }
     }
 

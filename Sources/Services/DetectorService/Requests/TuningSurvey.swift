@@ -16,7 +16,7 @@ struct TuningSurvey: FleetSurvey {
     private(set) var nodes: [TunedNode] = []
 
     mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
-        for glance in page where selection.admits(group: glance.identity.group) {
+        for glance in page where !glance.isForeign && selection.admits(group: glance.identity.group) {
             let isSelected = selection == NodeSelection() || fleet.isSelected(glance.identity, by: selection)
             nodes.append(TunedNode(glance, in: fleet.detector, isSelected: isSelected))
         }

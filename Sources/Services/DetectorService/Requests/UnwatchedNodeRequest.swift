@@ -38,7 +38,11 @@ struct UnwatchedNodeRequest {
         -> EventPublisherInput?
     {
         guard !fleet.detector.knows(NodeKey(of: node)) else { return nil }
-        guard let dropped else {
+        if case .explain = action, let answer = fleet.explain(foreign: node, at: now) {
+            return .explanation(answer, of: node, to: sink)
+        }
+        let common = fleet.sharing?.nodes[NodeKey(of: node)]
+        guard let dropped = common.flatMap({ fleet.unwatched($0, at: now) }) ?? dropped else {
             guard case .forget = action else { return nil }
             // A subscriber may have an alert for a node that the detector has lost with its state.
             fleet.report(.forgotten, of: node, labels: [:])
@@ -49,7 +53,7 @@ struct UnwatchedNodeRequest {
         }
         switch action {
         case .forget:
-            fleet.report(.forgotten, of: node, labels: dropped.labels)
+            fleet.forget(unwatched: node, labels: dropped.labels, at: now)
             return .answer(ForgetAnswer(node: node.description), to: sink)
         case .pause(let request):
             try fleet.pauses.add(request, until: now + request.duration, at: now)

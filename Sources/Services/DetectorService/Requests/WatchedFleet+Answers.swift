@@ -6,7 +6,7 @@ import PhiAccrual
 extension WatchedFleet {
     func status(of identity: NodeIdentity, at now: Instant) throws(ControlError) -> NodeStatus {
         guard let status = detector.status(of: NodeKey(of: identity), at: now) else {
-            throw ControlError(.unknownNode, "unknown node \(identity): 'phi status' lists the watched nodes")
+            throw ControlError(unknown: identity)
         }
         return status
     }
@@ -77,6 +77,7 @@ extension WatchedFleet {
         node.pause = status.pause.map {
             NodesAnswer.Pause(secondsLeft: ($0.until - now).nanoseconds.seconds, reason: $0.reason)
         }
+        sharing?.nodes[status.key]?.overrule(&node, levels: detector.levels.map(\.name))
         return node
     }
 
@@ -90,6 +91,12 @@ extension WatchedFleet {
         var answer = PoliciesAnswer(levels: levelStatuses(status, at: now), overrides: overrides, node: identity)
         if status.levels[0].effectivePolicy.origin.source == .job { answer.job = status.job?.rule }
         return answer
+    }
+}
+
+extension ControlError {
+    init(unknown node: NodeIdentity) {
+        self.init(.unknownNode, "unknown node \(node): 'phi status' lists the watched nodes")
     }
 }
 

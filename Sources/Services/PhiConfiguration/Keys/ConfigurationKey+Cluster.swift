@@ -26,17 +26,16 @@ extension ConfigurationKey {
             ],
             meaning: "Name of this detector. `auto` is the host name."),
         ConfigurationKey(
-            "cluster.replicas", .wholeNumber(\.cluster.replicas, in: 1...9),
+            "cluster.replicas", .replicas,
             options: [
                 .text(
-                    "--replicas", help: "How many detectors of the cluster watch each node (default 2).", example: "3")
+                    "--replicas",
+                    help:
+                        "How many detectors watch each node (default 3 in a new cluster).", example: "3")
             ],
-            meaning: "Number of detectors that watch each node: 1 to 9. The same in all detectors."),
+            meaning: "Number of detectors that watch each node: 1 to 9. `auto` keeps it, and is 3 in a new cluster."),
         ConfigurationKey(
-            "cluster.presence",
-            .automatic(
-                \.cluster.presence, expected: "a level, off, or auto",
-                parse: { WrittenValue.isNoName($0) ? "off" : $0 }, notation: { $0 }),
+            "cluster.presence", .presence,
             options: [
                 .text(
                     "--presence", "LEVEL|off",
@@ -127,5 +126,18 @@ extension ConfigurationBuilder {
                 "presence needs a level, found \"\(level.escapingControls)\": expected \(levels.joined(separator: ", ")), or off"
             )
         }
+    }
+}
+
+extension ValueCodec {
+    fileprivate static var replicas: ValueCodec {
+        automatic(
+            \.cluster.replicas, expected: "a whole number from 1 to 9, or auto",
+            parse: { try WrittenValue.wholeNumber($0, in: 1...9) }, notation: \.description)
+    }
+    fileprivate static var presence: ValueCodec {
+        automatic(
+            \.cluster.presence, expected: "a level, off, or auto", parse: { WrittenValue.isNoName($0) ? "off" : $0 },
+            notation: { $0 })
     }
 }

@@ -98,12 +98,10 @@ extension ConfigurationBuilder {
 }
 
 extension ServiceConfiguration {
-    private var watchesAllNodes: Bool { shard == .whole && cluster.name == nil }
-
     /// A detector that watches a share of the nodes cannot count those of a group. A reader of all shares can.
     package var incidentsOfDetector: IncidentSettings {
         var settings = incidents
-        if !watchesAllNodes { settings.minTrusted = [:] }
+        if shard != .whole { settings.minTrusted = [:] }
         return settings
     }
 

@@ -8,8 +8,8 @@ package struct ClusterSettings: Hashable, Sendable {
     package var etcd = EtcdAccess()
     /// The name of this detector; nil: that of the machine.
     package var detector: String?
-    /// Number of detectors that own each shard.
-    package var replicas = 2
+    /// Number of detectors that own each shard; nil: that of the cluster, or 3 for a new one.
+    package var replicas: Int?
     /// The level of presence, or `off`; nil: the first level.
     package var presence: String?
     /// The id that the cluster must have; nil: that in the state folder, or any.

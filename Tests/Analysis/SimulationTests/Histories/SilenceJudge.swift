@@ -1,6 +1,6 @@
 import PhiAccrual
 
-/// Judges the verdicts on one node by "How long a dead node can go unnoticed" in `docs/explanation/failures.md`.
+/// Judges the verdicts on one node by `docs/internals/deadlines.md`.
 ///
 /// It sees only the steps and the events. It keeps no deadline: it adds up the time that counts, and compares the sum with the
 /// shortest and the longest allowance that the manual permits. Times are seconds.

@@ -24,7 +24,7 @@ enum Step {
         case .noExpectation(let key, _): (.noExpectation, [key])
         case .forgetting(let key, _): (.forgetting, [key])
         case .heartbeats(let batch, _): (Self.kind(of: batch[0]), batch.map(\.key))
-        case .pingDetails(_, let key, _): (.pingDetails, [key])
+        case .pingDetails(_, let key, _), .sharedJob(_, let key, _): (.pingDetails, [key])
         case .runStart(_, let key, _): (.runStart, [key])
         case .refusal(_, let key, _): (.refusal, [key])
         case .closing(let connection, _): (.closing, connection.nodes)

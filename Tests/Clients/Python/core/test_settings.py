@@ -43,7 +43,7 @@ def test_a_bad_option_raises(options, error, cause, nowhere):
         phi.heartbeat("g", "n", **{"to": nowhere} | options)
 
 
-@pytest.mark.parametrize("address", ["", "localhost:1", "tcp://localhost", "tcp://::1:1", "tcp://[x]:1", "tcp://*:1", "tcp://a:99999", "http://a:1", "ipc://"])
+@pytest.mark.parametrize("address", ["", "localhost:x", "tcp://localhost", "tcp://::1:1", "tcp://[x]:1", "tcp://*:1", "tcp://a:99999", "http://a:1", "ipc://"])
 def test_a_bad_endpoint_raises(address):
     with pytest.raises(ValueError, match="invalid endpoint"):
         addresses(address, "PHI_HEARTBEATS")

@@ -51,7 +51,6 @@ extension SystemTests {
                     Misuse("tune suspect", says: "timeout=5s"),
                     Misuse("tune suspect=phi=-1", says: "phi=-1", "from 0.000001"),
                     Misuse("tune suspect=phi=9 --unset suspect", says: "--unset", "one of them"),
-                    Misuse("tune suspect=phi=9 --group edge --node edge/edge-1", says: "--group", "--node"),
                     Misuse("tune suspect=phi=9 --group a/b", says: "a/b", "64 bytes"),
                     Misuse("tune --group edge", says: "--group", "setting"),
                     Misuse("tune --what-if certainty=9", says: "certainty", "policy"),
@@ -115,15 +114,15 @@ extension SystemTests {
                     Misuse(
                         "detect --connect carrier-pigeon://x --events tcp://127.0.0.1:*", says: "carrier-pigeon://x",
                         "tcp://"),
-                    Misuse("beat --to nonsense --group lab --node n", says: "connect to nonsense", "tcp://"),
-                    Misuse("swarm --to nonsense --nodes 1", says: "connect to nonsense", "tcp://"),
+                    Misuse("beat --to non/sense --group lab --node n", says: "connect to non/sense", "tcp://"),
+                    Misuse("swarm --to non/sense --nodes 1", says: "connect to non/sense", "tcp://"),
                     Misuse("swarm --nodes 1 --truth no/such/folder/t.csv", says: "no/such/folder/t.csv"),
-                    Misuse("watch --from nonsense", says: "connect to nonsense", "tcp://"),
-                    Misuse("status --control nonsense", says: "connect to nonsense", "tcp://"),
+                    Misuse("watch --from non/sense", says: "connect to non/sense", "tcp://"),
+                    Misuse("status --control non/sense", says: "connect to non/sense", "tcp://"),
                     Misuse(
                         "status --control ipc://missing --timeout 200ms", says: "no answer from ipc://missing",
                         "phi detect"),
-                    Misuse("explain edge/edge-1 --control nonsense", says: "connect to nonsense", "tcp://"),
+                    Misuse("explain edge/edge-1 --control non/sense", says: "connect to non/sense", "tcp://"),
                     Misuse(
                         "tune --control ipc://missing --timeout 200ms", says: "no answer from ipc://missing",
                         "phi detect"),

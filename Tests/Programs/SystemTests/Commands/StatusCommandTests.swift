@@ -103,7 +103,7 @@ extension SystemTests {
                 let names = try await lines("--all").filter { $0.hasPrefix("lab/") }.map { $0.split(separator: " ")[0] }
                 #expect(names == ["lab/db-2", "lab/db-10"])  // numbers sort by value
                 #expect(try await lines("--node", "db-1*").filter { $0.hasPrefix("lab/") }.count == 1)
-                #expect(try await lines("--group", "other").contains { $0.hasPrefix("group ") } == false)
+                #expect(try await lines("--group", "other", exit: 1).contains { $0.hasPrefix("group ") } == false)
 
                 nodes[1].signal(SIGSTOP)
                 try await watch.transition(of: "db-10", to: .suspected)

@@ -20,9 +20,36 @@ extension SystemTests {
                     #expect(try await replay.exit() == 0 && replay.errors == [], "\(replay.errors)")
                     let used = file == "sorted.csv" ? "588 used" : "588 used after sorting"
                     #expect(replay.output.contains { $0.hasPrefix("rows") && $0.hasSuffix(used) }, "\(replay.output)")
-                    reports.append(Array(replay.output.dropFirst(3)))
+                    reports.append(replay.output.filter { !$0.hasPrefix("trace ") && !$0.hasPrefix("rows ") })
                 }
                 #expect(reports[0].count > 5 && reports.allSatisfy { $0 == reports[0] })
+            }
+        }
+
+        @Test func `takes no measurement for a sequence number, and says so`() async throws {
+            try await TestBed.run { bed in
+                let rows = (0..<72).map { "\(1_700_000_000 + 600 * $0),door,\(60 + $0 % 24)\n" }
+                try ("time,device,battery\n" + rows.joined()).write(
+                    toFile: bed.path("t.csv"), atomically: false, encoding: .utf8)
+                let replay = try bed.phi("replay", "t.csv")
+                #expect(try await replay.exit() == 0)
+                #expect(
+                    replay.output.first?.hasPrefix("Phi replayed 72 heartbeats of 1 node") == true, "\(replay.output)")
+                #expect(replay.errors.contains { $0.contains("--sequence-column") }, "\(replay.errors)")
+            }
+        }
+
+        @Test func `gets the same answer from the default policy if that is written out`() async throws {
+            try await TestBed.run { bed in
+                let times = (0..<2000).map { "\($0 + $0 / 300 * 17)\n" }
+                try times.joined().write(toFile: bed.path("t.txt"), atomically: false, encoding: .utf8)
+                let plain = try bed.phi("replay", "t.txt")
+                let stated = try bed.phi("replay", "t.txt", "--policy", "price=15000,initially=1/1000hb,after=3.2x")
+                for replay in [plain, stated] { #expect(try await replay.exit() == 0) }
+                let counts = [plain, stated].map {
+                    $0.output.filter { $0.hasPrefix("mistakes ") || $0.hasPrefix("outages ") }
+                }
+                #expect(!counts[0].isEmpty && counts[0] == counts[1])
             }
         }
 

@@ -82,10 +82,10 @@ def refusals(run):
     for path, headers, status in [
         ("/api/v1/status", {"Origin": "http://evil.example"}, 403), ("/api/v1/status", {"Origin": "null"}, 403),
         ("/api/v1/status", {"Origin": "http://127.0.0.1:1"}, 403), ("/api/v1/status", {"Origin": f"http://{detector.address}"}, 200),
-        ("/api/v1/status", {"Host": "evil.example", "Sec-Fetch-Site": "same-origin"}, 403), ("/", {"Host": "127.0.0.1.evil.example"}, 403),
+        ("/api/v1/status", {"Host": "evil.example", "Sec-Fetch-Site": "same-origin"}, 401), ("/api/v1/nodes", {"Host": "127.0.0.1.evil.example"}, 401),
         ("/", {"Host": "localhost:1"}, 200), ("/", {"Host": "[::1]"}, 200), ("/api/v1/events", {"Sec-Fetch-Site": "cross-site"}, 403),
         ("/api/v1/status", {"Origin": "http://proxy.example", "Phi-Page": "1"}, 200), ("/page/main.js", {"Origin": "http://proxy.example"}, 200),
-        ("/api/v1/status", {"Sec-Fetch-Site": "cross-site", "Phi-Page": "1"}, 403), ("/api/v1/status", {"Host": "evil.example", "Phi-Page": "1"}, 403),
+        ("/api/v1/status", {"Sec-Fetch-Site": "cross-site", "Phi-Page": "1"}, 403), ("/api/v1/status", {"Host": "evil.example", "Phi-Page": "1"}, 401),
         ("/", {"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": "document"}, 200), ("/api/v1/events?token=a", {}, 400),
     ]:
         assert get(detector.address, path, **headers)[0] == status, (path, headers)

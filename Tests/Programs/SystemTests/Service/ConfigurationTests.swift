@@ -37,6 +37,7 @@ extension SystemTests {
         }
 
         private static let printed = """
+            listen: none  # default
             heartbeats: [tcp://127.0.0.1:*]  # phi.yaml:2
             connect: []  # default
             probe: none  # default
@@ -101,7 +102,7 @@ extension SystemTests {
             cluster:
               name: none  # default
               detector: auto  # default
-              replicas: 2  # default
+              replicas: auto  # default
               presence: auto  # default
               id: auto  # default
               etcd: []  # default
@@ -169,9 +170,14 @@ extension SystemTests {
                 try await bed.phi("keygen", "--init", ".").expectSuccess()
                 let program = try bed.phi(
                     ["detect", "--check-config"]
-                        + ConfigurationOption.all.flatMap { $0.example == "true" ? [$0.name] : [$0.name, $0.example] })
+                        + ConfigurationOption.all.filter { $0.name != "--listen" }.flatMap {
+                            $0.example == "true" ? [$0.name] : [$0.name, $0.example]
+                        })
                 #expect(try await program.exit() == 0, "\(program.errors)")
-                for name in declared { #expect(program.output.contains { $0.hasSuffix("# \(name)") }, "\(name)") }
+                // Its example needs a state directory and a port, which other examples take away.
+                for name in declared where name != "--listen" {
+                    #expect(program.output.contains { $0.hasSuffix("# \(name)") }, "\(name)")
+                }
             }
         }
 

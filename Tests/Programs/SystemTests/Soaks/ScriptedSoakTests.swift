@@ -68,6 +68,16 @@ extension SystemTests.Soaks {
     }
 
     @Test(
+        Soak.cluster.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython),
+        .enabled(
+            if: CutCable.isAllowed
+                && ["/usr/bin/etcd", "/usr/bin/etcdctl", "/usr/sbin/nft"].allSatisfy(FileManager.default.fileExists),
+            "needs root, etcd, and nftables: run tools/setup --all-tests"))
+    func `three detectors are one installation`() async throws {
+        try await runScript(of: .cluster, part: Soak.isFull ? "" : "replacement")
+    }
+
+    @Test(
         Soak.leaders.trait, .enabled(if: TestBed.hasPython, TestBed.withoutPython),
         .enabled(
             if: ["/usr/bin/etcd", "/usr/bin/etcdctl"].allSatisfy(FileManager.default.fileExists),

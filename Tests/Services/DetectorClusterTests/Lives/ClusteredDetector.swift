@@ -118,6 +118,7 @@ final class ClusteredDetector {
             }
         case .expect(let node, let time): run.apply(.expectation(node, NodeKey(of: node), until: now + time, at: now))
         case .expectNoLonger(let node): run.apply(.noExpectation(NodeKey(of: node), at: now))
+        case .catchUp, .adopt: break
         case .reportSilence(let node):
             let silence = run.detector.status(of: NodeKey(of: node), at: now).map {
                 ClusterLink.Silence($0, joinWithin: nil, at: now)

@@ -11,7 +11,11 @@ import Testing
         /// Notes whether there is news, or nil for an error.
         var sink: ReplySink {
             ReplySink { [self] reply in
-                all.withLock { $0.append((try? reply.get()).flatMap(EventsReply.init)?.frame.ok?.more) }
+                all.withLock {
+                    $0.append(
+                        (try? reply.get()).flatMap { try? WireJSON.decode(EventsAnswer<EventMessage>.self, from: $0) }?
+                            .more)
+                }
             }
         }
         func take() -> [Bool?] { all.withLock { exchange(&$0, with: []) } }

@@ -82,14 +82,15 @@ import ZeroMQ
         ]
         #expect(values.count + 2 == Mirror(reflecting: ControlFrame(id: 0, action: "")).children.count)
         let needed = ["node": #""db/a""#, "seconds": "1", "level": #""suspect""#, "policy": #""phi=3""#, "on": "true"]
-            .filter { action.fields.contains($0.key) && action != .nodes }
+            .filter { action.fields.contains($0.key) && action != .nodes && (action != .whatIf || $0.key != "node") }
         func request(_ fields: [String: String]) -> ControlRequest? {
             let json = #"{"do":"\#(action.rawValue)""# + fields.map { #","\#($0)":\#($1)"# }.joined() + "}"
             return try? ControlFrame.reading(Array(json.utf8)).request()
         }
         let plain = try #require(request(needed))
         let effective = values.filter { request(needed.merging([$0.key: $0.value]) { $1 }) != plain }
-        #expect(Set(effective.keys) == Set(action.fields))
+        // The answer to `wait` has no events, so the limit of its query does nothing.
+        #expect(Set(effective.keys).subtracting(action == .wait ? ["limit"] : []) == Set(action.fields))
     }
 
     @Test func `is listed by the socket in answers and errors, and a refused change is not made`() throws {

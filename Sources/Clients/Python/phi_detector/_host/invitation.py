@@ -23,6 +23,11 @@ class Invitation:
     purpose: str
 
     @property
+    def addresses(self) -> list[str]:
+        """A cluster has several."""
+        return self.address.split(",")
+
+    @property
     def is_for_nodes(self) -> bool:
         return "/" in self.purpose
 

@@ -39,6 +39,15 @@ package struct NodeGlance: Sendable {
     }
 }
 
+extension NodeGlance {
+    /// A node that only other detectors of the cluster watch.
+    package init(elsewhere identity: NodeIdentity, key: NodeKey, slot: Int, state: NodeStatus.State, timeout: Int64?) {
+        self.init(
+            slot: slot, key: key, identity: identity, state: state, timeout: timeout, missing: 0, loss: 0,
+            gaps: RecentGaps(), budget: 0)
+    }
+}
+
 extension Inspector {
     /// The named nodes in at most `limit` slots from `cursor` on, and the next cursor; nil after the last slot.
     @specialized(where Model == AdaptiveModel)

@@ -52,6 +52,7 @@ package struct Job: Hashable, Sendable {
 
     init(at now: Int64) { since = now }
 
+    var isExcusedByDowntime: Bool { usedExcuses & Excuse.downtime.rawValue != 0 }
     var terms: JobTerms { announced.terms.overriding(configured) }
 
     var dueTimes: DueTimes? {

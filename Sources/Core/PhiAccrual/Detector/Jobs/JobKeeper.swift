@@ -103,6 +103,30 @@ struct JobKeeper {
         return nodes.coldStates[slot].job != before
     }
 
+    /// Replaces the job by that of another detector. If that is in no trouble, this ends all suspicions.
+    func adopt<Model>(
+        _ theirs: SharedJob, _ slot: Int, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks, at now: Instant
+    ) {
+        let shared = theirs.job
+        change(slot, in: &nodes, at: now) { job, _ in job = shared }
+        _ = configure(slot, in: &nodes, at: now)
+        defer { clocks.jobChanged(slot, in: nodes, at: now) }
+        let isWell = !theirs.isSuspected && !shared.hasFailed && shared.deadline ?? .max > nodes.wallTime(of: now)
+        let hasOnlyFailed = shared.hasFailed && !shared.hasSucceeded
+        guard isWell || !hasOnlyFailed && !nodes[slot].state.isSuspectedAnywhere else { return }
+
+        if nodes[slot].state.phase == .new { nodes.beginLife(slot) }
+        nodes[verdictsOf: slot].trustReport()
+        nodes[slot].confirmations = max(nodes[slot].confirmations, WatchedNode.requiredConfirmations)
+        nodes[slot].lastArrival = now.nanoseconds
+        learner.updateLevels(slot, in: &nodes, after: nil)
+        // As after a restart, the silence has begun before this detector could observe it.
+        let silence = Silence(
+            restart: Silence.Restart(lastHeard: min(now, nodes.lastRun(slot) ?? now), countsFrom: now))
+        clocks.restored(
+            slot, silence, zero: now, expiries: Array(repeating: .earliest, count: nodes.levelCount), in: nodes)
+    }
+
     /// The node sends numbered heartbeats from now on.
     func remove<Model>(_ slot: Int, in nodes: inout NodeTable<Model>) {
         nodes[slot].isJob = false

@@ -106,6 +106,12 @@ struct Verdicts {
         return rule.isImmediate || self[recoveryOf: level].heard(at: now.nanoseconds, inTime: inTime, under: rule)
     }
 
+    /// Another detector has heard the node, which ends all suspicions.
+    mutating func trustReport() {
+        leave()
+        state.phase = .trusted
+    }
+
     /// The node has said goodbye, which ends all suspicions.
     mutating func leave() {
         state.leave()

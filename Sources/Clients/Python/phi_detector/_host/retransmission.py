@@ -4,7 +4,7 @@ import socket
 import struct
 import sys
 
-from ._host.descriptors import borrowed_socket
+from .descriptors import borrowed_socket
 
 _TCP_THIN_LINEAR_TIMEOUTS = 16  # linux/tcp.h
 _TCP_RTO_MAX_MS = 44  # from Linux 6.15 on

@@ -1,8 +1,8 @@
 import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
+import PhiConfiguration
 import Synchronization
-import ZeroMQ
 
 /// What a detector exchanges with the thread that makes it a member of a cluster. Neither side waits for the other.
 package final class ClusterLink: Sendable {
@@ -10,12 +10,19 @@ package final class ClusterLink: Sendable {
     package enum Report: Sendable {
         /// Transitions, restarts, and the notices that amend verdicts, in order.
         case published([EventMessage])
-        /// The verdicts of an earlier run. It takes long to parse them, so the receiver does.
+        /// The verdicts of an earlier run.
         case restored(@Sendable () -> [EventMessage])
         /// Their planned absence has begun, or was restored.
         case paused([NodeIdentity])
         /// The answer to `reportSilence`; nil if the detector does not know the node.
         case silence(NodeIdentity, Silence?)
+        case changed([SharedChange])
+        /// The answer to `catchUp`.
+        case caughtUp
+        /// Asks to be told when etcd has all changes so far, or else why it has not.
+        case confirm(@Sendable (_ problem: String?) -> Void)
+        /// Asks what each detector says about a node.
+        case votes(on: NodeIdentity, @Sendable ([String: String]) -> Void)
     }
     /// What the detector knows of a node beyond its verdicts.
     package struct Silence: Sendable {
@@ -41,17 +48,25 @@ package final class ClusterLink: Sendable {
         case expect(NodeIdentity, within: Duration)
         case expectNoLonger(NodeIdentity)
         case reportSilence(NodeIdentity)
+        case catchUp(SharedState)
+        case adopt([SharedChange])
     }
     package let reports: Mailbox<Report>
     /// Pings that this detector has received, and the others are to get.
     package let unsharedPings: Mailbox<PendingPing>
+    package let alerts: ClusterAlerts
+    /// A fingerprint of each setting that all detectors should share.
+    package let settings = Mutex<[String: String]>([:])
+    /// The id of the cluster, once that has admitted the detector.
+    package let admittedID = Mutex<String?>(nil)
     private let current: Mutex<ClusterStatus>
     private let links: ServiceLinks
 
     /// A millisecond or two of the detector loop.
     private static let requestsPerInput = 500
 
-    init(_ status: ClusterStatus, _ links: ServiceLinks) throws(ZeroMQError) {
+    init(_ status: ClusterStatus, _ configuration: ServiceConfiguration, _ links: ServiceLinks) throws {
+        alerts = try ClusterAlerts(status, configuration, links)
         self.links = links
         (reports, unsharedPings) = (try Mailbox(), try Mailbox())
         current = Mutex(status)
@@ -73,15 +88,63 @@ package final class ClusterLink: Sendable {
             links.requests.put(.request(.cluster(Array(all[start...].prefix(Self.requestsPerInput)), replies: reports)))
         }
     }
+
+    /// Lets the reply to a change wait until etcd has that change, and adds the votes to an explanation.
+    /// - Throws: If a change would hold only for this detector.
+    func sink(_ sink: ReplySink, for request: DetectorRequest) throws(ControlError) -> ReplySink {
+        let status = status
+        let publisher = links.publisher
+        func detour(_ report: @escaping @Sendable ([UInt8]) -> Report) -> ReplySink {
+            ReplySink { [reports] reply in
+                if case .success(let json) = reply { reports.put(report(json)) } else { sink.put(reply) }
+            }
+        }
+        switch request {
+        case .pause, .resume, .forget, .tune:
+            guard status.scope == .cluster else {
+                throw ControlError(
+                    .refused,
+                    "nothing was changed, because the other detectors would not learn of it: \(status.problem ?? "this one has not joined its cluster yet")"
+                )
+            }
+            return detour { json in
+                .confirm { problem in
+                    let error = problem.map {
+                        ControlError(
+                            .refused,
+                            "only this detector is sure to have the change, so repeat it when etcd works: \($0)")
+                    }
+                    publisher.put(
+                        .reply(Reply(content: error.map(Reply.Content.refusal) ?? .answer { json }, sink: sink)))
+                }
+            }
+        case .explain(let node) where status.scope == .cluster:
+            return detour { json in
+                .votes(on: node) { votes in
+                    let start = Array(json.dropLast()) + #","votes":"#.utf8
+                    publisher.put(
+                        .reply(
+                            Reply(
+                                content: .answer { try start + WireJSON.encode(votes) + [UInt8(ascii: "}")] },
+                                sink: sink)))
+                }
+            }
+        default: return sink
+        }
+    }
 }
 
 /// The event publisher's side of a link.
 struct ClusterOutbox {
     let link: ClusterLink
+    var journal: ClusterJournal
     private var events: [EventMessage] = []
     private var paused: [NodeIdentity] = []
 
-    init(_ link: ClusterLink) { self.link = link }
+    init(_ link: ClusterLink, _ journal: ClusterJournal) {
+        self.link = link
+        self.journal = journal
+    }
 
     /// Keeps an event for the cluster, or marks it as local if it cannot get there now.
     mutating func add(_ event: inout EventMessage) {
@@ -95,7 +158,7 @@ struct ClusterOutbox {
             {
                 paused.append(node)
             }
-            guard notice.code == Notice.Code.restarted.rawValue || event.amendsVerdicts else { return }
+            guard event.isPassedOnByCluster else { return }
         }
         events.append(event)
     }

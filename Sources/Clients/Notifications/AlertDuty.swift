@@ -1,0 +1,120 @@
+import HeartbeatProtocol
+import Incidents
+import PhiAccrual
+
+/// Which alerts a detector of a cluster sends.
+package enum SendingRole: Hashable, Sendable {
+    /// Another detector sends. This one only reports its own trouble, and ends the alerts that it has begun alone.
+    case standby
+    /// It has the cluster's lease for sending.
+    case sender
+    /// It cannot know whether another detector sends, so it sends everything, under its name.
+    case alone(detector: String)
+}
+
+/// What the sender of a cluster leaves in etcd for its successor.
+struct SharedAlerts: Codable, Sendable {
+    var at: Timestamp
+    var ledgers: SavedLedgers
+}
+
+/// Passes the incidents of a cluster's detector on to its ledgers, as far as its role says so.
+///
+/// All detectors find their incidents in the same verdicts, so a new sender needs only the ledgers of the former one. Its ids may
+/// still differ, for example if it has started later. An inherited alert then goes on under the id that the receivers know.
+struct AlertDuty: Sendable {
+    private struct Ended {
+        let open: IncidentState
+        let end: IncidentState
+        let at: Timestamp
+    }
+    private static let maxEnded = 200
+    /// Longer than a cluster is without a sender.
+    private static let memory: Int64 = 60_000_000_000  // ns
+    /// Two detectors end an incident within this time.
+    private static let tolerance: Int64 = 2_000_000_000  // ns
+
+    private(set) var role = SendingRole.standby
+    /// Whether the role may have changed without its knowledge. It then sends nothing.
+    var isInDoubt = false
+    /// The time of the last `SharedAlerts` that the ledgers include.
+    var includedUntil = Timestamp(unixNanoseconds: .min)
+    /// The incidents whose alerts the cluster's sender may not know.
+    private var own: Set<String>
+    /// By this detector's id of an incident, the id that receivers know.
+    private var aliases: [String: String] = [:]
+    private var unclaimed: [Alert.Topic: (id: String, until: Instant)] = [:]
+    /// The incidents that have ended while another detector was to send.
+    private var ended: [Ended] = []
+
+    /// - Parameter restored: The incidents in the ledgers of its state folder.
+    init(restored: Set<String>) { own = restored }
+
+    func isOwn(_ incident: Incident) -> Bool { incident.isAboutOneDetector || own.contains(incident.id) }
+    func knownID(of id: String) -> String { aliases[id] ?? id }
+
+    mutating func change(to role: SendingRole) {
+        self.role = role
+        if role == .sender { own = [] }
+        if role == .standby { unclaimed = [:] }
+    }
+
+    /// Keeps the memory bounded.
+    mutating func forget(allBut ids: Set<String>) {
+        own.formIntersection(ids)
+        aliases = aliases.filter { ids.contains($0.value) }
+    }
+
+    /// The incident as the ledgers get it; nil if it is another detector's duty.
+    /// - Parameter alerted: The ids of the incidents in the ledgers.
+    mutating func outgoing(_ open: OpenIncident, alerted: Set<String>, at now: Instant) -> OpenIncident? {
+        var state = open.state
+        if let earlier = unclaimed.removeValue(forKey: Alert.Topic(state.incident)), now < earlier.until {
+            aliases[state.incident.id] = earlier.id
+        }
+        state.incident.id = knownID(of: state.incident.id)
+        if role == .standby, !isOwn(state.incident) { return nil }
+        if case .alone(let name) = role, state.incident.ended == nil {
+            if !alerted.contains(state.incident.id) { own.insert(state.incident.id) }
+            if isOwn(state.incident), state.incident.kind != .blind {
+                state.incident.summary += " (reported by \(name) alone, without its cluster)"
+            }
+        }
+        return state.incident == open.state.incident ? open : OpenIncident(state)
+    }
+
+    mutating func noteEnd(_ end: IncidentState, of open: IncidentState, at time: Timestamp) {
+        guard role == .standby, !isOwn(end.incident) else { return }
+        ended = ended.suffix(Self.maxEnded - 1) + [Ended(open: open, end: end, at: time)]
+    }
+
+    /// Takes over the alerts of the former sender.
+    /// - Returns: The changes that it has missed of incidents that are over, in order.
+    mutating func inherit(_ shared: SharedAlerts, open: Set<String>, at now: Instant, time: Timestamp)
+        -> [IncidentState]
+    {
+        includedUntil = shared.at
+        let records = Array(shared.ledgers.receivers.values.joined())
+        let continued = records.filter { $0.end == nil && $0.takenOverNodes == nil }.map(\.incident)
+        for incident in continued where !open.contains(incident.id) {
+            unclaimed[Alert.Topic(incident)] = (incident.id, now + IncidentTiming.changeDelay)
+        }
+        let known = Set(records.map { Alert.Topic($0.incident) })
+        let since = max(shared.at.unixNanoseconds.addingSaturated(Self.tolerance), time.unixNanoseconds - Self.memory)
+        return exchange(&ended, with: []).flatMap { each -> [IncidentState] in
+            let topic = Alert.Topic(each.end.incident)
+            if continued.contains(where: { Alert.Topic($0) == topic && $0.began < each.at }) { return [each.end] }
+            return each.at.unixNanoseconds > since && !known.contains(topic) ? [each.open, each.end] : []
+        }
+    }
+}
+
+extension Alert.Topic {
+    init(_ incident: Incident) { self.init(incident, group: nil) }
+}
+
+extension SavedLedgers {
+    func filter(_ isIncluded: (Incident) -> Bool) -> SavedLedgers {
+        SavedLedgers(receivers: receivers.mapValues { $0.filter { isIncluded($0.incident) } }, roles: roles)
+    }
+}

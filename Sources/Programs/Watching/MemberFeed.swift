@@ -1,0 +1,108 @@
+import EventLoop
+import HeartbeatProtocol
+import PhiAccrual
+import PhiClient
+import Platform
+import ZeroMQ
+
+/// Reads the verdicts of a cluster from one of its detectors, without access to etcd. If that one fails, it turns to the next.
+///
+/// Each detector numbers these events itself, so the present state follows after a change of the detector.
+struct MemberFeed {
+    private typealias Page = EventsAnswer<EventMessage>
+    private static let timeout = Duration.seconds(3)
+
+    private let cluster: String
+    private let detectors: [Endpoint]
+    private let stop: WakeUp
+    private let deliver: (VerdictFeed.Item) -> Void
+    private var start: PhiEvents.Start
+    private var position: (epoch: UInt64, sequence: UInt64)?
+
+    /// - Parameter detectors: Their endpoints for requests.
+    init(
+        cluster: String, at detectors: [Endpoint], from start: VerdictFeed.Start, stop: WakeUp,
+        deliver: @escaping (VerdictFeed.Item) -> Void
+    ) {
+        self.cluster = cluster
+        self.detectors = detectors
+        self.stop = stop
+        self.deliver = deliver
+        self.start = start.position
+        position = start.cursor.map { ($0.epoch, $0.through) }
+    }
+
+    /// Returns when `stop` is signalled.
+    mutating func run() throws {
+        var index = 0
+        while !stop.isSignalled {
+            var client = try ControlClient(endpoint: detectors[index])
+            do {
+                try follow(at: &client)
+            } catch let error as ControlError where error.code == .gone || error.code == .otherEpoch {
+                deliver(
+                    .gap(
+                        after: position?.sequence ?? 0,
+                        sentence: "the detector at \(detectors[index].address) does not have the next event"))
+                position = nil
+                start = .snapshot
+            } catch {
+                if let error = error as? ControlError, error.code != .busy, error.code != .refused { throw error }
+                deliver(.trouble("the cluster \(cluster) cannot be read: \(error)"))
+                deliver(.interrupted("\(error)"))
+                index = (index + 1) % detectors.count
+                usleep(300_000)
+            }
+        }
+    }
+
+    private mutating func follow(at client: inout ControlClient) throws {
+        let status = try client.status(within: Self.timeout)
+        guard let member = status.cluster, member.name == cluster else {
+            throw ControlError(
+                .noMatch, "this detector is not in the cluster \(cluster): name one that is with --from, or add --etcd")
+        }
+        guard let id = member.id else {
+            throw ControlError(.busy, "this detector has not joined the cluster yet, or is older than version 0.5")
+        }
+        deliver(.definition(levels: status.levels.map(\.name), id: id))
+        if position == nil { position = try begin(at: &client) }
+        var isLive = false
+        var nextCheck = MonotonicClock.now
+        while !stop.isSignalled, let (epoch, sequence) = position {
+            let page = try read(.all, since: sequence, epoch: epoch, at: &client)
+            position = (epoch, page.through)
+            if page.more { continue }
+            if !exchange(&isLive, with: true) { deliver(.live(epoch: epoch, sequence: page.through)) }
+            if MonotonicClock.now >= nextCheck {
+                nextCheck = MonotonicClock.now + .seconds(1)
+                if let problem = try client.status(within: Self.timeout).cluster?.problem {
+                    throw ControlError(.busy, problem)
+                }
+                deliver(.trouble(nil))
+            }
+            _ = try read(.news, since: page.through, epoch: epoch, at: &client)
+        }
+    }
+
+    private func begin(at client: inout ControlClient) throws -> (epoch: UInt64, sequence: UInt64) {
+        let end = try read(.news, since: 0, epoch: nil, at: &client)
+        guard start == .snapshot else { return (end.epoch, start == .now ? end.through : 0) }
+        var page = try read(.snapshot, since: 0, epoch: end.epoch, at: &client, upTo: end.through)
+        while page.more {
+            page = try read(.snapshot, since: page.through, epoch: end.epoch, at: &client, upTo: end.through)
+        }
+        return (end.epoch, end.through)
+    }
+
+    /// Delivers the events of one page.
+    private func read(
+        _ selection: EventQuery.Selection, since: UInt64, epoch: UInt64?, at client: inout ControlClient,
+        upTo last: UInt64 = .max
+    ) throws -> Page {
+        let query = EventQuery(selection, since: since, epoch: epoch, prefix: EventQuery.clusterPrefix)
+        let page: Page = try client.request(ControlFrame(.events(query)), within: Self.timeout)
+        for event in page.events where event.place.sequence <= last { deliver(.event(event, json: event.json)) }
+        return page
+    }
+}

@@ -1,0 +1,73 @@
+import DetectorService
+import DurableFiles
+import EventLoop
+import PhiAccrual
+import PhiConfiguration
+import Synchronization
+
+/// The thread that reads the cluster's verdicts for a detector: first those that its history lacks, then the state, and then each change.
+struct CommonFeedRun {
+    private typealias Position = (epoch: UInt64?, sequence: UInt64)
+    /// The detector has no vote until it has read these, which takes some seconds.
+    private static let maxMissedRevisions: Int64 = 20_000
+
+    private let link: ClusterLink
+    private let access: EtcdAccess
+    private let stop: WakeUp
+    /// Says how far the history has the events.
+    private let file: DurableFile?
+
+    init(_ link: ClusterLink, _ configuration: ServiceConfiguration, stop: WakeUp) {
+        self.link = link
+        self.stop = stop
+        access = configuration.cluster.etcd
+        file = configuration.state.map { DurableFile(path: "\($0)/cluster/position", layout: .text) }
+    }
+
+    func run() throws {
+        let name = link.status.name
+        // The verdicts of a cluster that refuses this detector are about other nodes.
+        let isAdmitted: @Sendable (String) -> Bool = { [link] id in link.admittedID.withLock { $0 == id } }
+        var past = ClusterFeed(cluster: name, etcd: access, from: .beginning, after: storedPosition, stop: stop)
+        past.backlogLimit = Self.maxMissedRevisions
+        past.needsVotes = { _ in false }
+        past.isWanted = isAdmitted
+        try past.run { if case .event(let event) = $0 { link.alerts.receive(.past(event.message)) } }
+
+        var feed = ClusterFeed(cluster: name, etcd: access, from: .snapshot, after: nil, stop: stop)
+        feed.mirrorsState = true
+        feed.needsVotes = { _ in false }
+        feed.isWanted = isAdmitted
+        var position: Position?
+        var nextWrite = MonotonicClock.now
+        try feed.run { item in
+            switch item {
+            case .event(let event):
+                link.alerts.receive(.event(event.message))
+                position?.sequence = event.message.place.sequence
+            case .live(let epoch, let sequence):
+                link.alerts.receive(.live)
+                position = (epoch, sequence)
+            case .compacted, .rolledBack:
+                link.alerts.receive(.gap)
+                position = nil
+            case .problem, .note, .lag: return
+            }
+            guard position != nil, MonotonicClock.now >= nextWrite else { return }
+            nextWrite = MonotonicClock.now + .seconds(5)
+            store(position)
+        }
+        store(position)
+    }
+
+    private var storedPosition: Position? {
+        let numbers = String(decoding: (try? file?.read()) ?? [], as: UTF8.self).split(whereSeparator: \.isWhitespace)
+            .compactMap { UInt64($0) }
+        return numbers.count == 2 ? (numbers[0], numbers[1]) : nil
+    }
+
+    /// If this fails, the next run reads some events again, and the history leaves out the verdicts that it has.
+    private func store(_ position: Position?) {
+        if let position { try? file?.write(Array("\(position.epoch ?? 0) \(position.sequence)\n".utf8)) }
+    }
+}

@@ -1,0 +1,148 @@
+import DurableFiles
+import HeartbeatProtocol
+import Incidents
+import Logging
+import PhiAccrual
+import PhiConfiguration
+import StateStore
+
+/// A detector's log of the cluster's verdicts, with its own notices. History, availability, and subscribers without etcd read it.
+///
+/// It has a state store of its own, because the detector's feed must go on to mean the detector's own verdicts.
+struct ClusterJournal {
+    enum Input: Sendable {
+        /// From a time in which the detector did not run. The log may have it already.
+        case past(EventMessage)
+        case events([EventMessage])
+        /// Nodes of which it has not been told in this run were forgotten meanwhile.
+        case stateComplete
+        /// The detector has caught up, or is alone. Some detector has always listened since this time.
+        case listening(since: Timestamp)
+    }
+    /// These say that one detector could not judge, while the cluster could.
+    private static let omittedCodes: Set = [
+        "detector-stopped", "detector-paused", "suspended", "overloaded", "caught-up", "clock-step",
+    ]
+    private static let maxHeldNotices = 10_000
+
+    private(set) var log: EventLog
+    let store: StoreWriter?
+    /// Before this time, the detector's own log is the history. Nil if it has always been in a cluster with a journal.
+    let since: Timestamp?
+    var subscribers = WaitingSubscribers()
+    private let nodes: CommonNodes
+    /// The own notices wait until the past has been read, so that times rise. Nil afterwards.
+    private var held: [NoticeMessage]? = []
+    private var unstored: [StoredEvent] = []
+
+    init(_ configuration: ServiceConfiguration, hasOwnPast: Bool, _ nodes: CommonNodes, _ links: ServiceLinks) throws {
+        var own = configuration
+        own.state = configuration.state.map { "\($0)/cluster" }
+        let recovered = try RecoveredState(of: own, clocks: links.clocks, logger: links.logger)
+        log = try recovered.restoringLog(of: own)()
+        store = recovered.store
+        self.nodes = nodes
+        let file = own.state.map { DurableFile(path: "\($0)/since", layout: .text) }
+        var time = (try? file?.read()).flatMap { Int64(String(decoding: $0, as: UTF8.self).trimmedSetting) }
+        if time == nil {
+            let start = hasOwnPast ? links.clocks.wall() : 0
+            try? file?.write(Array("\(start)\n".utf8))
+            time = start
+        }
+        since = time.flatMap { $0 > 0 ? Timestamp(unixNanoseconds: $0) : nil }
+    }
+
+    mutating func apply(_ input: Input, to availability: AvailabilityLink, time: Timestamp) {
+        switch input {
+        case .past(let event):
+            let last = log.lastTransition(on: event.topic)?.at ?? since?.unixNanoseconds ?? .min
+            if event.place.at.unixNanoseconds > last { append(event, to: availability) }
+        case .events(let events):
+            for event in events where held == nil || event.kind == .transition { append(event, to: availability) }
+        case .stateComplete:
+            for case (let level?, let group?, let name?) in log.state.filter({ !$0.isDropped }).map(
+                \.unpacked.topic.names)
+            {
+                guard let node = try? NodeIdentity(group: group, name: name), nodes[NodeKey(of: node)] == nil else {
+                    continue
+                }
+                append(
+                    .transition(TransitionMessage(forgetting: node, level: level, cause: nil, at: time)),
+                    to: availability)
+            }
+        case .listening(let start):
+            for notice in held.take() ?? [] {
+                append(.notice(Self.limitingAbsence(in: notice, to: start)), to: availability)
+            }
+        }
+    }
+
+    mutating func add(own event: EventMessage, to availability: AvailabilityLink) {
+        guard case .notice(let notice) = event, !event.isPassedOnByCluster, notice.kind != .hold,
+            !Self.omittedCodes.contains(notice.code)
+        else { return }
+        guard held?.count ?? .max < Self.maxHeldNotices else { return append(event, to: availability) }
+        held?.append(notice)
+    }
+
+    /// Of a detector's downtime, only that part is unknown in which no other detector listened.
+    private static func limitingAbsence(in notice: NoticeMessage, to listeningSince: Timestamp) -> NoticeMessage {
+        guard let away = notice.numbers["away_seconds"], listeningSince < notice.place.at else { return notice }
+        var notice = notice
+        let unknown =
+            away - notice.place.at.unixNanoseconds.subtractingSaturated(listeningSince.unixNanoseconds).seconds
+        notice.numbers["away_seconds"] = unknown > 0 ? unknown : nil
+        if unknown > 0 { notice.place.at = listeningSince }
+        return notice
+    }
+
+    private mutating func append(_ event: EventMessage, to availability: AvailabilityLink) {
+        var event = event
+        if case .transition(var change) = event {
+            let last = log.lastTransition(on: event.topic)?.verdict
+            guard last ?? .forgotten != change.to else { return }
+            change.from = last ?? .new
+            event = .transition(change)
+        }
+        event.place = log.nextPlace(on: event.topic, at: max(event.place.at, since ?? event.place.at))
+        let stored = StoredEvent(event)
+        log.append(stored, of: event)
+        unstored.append(stored)
+        availability.add(AvailabilityEvent(event, json: stored.json))
+        if unstored.count >= 256 { persist() }
+    }
+
+    mutating func persist() {
+        if !unstored.isEmpty { store?.append(exchange(&unstored, with: []), []) }
+    }
+
+    /// - Parameter isTimeUp: True once a second.
+    mutating func answerSubscribers(isTimeUp: Bool) {
+        subscribers.answer(from: log, isTimeUp: isTimeUp)
+        if isTimeUp, store?.loss != nil { _ = store?.resume(with: log) }
+    }
+
+    /// - Precondition: The query has the prefix of the cluster.
+    mutating func answer(_ query: EventQuery, _ received: ReceivedRequest) throws(ControlError) {
+        guard held == nil else {
+            throw ControlError(.busy, "the detector has not read the verdicts of its cluster yet")
+        }
+        var query = query
+        query.prefix = String(query.prefix.trimmingPrefix(EventQuery.clusterPrefix))
+        guard query.selection != .news else {
+            return try subscribers.add(query, rights: received.sender?.rights, sink: received.sink)
+        }
+        received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
+    }
+
+    /// Makes a page of the history, which begins in the detector's own log.
+    func history(_ request: HistoryRequest, after own: EventLog, _ ownStore: StoreWriter?)
+        -> @Sendable () -> HistoryPage
+    {
+        guard let since, request.from < since else { return HistoryPage.maker(for: request, log, store) }
+        var earlier = request
+        earlier.to = min(request.to, since)
+        let page = HistoryPage.maker(for: earlier, own, ownStore)
+        return { request.to > since ? page().continuing(at: since) : page() }
+    }
+}

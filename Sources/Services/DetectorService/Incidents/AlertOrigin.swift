@@ -1,0 +1,30 @@
+import Notifications
+import PhiConfiguration
+import Synchronization
+
+/// Says which installation a detector's alerts come from.
+final class AlertOrigin: Sendable {
+    /// The scope of alerts unless the configuration names one, or the detector is in a cluster.
+    private let ownScope: String
+    /// Where the detector serves the live page.
+    private let httpAddress: String?
+    private let cluster: ClusterLink?
+    let configuration: Mutex<ServiceConfiguration>
+
+    init(_ configuration: ServiceConfiguration, ownScope: String, httpAddress: String?, cluster: ClusterLink?) {
+        self.configuration = Mutex(configuration)
+        self.ownScope = ownScope
+        self.httpAddress = httpAddress
+        self.cluster = cluster
+    }
+
+    /// Shards often share one configuration file, so a name from the file gets the shard too.
+    var present: Origin {
+        let configuration = configuration.withLock { $0 }
+        let shard = configuration.shard
+        let ofCluster = (cluster?.status).map { AlertScope.ofCluster($0.name, id: $0.id ?? "") }
+        let name = configuration.incidents.scope ?? ofCluster ?? ownScope
+        let scope = shard == .whole ? name : "\(name)-shard-\(shard.number)-of-\(shard.count)"
+        return Origin(scope: scope, page: configuration.externalURL.resolved(servingAt: httpAddress))
+    }
+}

@@ -1,0 +1,212 @@
+"""Three hosts with etcd and a detector each are one installation, while all of them are replaced, and while etcd fails. It needs root."""
+import json
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from harness import Program, until
+from live import ROOT, Run, require
+from network import Network
+
+SETTINGS = """
+cluster: {name: shop, etcd: [%s]}
+insecure: true
+levels: {suspect: timeout=4s, evict: timeout=1h}
+incidents: {after: 3s}
+notify: [{exec: 'printf "%%s\\n" "$(cat)" >> pages'}]
+"""
+SUBSCRIBER = "import phi_detector\nfor event in phi_detector.cluster_events(): print(event.kind, event.node, event.to, flush=True)"
+
+
+class Site:
+    """The fourth host has the nodes and the operator. Each joins with one invitation."""
+
+    def __init__(self, run: Run, *options: str) -> None:
+        self.run, self.options = run, options
+        self.network = Network(run, 4)
+        *self.hosts, self.outside = self.network.hosts
+        peers = ",".join(f"m{number}=http://{host.address}:2380" for number, host in enumerate(self.hosts))
+        self.etcd_options = [f"--initial-cluster={peers}", "--quota-backend-bytes=8000000", "--listen-client-urls=http://0.0.0.0:2379"]
+        self.etcd = [self.start_etcd(number) for number in range(3)]
+        for member in self.etcd:
+            member.line("ready to serve client requests")
+        run.output("keygen", "detector")
+        (run.folder / "phi.yaml").write_text(SETTINGS % ", ".join(f"'http://{host.address}:2379'" for host in self.hosts))
+        (run.folder / "pages").touch()
+        self.detectors = [self.start_detector(number) for number in range(3)]
+        for number in range(3):
+            addresses = run.folder / f"d{number}/keys/cluster"
+            until("the addresses of all members", lambda file=addresses: file.exists() and len(file.read_text().split()) == 3, self.detectors[number])
+        self.operator = "PHI_INVITATION=" + run.output("invite", "--operator", "--state=d1").split()[-1]
+        self.invitation = "PHI_INVITATION=" + run.output("invite", "web", "--state=d0").split()[-1]
+        self.everywhere("the invitation", lambda number: "web" in run.output("invite", "--list", f"--state=d{number}"))
+        self.nodes = {f"n{number}": self.beat(f"n{number}", rack=number // 2) for number in range(10)}
+        self.everywhere("all nodes", lambda number: list(self.states(number).values()) == ["trusted"] * 10)
+
+    def start_etcd(self, number: int) -> Program:
+        address = f"http://{self.hosts[number].address}"
+        return self.hosts[number].start(
+            require("/usr/bin/etcd", "etcd-server"), f"--name=m{number}", f"--data-dir=m{number}", f"--advertise-client-urls={address}:2379",
+            f"--listen-peer-urls={address}:2380", f"--initial-advertise-peer-urls={address}:2380", *self.etcd_options)
+
+    def start_detector(self, number: int) -> Program:
+        host, keys = self.hosts[number], self.run.folder / f"d{number}/keys"
+        for folder in (keys.parent, keys):
+            folder.mkdir(0o700)
+        shutil.copy(self.run.folder / "detector.key", keys)
+        return host.start(self.run.phi, "detect", "--config=phi.yaml", f"--name=d{number}", f"--state=d{number}", f"--listen={host.address}", *self.options)
+
+    def beat(self, name: str, rack: int) -> Program:
+        return self.outside.start("env", self.invitation, self.run.phi, "beat", f"--node={name}", f"--label=rack=r{rack}", "--every=500ms")
+
+    def call(self, number: int, *words: str) -> subprocess.CompletedProcess[str]:
+        line = ["nsenter", f"--net={self.network.hosts[number].path}", *words]
+        return subprocess.run(line, env=self.run.environment, capture_output=True, text=True, check=False)
+
+    def phi(self, number: int, *words: str) -> subprocess.CompletedProcess[str]:
+        return self.call(number, "env", self.operator if number == 3 else "PHI_INVITATION=none", self.run.phi, *words, "--timeout=30s")
+
+    def command(self, number: int, *words: str) -> None:
+        """A detector refuses changes while it has no connection to etcd."""
+        until(f"phi {words}", lambda: self.phi(number, *words).returncode == 0)
+
+    def get(self, number: int, path: str) -> str:
+        return self.call(number, "curl", "--noproxy", "*", "-sf", f"http://127.0.0.1:7780/{path}").stdout
+
+    def ask(self, number: int, path: str) -> Any:
+        return json.loads(until(f"an answer to {path}", lambda: self.get(number, f"api/v1/{path}")))
+
+    def explain(self, number: int, node: str) -> Any:
+        return json.loads(self.phi(number, "explain", node, "--json").stdout or "{}")
+
+    def states(self, number: int) -> dict[str, str]:
+        return {node["node"]: node["state"] for node in self.ask(number, "nodes")["nodes"]}
+
+    def everywhere(self, what: str, holds: Callable[[int], object]) -> None:
+        for number in range(3):
+            until(f"{what} at d{number}", lambda number=number: holds(number), self.detectors[number])
+
+    def messages(self, subject: str, step: str = "opened") -> list[Any]:
+        sent = [json.loads(line) for line in (self.run.folder / "pages").read_text().split("\n")[:-1]]
+        return [each["data"] for each in sent if each["type"] == f"incident.{step}" and each["data"]["subject"] == subject]
+
+    def death(self, name: str, stage: str) -> Any:
+        start = time.monotonic()
+        self.nodes[name].kill()
+        page = until(f"the page for {name}", lambda: self.messages(f"web/{name}"))[0]
+        print(f"  {stage}: paged after {time.monotonic() - start:.1f} s")
+        return page
+
+    def sender(self) -> int:
+        return int(until("a sender", lambda: self.ask(0, "status")["cluster"].get("sender"))[1])
+
+    def replace(self, number: int, victim: str) -> None:
+        was_sender = self.sender() == number
+        self.detectors[number].kill()
+        self.detectors[number].wait()
+        shutil.rmtree(self.run.folder / f"d{number}")
+        self.death(victim, "the sender is dead" if was_sender else "a detector is dead")
+        self.detectors[number] = self.start_detector(number)
+        self.detectors[number].line("joined the cluster")
+        until("its votes", lambda: list(self.explain(number, "web/n9").get("votes", {}).values()).count("trusted") >= 3 - len(self.options))
+
+    def prepare(self) -> None:
+        """Pauses a rack, and reports two jobs."""
+        self.command(3, "pause", "--label=rack=r0", "--for=1h")
+        self.command(2, "tune", "--node=web/n9", "suspect=timeout=9s")
+        for name in ("n0", "n1"):
+            self.nodes[name].kill()
+        for number, name in enumerate(("daily", "weekly")):
+            assert self.get(number, f"beat/jobs/{name}?every=1d").startswith("OK")
+
+    def check(self, dead: list[str]) -> None:
+        wanted = dict.fromkeys([*self.nodes, "daily", "weekly"], "trusted") | dict.fromkeys(("n0", "n1"), "paused") | dict.fromkeys(dead, "suspected")
+        self.everywhere(f"the states {wanted}", lambda number: self.states(number) == wanted)
+        self.everywhere("the headline", lambda number: self.ask(number, "overview")["headline"]["text"].startswith(f"{len(dead)} of 10 watched nodes"))
+        self.everywhere("the tune", lambda number: "timeout=9s" in self.phi(number, "tune").stdout)
+        self.everywhere("a failing status", lambda number: self.phi(number, "status").returncode == 1)
+        for name in dead:
+            self.everywhere(f"{name} in the history", lambda number: "suspected" in self.phi(number, "history", f"--node=web/{name}").stdout)  # noqa: B023
+            self.everywhere(f"the outage of {name}", lambda number: self.ask(number, f"availability?node=web/{name}")["total"]["outages"] == 1)  # noqa: B023
+            self.run.expect(not self.messages(f"web/{name}", "closed"), f"the alert of {name} stays open")
+        for subject in ("web/n0", "web/n1", "rack=r0", "jobs/daily", "jobs/weekly"):
+            self.run.expect(not self.messages(subject), f"no page for {subject}")
+
+
+def replace_all(site: Site) -> None:
+    site.prepare()
+    watcher = site.outside.start("env", site.operator, site.run.phi, "watch", "--cluster=shop", "--to=suspected", "--output=text")
+    subscriber = site.outside.start("env", site.operator, f"PYTHONPATH={ROOT}/Sources/Clients/Python", sys.executable, "-c", SUBSCRIBER)
+    site.death("n8", "all is well")
+    dead = ["n8"]
+    first = site.sender()
+    for count in range(1 if site.run.short else 3):
+        dead.append(f"n{2 + 2 * count}")
+        site.replace((first + count) % 3, dead[-1])
+        watcher.line(f"web/{dead[-1]}")
+        subscriber.line(f"transition {dead[-1]} suspected")
+    site.check(dead)
+    print(f"  pages for each node: {[len(site.messages(f'web/{name}')) for name in dead]}")
+    site.command(first, "forget", "web/n8")
+    site.beat("n2", rack=1)
+    for subject in ("web/n8", "web/n2"):
+        end = until(f"the end of {subject}", lambda subject=subject: site.messages(subject, "closed"))[0]
+        site.run.expect(end["id"] in [page["id"] for page in site.messages(subject)], "an alert ends under the id of its page")
+    site.command(first, "resume", "web/n0")
+    until("the page after the pause", lambda: site.messages("web/n0"))
+    site.run.output("invite", "--revoke=web", f"--state=d{first}")
+    site.everywhere("the revocation", lambda number: "web" not in site.run.output("invite", "--list", f"--state=d{number}"))
+
+
+def replacement(run: Run) -> None:
+    """each detector is replaced by an empty one, the sender first"""
+    replace_all(Site(run))
+
+
+def two_replicas(run: Run) -> None:
+    """the same in a cluster in which each detector watches only some nodes"""
+    replace_all(Site(run, "--replicas=2"))
+
+
+def outages(run: Run) -> None:
+    """etcd loses its majority, and then reaches its quota"""
+    site = Site(run)
+    site.prepare()
+    for member in site.etcd[:2]:
+        member.kill()
+    run.expect("alone" in site.death("n2", "etcd has no majority")["summary"], "the page says that it is from one detector")
+    until("the alert about etcd", lambda: site.messages("etcd"))
+    run.expect("nothing was changed" in site.phi(0, "resume", "web/n0").stderr, "a command fails, and says why")
+    run.expect(site.get(2, "beat/jobs/weekly?every=7d").startswith("OK"), "a ping is kept")
+    site.etcd[:2] = [site.start_etcd(number) for number in range(2)]
+    until("the end of the alert about etcd", lambda: len(site.messages("etcd", "closed")) >= len(site.messages("etcd")))
+    site.everywhere("the ping", lambda number: sum(each["pings"] for each in site.explain(number, "jobs/weekly")["job"]["runs"]) == 2)
+    site.check(["n2"])
+
+    alerts = len(site.messages("etcd"))
+    until("the quota", lambda: "exceeded" in site.call(0, "etcdctl", "put", "other", "x" * 120_000).stderr)
+    site.death("n4", "etcd is full")
+    until("the alert about the quota", lambda: any("quota" in page["summary"] for page in site.messages("etcd")[alerts:]))
+    site.check(["n2", "n4"])
+
+
+def isolation(run: Run) -> None:
+    """the sender is cut off from all, and pages only for itself"""
+    site = Site(run)
+    site.prepare()
+    site.network.cut([site.hosts[site.sender()]])
+    site.death("n2", "the sender is cut off")
+    until("the alert about the member", lambda: site.messages("members"), seconds=120)
+    site.network.heal()
+    until("the ends", lambda: site.messages("members", "closed") and site.messages("etcd", "closed"))
+    site.check(["n2"])
+    subjects = {json.loads(line)["data"]["subject"] for line in (run.folder / "pages").read_text().splitlines()}
+    run.expect(subjects == {"web/n2", "members", "etcd"}, f"no further alert: {subjects}")
+
+
+Run(__doc__).main(replacement, two_replicas, outages, isolation)
