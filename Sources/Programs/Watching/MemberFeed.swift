@@ -65,6 +65,7 @@ struct MemberFeed {
         guard let id = member.id else {
             throw ControlError(.busy, "this detector has not joined the cluster yet, or is older than version 0.5")
         }
+        if let problem = member.problem { throw ControlError(.busy, problem) }
         deliver(.definition(levels: status.levels.map(\.name), id: id))
         if position == nil { position = try begin(at: &client) }
         var isLive = false

@@ -55,6 +55,8 @@ struct ClusterRun: ~Copyable {
             } catch let error as EtcdError {
                 session.note(error)
                 Self.receiveIfLate(&session, link, started: started)
+                // A client waits only for three seconds.
+                if case .unreachable = error.reason { session.sharing?.confirm(unless: "\(error)") }
                 if etcd.failOver() { goOnAlone(because: "\(error)") }
             } catch let error as ClusterRefusal {
                 // Later, subscribers may rely on the local feed.

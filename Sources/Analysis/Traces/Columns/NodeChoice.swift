@@ -324,7 +324,11 @@ extension TableSample.Column {
         return map { words.index(of: LogMessage.word(position, of: $0)) }
     }
 
-    var isNumeric: Bool { share(where: NumberStyle.isNumber) >= 0.9 }
+    /// One damaged cell must not turn a measurement with few values into names.
+    var isNumeric: Bool {
+        let share = share(where: NumberStyle.isNumber)
+        return share >= 0.9 || share > 0.5 && map { NumberStyle.isNumber($0) }.count { $0 == false } * 100 <= filled
+    }
     fileprivate var hasFractions: Bool { isNumeric && share { NumberStyle.wholeNumber($0) == nil } > 0.1 }
     /// Whether all its values are 0 or 1.
     var isBinary: Bool {

@@ -20,7 +20,7 @@ struct ClusterSharing: Sendable {
     /// What the next sender needs, until etcd has it.
     var unsharedAlerts: [UInt8]?
     /// Whether it has caught up once. Until then, it has no vote.
-    private(set) var mayVote = false
+    var mayVote: Bool { records.hasCaughtUp }
     private var confirmations: [@Sendable (String?) -> Void] = []
     private let started: Timestamp
     private var watchedShards: Set<UInt8> = []
@@ -40,7 +40,6 @@ struct ClusterSharing: Sendable {
         case .changed(let changes): records.note(changes, in: member.view, at: now)
         case .caughtUp:
             records.noteCaughtUp()
-            mayVote = true
         case .confirm(let reply): confirmations.append(reply)
         case .votes(let node, let reply): reply(member.view.votes(on: node))
         case .published, .restored, .paused, .silence: break
@@ -84,7 +83,7 @@ struct ClusterSharing: Sendable {
             member.registration.since
             ?? member.view.detectors.values.compactMap { $0.value?.since }.reduce(started.unixNanoseconds, min)
         member.registration.since = since
-        member.requests.append(.catchUp(records.catchUp(with: member.view, listeningSince: since)))
+        member.requests.append(.catchUp(records.catchUp(with: member.view, as: member.name, listeningSince: since)))
     }
 
     /// etcd has refused a transaction as too large.
@@ -102,7 +101,7 @@ struct ClusterSharing: Sendable {
         if parts.isEmpty {
             parts = records.writes(limit: limit, maxBytes: maxBytes, in: member.view, at: now, time: time)
         }
-        if parts.isEmpty { parts = Array(membership(of: member).prefix(limit)) }
+        if parts.isEmpty, mayVote { parts = Array(membership(of: member).prefix(limit)) }
         guard !parts.isEmpty else { return nil }
         let keys = member.keys
         return Transaction(

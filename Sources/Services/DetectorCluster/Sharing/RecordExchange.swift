@@ -22,6 +22,8 @@ struct RecordExchange: Sendable {
     private static let memoryOfForgetting: Int64 = 30 * 86_400_000_000_000  // ns
 
     private(set) var progress: Progress?
+    /// At any time in this run.
+    private(set) var hasCaughtUp = false
     private var phase = Phase.behind
     private var pending: [SharedRecord.Name: SharedChange] = [:]
     private var jobs: [NodeIdentity: (record: SharedRecord, due: Instant)] = [:]
@@ -39,25 +41,42 @@ struct RecordExchange: Sendable {
 
     /// The copy of the keys was read anew, or the detector has got further shards.
     mutating func noteGap() { phase = .behind }
-    mutating func noteCaughtUp() { if phase == .asked { phase = .uploading } }
+    mutating func noteCaughtUp() {
+        if phase == .asked { phase = .uploading }
+        hasCaughtUp = true
+    }
 
-    mutating func catchUp(with view: ClusterView, listeningSince: Int64) -> SharedState {
+    mutating func catchUp(with view: ClusterView, as detector: String, listeningSince: Int64) -> SharedState {
         phase = .asked
         let isKnown = progress?.epoch == view.definition.value?.epoch
+        // A detector that was stopped, or is restored from a backup, may have missed changes. It contributes only if it is new to
+        // the cluster, or if no other one is there to fill an empty etcd.
+        let isFirst = !view.detectors.contains { $0 != detector && $1.value?.since != nil }
+        let keepsOwn = !isKnown && (hasCaughtUp || view.members[detector] == nil && (progress == nil || isFirst))
+        let wasRestored = !isKnown && hasCaughtUp && progress != nil
+        var outdated: Set<SharedRecord.Name> = []
         var forgotten: [SharedRecord] = []
         var others: [SharedRecord] = []
         for (name, version) in view.records.sorted(by: { $0.value.key < $1.value.key }) where pending[name] == nil {
             guard let record = view.record(name) else { continue }
             guard case .forgotten(let node) = name else {
-                others.append(record)
+                if wasRestored, name.isOfOperator, version.revision < view.definition.revision {
+                    outdated.insert(name)
+                } else {
+                    others.append(record)
+                }
                 continue
             }
             let isBack = view.records[.job(node)] != nil || view.nodes[node]?.record.revision ?? 0 > version.revision
-            if isKnown, version.revision > progress?.revision ?? 0, !isBack { forgotten.append(record) }
+            if !isKnown || version.revision > progress?.revision ?? 0, !isBack, !wasRestored {
+                forgotten.append(record)
+            }
         }
         for case .put(let record) in pending.values { others.append(record) }
         if isKnown, !forgotten.isEmpty { progress?.revision = view.revision }
-        return SharedState(forgotten + others, keepsOwn: !isKnown, listeningSince: listeningSince)
+        var state = SharedState(forgotten + others, keepsOwn: keepsOwn, listeningSince: listeningSince)
+        state.outdated = outdated
+        return state
     }
 
     /// Nil if the detector need not know.
@@ -149,6 +168,15 @@ struct RecordExchange: Sendable {
         for name in view.records.keys where pending[name] == nil {
             guard case .forgotten = name, case .forgotten(_, let at)? = view.record(name) else { continue }
             if at < time.unixNanoseconds - Self.memoryOfForgetting { pending[name] = .remove(name) }
+        }
+    }
+}
+
+extension SharedRecord.Name {
+    fileprivate var isOfOperator: Bool {
+        switch self {
+        case .pause, .tuning: true
+        case .job, .forgotten, .invitation: false
         }
     }
 }

@@ -82,7 +82,7 @@ struct ClusterIncidents: Sendable {
         switch item {
         case .past: break
         case .event(let event): verdicts.receive(common: event)
-        case .gap: verdicts.noteGap()
+        case .gap: verdicts.noteGap(at: now)
         case .live: verdicts.noteLive(time: time)
         }
         passEvents(at: now, time: time)

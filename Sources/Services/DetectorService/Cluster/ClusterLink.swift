@@ -112,7 +112,8 @@ package final class ClusterLink: Sendable {
                     let error = problem.map {
                         ControlError(
                             .refused,
-                            "only this detector is sure to have the change, so repeat it when etcd works: \($0)")
+                            "only this detector has the change so far, and passes it on if it runs until etcd works: \($0)"
+                        )
                     }
                     publisher.put(
                         .reply(Reply(content: error.map(Reply.Content.refusal) ?? .answer { json }, sink: sink)))

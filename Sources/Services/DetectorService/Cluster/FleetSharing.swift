@@ -40,7 +40,16 @@ struct Adoption {
         let onlyHere = (fleet.pauses.sharedRecords + tuned).filter { !names.contains($0.name) }
         apply(
             (state.keepsOwn ? [] : onlyHere.map { .remove($0.name) }) + state.records.map(SharedChange.put), to: &fleet)
+        // It has missed their goodbyes.
+        for (key, node) in nodes where !names.contains(.job(node)) {
+            let common = fleet.sharing?.nodes[key]?.levels[0]
+            guard common?.verdict == .left, let left = common?.since,
+                let job = fleet.detector.inspector.sharedJob(of: key)
+            else { continue }
+            if job.lastPing < left.unixNanoseconds { fleet.release(key, at: now) }
+        }
         fleet.sharing?.isCaughtUp = true
+        for name in state.outdated { fleet.sharing?.note(.remove(name)) }
         for record in onlyHere where state.keepsOwn { fleet.sharing?.note(.put(record)) }
         for (_, node) in nodes { fleet.shareJob(node) }
     }

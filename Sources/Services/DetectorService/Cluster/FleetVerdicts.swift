@@ -18,6 +18,8 @@ struct FleetVerdicts: Sendable {
 
     private let levels: [String]
     private var common: [Subject: TransitionMessage] = [:]
+    /// What `common` was before the feed began to deliver its state again.
+    private var former: [Subject: TransitionMessage] = [:]
     private var own: [Subject: TransitionMessage] = [:]
     private var shown: [Subject: Verdict] = [:]
     /// The own verdicts that may have to overrule, and since when.
@@ -39,13 +41,15 @@ struct FleetVerdicts: Sendable {
     // MARK: The cluster
 
     /// The whole state follows.
-    mutating func noteGap() {
-        common = [:]
+    mutating func noteGap(at now: Instant) {
+        former.merge(exchange(&common, with: [:])) { $1 }
+        lastAlone = now
         isLive = false
     }
 
     mutating func noteLive(time: Timestamp) {
         isLive = true
+        former = [:]
         for subject in Self.ordered(
             shown.keys.filter { common[$0] == nil && !overruled.contains($0) && shown[$0] != .learning })
         {
@@ -66,6 +70,8 @@ struct FleetVerdicts: Sendable {
         }
         let subject = Subject(node: node, level: change.level)
         common[subject] = change.to == .forgotten ? nil : change
+        // An etcd that was restored from a snapshot has old verdicts, which the detectors are about to correct.
+        if let known = former[subject], known.place.at > change.place.at { overruled.insert(subject) }
         if shown[subject] ?? .forgotten == change.to { overruled.remove(subject) }
         if !overruled.contains(subject) { show(change, of: subject) }
     }

@@ -45,6 +45,8 @@ package struct SharedState: Hashable, Sendable {
     package let keepsOwn: Bool
     /// Since when some detector has always listened, in Unix nanoseconds.
     package let listeningSince: Int64
+    /// The pauses and tunings that a restore of etcd has brought back. The detector knows better what has become of them.
+    package var outdated: Set<SharedRecord.Name> = []
 
     package init(_ records: [SharedRecord], keepsOwn: Bool, listeningSince: Int64) {
         self.records = records

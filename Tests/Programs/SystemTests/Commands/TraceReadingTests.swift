@@ -28,7 +28,7 @@ extension SystemTests {
 
         @Test func `takes no measurement for a sequence number, and says so`() async throws {
             try await TestBed.run { bed in
-                let rows = (0..<72).map { "\(1_700_000_000 + 600 * $0),door,\(60 + $0 % 24)\n" }
+                let rows = (0..<72).map { "\(1_700_000_000 + 600 * $0),door,\(60 + $0 % 6)\n" }
                 try ("time,device,battery\n" + rows.joined()).write(
                     toFile: bed.path("t.csv"), atomically: false, encoding: .utf8)
                 let replay = try bed.phi("replay", "t.csv")
@@ -36,6 +36,16 @@ extension SystemTests {
                 #expect(
                     replay.output.first?.hasPrefix("Phi replayed 72 heartbeats of 1 node") == true, "\(replay.output)")
                 #expect(replay.errors.contains { $0.contains("--sequence-column") }, "\(replay.errors)")
+            }
+        }
+
+        @Test func `takes no measurement for the nodes because of one damaged cell`() async throws {
+            try await TestBed.run { bed in
+                let rows = (0..<300).map { "\(1_700_000_000 + $0)\tok\t\($0 == 0 ? "#VALUE!" : "\($0 % 5 * 2)")\n" }
+                try rows.joined().write(toFile: bed.path("t.tsv"), atomically: false, encoding: .utf8)
+                let replay = try bed.phi("replay", "t.tsv")
+                #expect(try await replay.exit() == 0)
+                #expect(replay.output.first?.contains("of 1 node") == true, "\(replay.output)")
             }
         }
 

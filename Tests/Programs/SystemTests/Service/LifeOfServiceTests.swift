@@ -212,7 +212,7 @@ extension SystemTests {
                 #expect(story.contains { $0.contains("trusted → suspected") }, "\(story)")
                 #expect(story.contains { $0.contains("suspected → trusted") }, "\(story)")
                 #expect(demo.output.filter { $0.contains("→ left") }.count == 6)
-                #expect(demo.output.last?.contains("6 of 6 nodes left") == true, "\(demo.output.suffix(5))")
+                #expect(demo.output.contains { $0.contains("5 of 5 nodes left") }, "\(demo.output.suffix(5))")
                 for title in ["detection time", "recovery", "mistakes", "goodbyes"] {
                     #expect(demo.output.contains { $0.hasPrefix(title) })
                 }

@@ -6,10 +6,10 @@ import Testing
 @testable import DetectorService
 @testable import Notifications
 
-/// One random history goes to a single detector without faults, and to three of which one is killed, emptied, or cut off. The single
+/// One random history goes to a single detector without faults, and to three of which one is killed, emptied, restored, or cut off. The single
 /// detector is the judge.
 private final class TwinHistory {
-    private enum Fault: CaseIterable { case killed, emptied, cutFromEtcd, cutFromNodes, cutFromAll }
+    private enum Fault: CaseIterable { case killed, emptied, restored, cutFromEtcd, cutFromNodes, cutFromAll }
     private struct Side {
         let receivers = [ModelReceiver(.pagerduty), ModelReceiver(.webhook)]
         /// In this episode, when each node was paged.
@@ -27,6 +27,7 @@ private final class TwinHistory {
     private let nodes: [NodeAnnouncement]
     private var stopped: Set<NodeIdentity> = []
     private var failing: Set<NodeIdentity> = []
+    private var backups: [WholeDetector.Folder] = []
     private var second = 0
     private(set) var story: [String] = []
     private(set) var violations: [String] = []
@@ -65,14 +66,15 @@ private final class TwinHistory {
         let victim = Int.random(in: 0..<3, using: &random)
         let begin = Int.random(in: 0..<35, using: &random)
         let end = begin + .random(in: 1..<35, using: &random)
-        var folder = WholeDetector.Folder()
+        var folder = fault == .restored && !backups.isEmpty ? backups[victim] : WholeDetector.Folder()
+        backups = members.compactMap { $0?.backup }
         for tick in 0..<Self.episode {
             if tick == begin {
                 story.append("\(second): d\(victim) is \(fault) for \(end - begin) s")
                 members[victim]?.etcd?.isCut = fault == .cutFromEtcd || fault == .cutFromAll
                 members[victim]?.isCutFromNodes = fault == .cutFromNodes || fault == .cutFromAll
                 if fault == .killed { folder = members[victim]?.kill() ?? folder }
-                if fault == .killed || fault == .emptied { members[victim] = nil }
+                if [.killed, .emptied, .restored].contains(fault) { members[victim] = nil }
             } else if tick == end {
                 members[victim] = try members[victim] ?? start(victim, in: folder)
                 members[victim]?.etcd?.isCut = false
@@ -105,6 +107,10 @@ private final class TwinHistory {
             command("pause", .pause(request, until: server.now + request.duration), selection)
         case 2, 3: command("resume", .resume, selection)
         case 4 where stopped.contains(identity): command("forget", .forget, NodeSelection(.node(identity)))
+        case 4 where identity.group == "jobs":
+            stopped.insert(identity)
+            story.append("\(second): \(identity) leaves")
+            for detector in addressees() { detector.receive(Ping(.leaving, of: node, interval: 0, reason: nil)) }
         case 5:
             let policy = Bool.random(using: &random) ? try Policy(parsing: "timeout=30s") : nil
             story.append("\(second): tune \(policy?.description ?? "nothing")")

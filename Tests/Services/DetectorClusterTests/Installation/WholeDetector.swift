@@ -102,6 +102,12 @@ final class WholeDetector {
         return detector
     }
 
+    var backup: Folder {
+        var copy = kill()
+        copy.progress = nil
+        return copy
+    }
+
     func kill() -> Folder {
         folder.nodes = fleet.detector.inspector.persistedNodes(from: 0, limit: .max, at: now).page
         folder.policies = fleet.detector.policies

@@ -18,7 +18,7 @@ package struct SharedJob: Hashable, Sendable {
         self.isSuspected = isSuspected
     }
 
-    private var lastPing: Int64 { (job.log.runs.map(\.time) + job.open.runs.map(\.lastStart)).max() ?? job.since }
+    package var lastPing: Int64 { (job.log.runs.map(\.time) + job.open.runs.map(\.lastStart)).max() ?? job.since }
 
     /// Whether it has a ping, or an excuse for a run, that the other one lacks.
     package func isNewer(than other: SharedJob) -> Bool {

@@ -343,7 +343,7 @@ def niceness(run):
 
 
 def cluster(run):
-    """each ping reaches both owners of its node, and is not acknowledged without etcd"""
+    """each ping reaches all owners of its node, and is kept without etcd"""
     etcd = Etcd(run, 1)
     detectors = [HTTPDetector(run, "--cluster=shop", f"--name=d{number}", etcd.option) for number in range(3)]
     until("the owners", lambda: all(each.get("status")["cluster"]["detectors"] == 3 for each in detectors))
@@ -365,7 +365,7 @@ def cluster(run):
     for number in range(12):
         ping(f"/beat/jobs/{number}")
     agree("trusted")
-    for each in detectors:  # their successors know nothing of the jobs
+    for each in detectors:  # their successors have no state directory
         each.kill()
         each.start()
     until("the new owners", lambda: all(each.get("status")["cluster"].get("detectors") == 3 for each in detectors))
@@ -373,7 +373,9 @@ def cluster(run):
         ping(f"/beat/jobs/{number}/9")
     agree("suspected")
     etcd.kill(0)
-    assert get(detectors[0].address, "/beat/jobs/0")[0] == 503
+    assert get(detectors[0].address, "/beat/jobs/0")[0] == 200
+    etcd.start(0)
+    until("the kept ping", lambda: etcd.values("/phi/shop/verdicts/suspect/jobs/")["0"]["to"] == "trusted")
 
 
 Run(__doc__).main(shell, borgmatic, watchdog, rights, bodies, kill, once, runs, schedules, zones, mistakes, outputs, configured, niceness, cluster)
