@@ -217,6 +217,8 @@ struct ClusterSession<Store: ClusterStore> {
             guard last.revision == nil else { throw etcd.error(.unreachable("its watch is silent")) }
             awaited = nil
         }
+        // Its opinions may be about nodes that were forgotten while it was away.
+        if sharing?.records.isCatchingUp == true { return .milliseconds(20) }
         if awaited == nil { try write(at: now) }
         return awaited.map { $0.until - now } ?? (member.hasWork ? .zero : nil)
     }

@@ -33,6 +33,7 @@ struct RecordExchange: Sendable {
     init(_ progress: Progress?) { self.progress = progress }
 
     var isCaughtUp: Bool { phase == .uploading || phase == .current }
+    var isCatchingUp: Bool { phase == .asked }
     var needsCatchUp: Bool { phase == .behind }
     /// Whether etcd has all changes of operators.
     var isSettled: Bool { pending.isEmpty }

@@ -62,10 +62,10 @@ extension CommonNodes.Node {
     /// The state that people see. A detector's own state only adds what the cluster does not vote on.
     func state(atLevel level: Int, own: NodeStatus.State) -> NodeStatus.State {
         switch levels[level].verdict {
+        case .left: .left
         case _ where own == .paused: .paused
         case .suspected: .suspected
         case .trusted: own == .held ? .held : .trusted
-        case .left: .left
         case .new, .learning, .forgotten: own
         }
     }

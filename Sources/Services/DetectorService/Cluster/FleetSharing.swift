@@ -42,11 +42,9 @@ struct Adoption {
             (state.keepsOwn ? [] : onlyHere.map { .remove($0.name) }) + state.records.map(SharedChange.put), to: &fleet)
         // It has missed their goodbyes.
         for (key, node) in nodes where !names.contains(.job(node)) {
-            let common = fleet.sharing?.nodes[key]?.levels[0]
-            guard common?.verdict == .left, let left = common?.since,
-                let job = fleet.detector.inspector.sharedJob(of: key)
-            else { continue }
-            if job.lastPing < left.unixNanoseconds { fleet.release(key, at: now) }
+            if let job = fleet.detector.inspector.sharedJob(of: key), fleet.hasLeft(key, after: job, at: now) {
+                fleet.release(key, at: now)
+            }
         }
         fleet.sharing?.isCaughtUp = true
         for name in state.outdated { fleet.sharing?.note(.remove(name)) }
@@ -83,6 +81,10 @@ struct Adoption {
     private mutating func adopt<Model>(_ job: SharedJob, of node: NodeAnnouncement, in fleet: inout WatchedFleet<Model>)
     {
         guard fleet.watches(node.key) else { return }
+        guard !fleet.hasLeft(node.key, after: job, at: now) else {
+            fleet.sharing?.note(.remove(.job(node.identity)))
+            return
+        }
         if let own = fleet.detector.inspector.sharedJob(of: node.key) {
             guard job.isNewer(than: own) || job.refutesExcuse(of: own, listeningSince: listeningSince) else { return }
         }
@@ -93,6 +95,18 @@ struct Adoption {
 }
 
 extension WatchedFleet {
+    /// Whether this detector or its cluster has got a goodbye that is later than the job's last ping.
+    fileprivate func hasLeft(_ key: NodeKey, after job: SharedJob, at now: Instant) -> Bool {
+        var goodbye: Timestamp?
+        if let common = sharing?.nodes[key]?.levels[0], common.verdict == .left { goodbye = common.since }
+        if goodbye == nil, let own = detector.status(of: key, at: now), own.levels[0].verdict == .left,
+            !own.isSilenceMinimum
+        {
+            goodbye = own.lastArrival.map { civilTime(of: $0) }
+        }
+        return job.lastPing < goodbye?.unixNanoseconds ?? .min
+    }
+
     /// Does nothing outside a cluster, or if the node is no job.
     mutating func shareJob(_ node: NodeIdentity) {
         guard sharing != nil, let job = detector.inspector.sharedJob(of: NodeKey(of: node)),

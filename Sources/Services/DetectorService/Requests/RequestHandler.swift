@@ -70,6 +70,8 @@ struct RequestHandler {
             }
         case .cluster(let requests, let replies):
             for request in requests { apply(request, replies: replies, &fleet, &intake, at: now) }
+            // After the events that follow from it.
+            for case .catchUp in requests { return .reading { _ in replies.put(.caughtUp) } }
         case .control(let request, let sink):
             do { return try perform(request, for: sink, &fleet, intake, &recording, at: now) } catch {
                 return .refusal(error, to: sink)
@@ -224,8 +226,6 @@ struct RequestHandler {
         case .adopt(let changes): adoption.apply(changes, to: &fleet)
         case .catchUp(let state):
             adoption.catchUp(with: state, &fleet)
-            replies.put(.changed(fleet.dequeueSharedChanges()))
-            replies.put(.caughtUp)
             links.publisher.put(.common(.listening(since: Timestamp(unixNanoseconds: state.listeningSince))))
         case .watch(let shards):
             intake.receiveOnly(shards)
