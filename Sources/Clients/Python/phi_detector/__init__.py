@@ -4,7 +4,8 @@
 verdicts, and `Client` sends it requests. `cluster_events` follows the verdicts of a cluster.
 
 All of them take `key`, `server_key`, and `insecure`, which default to PHI_KEY, PHI_SERVER_KEY, and PHI_INSECURE. Their endpoints default to
-PHI_HEARTBEATS, PHI_EVENTS, and PHI_CONTROL, and then to a detector on this machine. Problems go to the logger `phi_detector`.
+PHI_HEARTBEATS, PHI_EVENTS, and PHI_CONTROL, then to the invitation that `phi join` saved, and then to a detector on this machine.
+Without a key, the invitation's keys apply. Problems go to the logger `phi_detector`.
 """
 from ._answers import Change, Explanation, Incidents, NodeStatus, Policies, State, Status
 from ._client import Client
