@@ -302,9 +302,9 @@ struct EventPublisher: ~Copyable {
 
     private mutating func sendBeacon() throws(ZeroMQError) {
         let now = links.now
+        let turn = links.report.turn(at: now, forBeaconDueAt: nextBeacon)
         nextBeacon = now + Self.beaconInterval
         var beacon = log.beacon(of: levels)
-        let turn = links.report.turn(at: now)
         beacon.listening = turn.listening
         beacon.loopSecondsAgo = max(0, (now - turn.at).nanoseconds.seconds)
         beacon.holds = turn.heldGroups.map { $0 ?? "all" }

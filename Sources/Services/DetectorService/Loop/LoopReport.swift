@@ -27,4 +27,12 @@ final class LoopReport: Sendable {
         turn.listening = SelfObservation.listening(reported: turn.listening, ago: now - turn.at)
         return turn
     }
+
+    /// The last turn, for a beacon that may be late. If the whole process was stopped, the loop has not had its next turn yet, but is
+    /// not stuck. The next beacon will show it if it is.
+    func turn(at now: Instant, forBeaconDueAt due: Instant) -> Turn {
+        var present = turn(at: now)
+        if present.listening == .stalled, turn(at: due).listening != .stalled { present.listening = .recovering }
+        return present
+    }
 }
