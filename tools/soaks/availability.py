@@ -39,17 +39,17 @@ def checksum(row: list[int | str | bytes]) -> int:
 
 
 class Month:
-    """Two outages a day for each node, and an hour without the detector each week. It ends an hour ago."""
+    """By default, two outages a day for each node, and an hour without the detector each week. It ends an hour ago."""
 
-    def __init__(self, run: Run, nodes: int) -> None:
+    def __init__(self, run: Run, nodes: int, days: int = 30, outages: int = OUTAGES_OF_NODE, longest: int = 9000) -> None:
         self.end = int(time.time()) - 3600
-        self.start = self.end - 29 * DAY - 22 * 3600
-        self.away = [(self.start + week * 7 * DAY, self.start + week * 7 * DAY + 3600) for week in range(1, 5)]
+        self.start = self.end - days * DAY + 2 * 3600
+        self.away = [(self.start + week * 7 * DAY, self.start + week * 7 * DAY + 3600) for week in range(1, (days + 6) // 7)]
         self.outages: dict[str, list[tuple[int, int]]] = {}
-        slot = (self.end - self.start) // OUTAGES_OF_NODE
+        slot = (self.end - self.start) // outages
         for node in range(1, nodes + 1):
-            begins = [self.start + index * slot + run.random.randrange(1, slot // 2) for index in range(OUTAGES_OF_NODE)]
-            drawn = [(begin, begin + run.random.randrange(20, 9000)) for begin in begins]
+            begins = [self.start + index * slot + run.random.randrange(1, slot // 2) for index in range(outages)]
+            drawn = [(begin, begin + run.random.randrange(20, longest)) for begin in begins]
             self.outages[f"node-{node}"] = [ends for ends in drawn if not any(start <= end <= stop for start, stop in self.away for end in ends)]
 
     def events(self, samples: dict[str, Event]) -> Iterator[tuple[int, Event]]:
@@ -62,8 +62,8 @@ class Month:
             for level in ("suspect", "evict"):
                 change = {**samples["suspected"], "group": "swarm", "node": node, "level": level, "incarnation": self.start - 9, "prev": 2}
                 for begin, end in outages:
-                    yield begin + 10 * (level == "evict"), {**change, "from": "trusted", "to": "suspected"}
-                    yield end, {**change, "from": "suspected", "to": "trusted"}
+                    yield begin + 10 * (level == "evict"), {**change, "from": "trusted", "to": "suspected", "cause": "timeout"}
+                    yield end, {**change, "from": "suspected", "to": "trusted", "cause": None}
             for begin, end in outages[::6]:
                 incident = {**samples["incident-opened"]["incident"], "id": f"{node}-{begin}", "began": written(begin), "ended": written(end)}
                 yield end, {**samples["incident-opened"], "code": "incident-closed", "incident": incident}
@@ -134,13 +134,13 @@ def time_answers(run: Run, detector: HTTPDetector) -> None:
 
 
 @contextlib.contextmanager
-def asking(detector: HTTPDetector) -> Iterator[None]:
-    """Four clients ask for the page's rows without a break."""
+def asking(detector: HTTPDetector, query: str) -> Iterator[None]:
+    """Four clients ask without a break."""
     stop = threading.Event()
 
     def ask() -> None:
         while not stop.is_set():
-            get(detector.address, f"/api/v1/{ROWS}")
+            get(detector.address, f"/api/v1/{query}")
 
     threads = [threading.Thread(target=ask) for _ in range(4)]
     for thread in threads:
@@ -153,7 +153,7 @@ def asking(detector: HTTPDetector) -> Iterator[None]:
             thread.join()
 
 
-def time_verdicts(run: Run, detector: HTTPDetector) -> None:
+def time_verdicts(run: Run, detector: HTTPDetector, query: str = ROWS) -> None:
     detector.swarm(200, "--group=late", "--every=2s", "--jitter=100ms", "--seed", run.seed)  # each heartbeat ends a suspicion
     time.sleep(8)
     gc.disable()  # it would stop the subscriber for tens of milliseconds
@@ -168,7 +168,7 @@ def time_verdicts(run: Run, detector: HTTPDetector) -> None:
     without, loaded = [], []
     for _ in range(5):
         without.append(measure())
-        with asking(detector):
+        with asking(detector, query):
             loaded.append(measure())
     quiet, busy = ([statistics.median(column) for column in zip(*rounds, strict=True)] for rounds in (without, loaded))
     for label, (p50, p99, cpu) in [("without requests", quiet), ("with four clients", busy)]:
@@ -197,4 +197,30 @@ def month(run: Run) -> None:
         time_verdicts(run, detector)
 
 
-Run(__doc__).main(month)
+def suggestions(run: Run) -> None:
+    """'phi tune --suggest' for a fleet in which each node has stalled once a day for a week"""
+    nodes = 10 if run.short else 10_000
+    detector = HTTPDetector(run, "--state=state", "--level=suspect=timeout=1500ms", PHI_HOLD="off", PHI_INCIDENTS="{after: 1s}")
+    samples = sample_events(detector)
+    detector.program.terminate()
+    detector.program.wait()
+    Month(run, nodes, days=7, outages=7, longest=25).store(samples, run.folder / "state/phi.sqlite")
+    detector.start()
+    detector.swarm(nodes)
+    until("the nodes", lambda: detector.get("overview")["states"]["trusted"] == nodes)
+    until("one suggestion for the group", lambda: "--group swarm" in detector.phi("tune", "--suggest"))
+    if run.short:
+        return
+
+    def seconds(*words: str) -> float:
+        start = time.monotonic()
+        detector.phi(*words)
+        return time.monotonic() - start
+
+    ratio = statistics.median(seconds("tune", "--suggest") / seconds("history", "--availability", "--since=7d") for _ in range(15))
+    print(f"  it takes {ratio:.2f} times as long as the availability of that week")
+    run.expect(ratio <= 2, "it takes at most twice as long")
+    time_verdicts(run, detector, "suggest")
+
+
+Run(__doc__).main(month, suggestions)

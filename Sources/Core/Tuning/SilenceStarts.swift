@@ -9,6 +9,11 @@ struct SilenceStarts {
         /// Whether chance does not explain them.
         let isSignificant: Bool
     }
+    /// How many other silences began with one stall, and how many in an equally long time afterwards.
+    private struct Neighbours {
+        let together: Double
+        let byChance: Double
+    }
     /// In seconds, in order.
     private let all: [Double]
     private let ofGroups: [String: [Double]]
@@ -27,32 +32,29 @@ struct SilenceStarts {
 
     func company(of stalls: [Stall], of node: TunedNode) -> (anywhere: Company, inGroup: Company, elsewhere: Company) {
         let group = ofGroups[node.identity.group] ?? []
-        return (
-            company(of: stalls, of: node, own: 1) { all.count(in: $0) },
-            company(of: stalls, of: node, own: 1) { group.count(in: $0) },
-            company(of: stalls, of: node, own: 0) { all.count(in: $0) - group.count(in: $0) }
-        )
+        let inGroup = stalls.map { Self.neighbours(of: $0, interval: node.interval, among: group) }
+        let anywhere =
+            group.count == all.count
+            ? inGroup : stalls.map { Self.neighbours(of: $0, interval: node.interval, among: all) }
+        let elsewhere = zip(anywhere, inGroup).map {
+            Neighbours(together: $0.together - $1.together, byChance: $0.byChance - $1.byChance)
+        }
+        return (Self.company(anywhere), Self.company(inGroup), Self.company(elsewhere))
     }
 
     /// In a large fleet, some silence begins at any time. A window in the middle of the stall measures that chance, because no node
     /// with the same cause can fall silent there.
-    private func company(of stalls: [Stall], of node: TunedNode, own: Int, count: (Range<Double>) -> Int) -> Company {
-        var together: [Double] = []
-        var byChance: [Double] = []
-        for stall in stalls {
-            let spread = min(stall.length / 3, max(Self.maxSpread, node.interval))
-            together.append(Double(count(stall.start - spread..<stall.start + spread) - own))
-            byChance.append(Double(count(stall.start + spread..<stall.start + 3 * spread)))
-        }
-        let usual = together.median ?? 0
-        // As for incidents, it takes three nodes to show a common cause.
-        return Company(usual: usual, isSignificant: usual >= 2 + 3 * (byChance.median ?? 0))
+    private static func neighbours(of stall: Stall, interval: Double, among starts: [Double]) -> Neighbours {
+        let spread = min(stall.length / 3, max(maxSpread, interval))
+        let first = starts.partitioningIndex { $0 >= stall.start - spread }
+        let middle = starts.partitioningIndex { $0 >= stall.start + spread }
+        let end = starts.partitioningIndex { $0 >= stall.start + 3 * spread }
+        return Neighbours(together: Double(middle - first - 1), byChance: Double(end - middle))
     }
-}
 
-extension [Double] {
-    /// For values in order.
-    fileprivate func count(in range: Range<Double>) -> Int {
-        partitioningIndex { $0 >= range.upperBound } - partitioningIndex { $0 >= range.lowerBound }
+    private static func company(_ neighbours: [Neighbours]) -> Company {
+        let usual = neighbours.map(\.together).median ?? 0
+        // As for incidents, it takes three nodes to show a common cause.
+        return Company(usual: usual, isSignificant: usual >= 2 + 3 * (neighbours.map(\.byChance).median ?? 0))
     }
 }

@@ -12,14 +12,16 @@ struct TuningSurvey: FleetSurvey {
     let purpose: Purpose
     let selection: NodeSelection
     let sink: ReplySink
-    /// All nodes of the groups that the selection may touch.
-    private(set) var nodes: [TunedNode] = []
+    /// All nodes of the groups that the selection may touch. One array would be copied as a whole, on the detector's thread.
+    private(set) var pages: [[TunedNode]] = []
 
     mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
+        var nodes: [TunedNode] = []
         for glance in page where !glance.isForeign && selection.admits(group: glance.identity.group) {
             let isSelected = selection == NodeSelection() || fleet.isSelected(glance.identity, by: selection)
             nodes.append(TunedNode(glance, in: fleet.detector, isSelected: isSelected))
         }
+        if !nodes.isEmpty { pages.append(nodes) }
         return nil
     }
 
@@ -31,18 +33,21 @@ struct TuningSurvey: FleetSurvey {
             links.publisher.put(.answered(.past(.tuning(answer), to: sink)))
         }
         do throws(ControlError) {
-            guard selection == NodeSelection() || nodes.contains(where: \.isSelected) else {
+            guard selection == NodeSelection() || pages.joined().contains(where: \.isSelected) else {
                 throw ControlError(.noMatch, "no node matches \(selection): 'phi status --all' lists the watched nodes")
             }
             switch purpose {
             case .suggest:
                 finish { past, _ in
                     try WireJSON.encode(
-                        Advisor.advise(nodes, under: policies, after: past) { Model.refusal(of: $0) == nil })
+                        Advisor.advise(Array(pages.joined()), under: policies, after: past) {
+                            Model.refusal(of: $0) == nil
+                        })
                 }
             case .whatIf(let request, let level, let thread):
                 let question = WhatIf(
-                    recent: fleet.recorded.recent, request: request, level: level, policies: policies, nodes: nodes,
+                    recent: fleet.recorded.recent, request: request, level: level, policies: policies,
+                    nodes: Array(pages.joined()),
                     now: now)
                 try thread.run(
                     { Result { try question.replay() } },
