@@ -49,6 +49,11 @@ package struct TraceReader: ~Copyable {
                 "the column \(quoted(column)) was taken for sequence numbers, which dropped \(repeated) of \(summary.rows) rows "
                     + "as duplicate or out of order: --sequence-column none keeps them")
         }
+        if let (one, other) = NodeNames.lookalikes(among: nodes) {
+            summary.warnings.append(
+                "\(quoted(one)) and \(quoted(other)) were read as two nodes: if they are one, write its name in one way"
+            )
+        }
         return summary
     }
 

@@ -51,6 +51,22 @@ struct NodeNames {
         return slot
     }
 
+    /// Two names that differ only in their case, the width of their letters, the encoding of their accents, or a final point.
+    static func lookalikes(among names: [String]) -> (String, String)? {
+        let fullWidthASCII: ClosedRange<UInt32> = 0xFF01...0xFF5E
+        var seen: [String: String] = [:]
+        for name in names {
+            var plain = ""
+            for scalar in name.lowercased().unicodeScalars {
+                let isWide = fullWidthASCII.contains(scalar.value)
+                plain.unicodeScalars.append(isWide ? Unicode.Scalar(UInt8(scalar.value - 0xFEE0)) : scalar)
+            }
+            if plain.hasSuffix(".") { plain.removeLast() }
+            if let earlier = seen.updateValue(name, forKey: plain) { return (earlier, name) }
+        }
+        return nil
+    }
+
     private static func validated(_ name: UnsafeRawBufferPointer) -> String? {
         guard (1...maxLength).contains(name.count), let text = String(validating: name, as: UTF8.self) else {
             return nil

@@ -145,7 +145,7 @@ extension TableSample.Column {
         if name.isValue, (isBinary && isMostly(1)) || isMostly(200) {
             return wholes.contains { $0.map { $0 == 0 || (400..<600).contains($0) } ?? false }
         }
-        return isMostlyTrue || (isMostlySuccess && !hasOnlyOutcomes)
+        return isRarelyFalse || (isMostlySuccess && !hasOnlyOutcomes)
     }
 
     /// Whether it is like a `timeout` of `30s` in each row, or a status that is usually `unknown`, since nothing checks it.
@@ -159,9 +159,9 @@ extension TableSample.Column {
     /// Whether it has the levels of a log.
     fileprivate var hasOnlyLevels: Bool { values.count > 1 && share { LogLevel($0, ignoringCase: true) != nil } == 1 }
 
-    private var isMostlyTrue: Bool {
-        guard values.count == 2 else { return false }
-        let words = map { String(decoding: $0, as: UTF8.self).lowercased() }
-        return words.contains("false") && words.count { $0 == "true" } * 2 > filled
+    /// The usual value is `true`, or else a message of success in any language.
+    private var isRarelyFalse: Bool {
+        let count = map { $0.isIgnoringCase("FALSE") }.count { $0 == true }
+        return count > 0 && count * 2 < filled
     }
 }

@@ -49,6 +49,23 @@ extension SystemTests {
             }
         }
 
+        @Test(arguments: [
+            ("device", "gate", "Gate", "two nodes"), ("device", "gate", "ｇate.", "two nodes"),
+            ("device", "caf\u{E9}", "cafe\u{301}", "two nodes"), ("answer", "alles gut", "False", "--status-column"),
+        ])
+        func `warns of a rare cell that it may misread`(column: String, usual: String, rare: String, warning: String)
+            async throws
+        {
+            try await TestBed.run { bed in
+                let rows = (0..<72).map { "\(1_700_000_000 + $0),\($0 == 9 ? rare : usual)\n" }
+                try ("time,\(column)\n" + rows.joined()).write(
+                    toFile: bed.path("t.csv"), atomically: false, encoding: .utf8)
+                let replay = try bed.phi("replay", "t.csv")
+                #expect(try await replay.exit() == 0)
+                #expect(replay.errors.contains { $0.contains(warning) }, "\(replay.errors)")
+            }
+        }
+
         @Test func `gets the same answer from the default policy if that is written out`() async throws {
             try await TestBed.run { bed in
                 let times = (0..<2000).map { "\($0 + $0 / 300 * 17)\n" }
