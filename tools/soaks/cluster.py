@@ -47,6 +47,7 @@ class Site:
         self.everywhere("the invitation", lambda number: "web" in run.output("invite", "--list", f"--state=d{number}"))
         self.nodes = {f"n{number}": self.beat(f"n{number}", rack=number // 2) for number in range(10)}
         self.everywhere("all nodes", lambda number: list(self.states(number).values()) == ["trusted"] * 10)
+        self.start = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
     def start_etcd(self, number: int) -> Program:
         address = f"http://{self.hosts[number].address}"
@@ -57,7 +58,7 @@ class Site:
     def start_detector(self, number: int) -> Program:
         host, keys = self.hosts[number], self.run.folder / f"d{number}/keys"
         for folder in (keys.parent, keys):
-            folder.mkdir(0o700)
+            folder.mkdir(0o700, exist_ok=True)
         shutil.copy(self.run.folder / "detector.key", keys)
         return host.start(self.run.phi, "detect", "--config=phi.yaml", f"--name=d{number}", f"--state=d{number}", f"--listen={host.address}", *self.options)
 
@@ -124,6 +125,14 @@ class Site:
         for number, name in enumerate(("daily", "weekly")):
             assert self.get(number, f"beat/jobs/{name}?every=1d").startswith("OK")
 
+    def compare_availability(self) -> None:
+        end = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+        answers = [{row["node"]: row for row in self.ask(number, f"availability?to={end}&from={self.start}")["nodes"]} for number in range(3)]
+        for name in self.nodes:
+            for key in ("trusted_seconds", "suspected_seconds", "paused_seconds", "unknown_seconds"):
+                found = [answer[name][key] for answer in answers]
+                self.run.expect(max(found) - min(found) < 10, f"all detectors agree on the {key} of {name}: {found}")
+
     def check(self, dead: list[str]) -> None:
         wanted = dict.fromkeys([*self.nodes, "daily", "weekly"], "trusted") | dict.fromkeys(("n0", "n1"), "paused") | dict.fromkeys(dead, "suspected")
         self.everywhere(f"the states {wanted}", lambda number: self.states(number) == wanted)
@@ -134,6 +143,7 @@ class Site:
             self.everywhere(f"{name} in the history", lambda number: "suspected" in self.phi(number, "history", f"--node=web/{name}").stdout)  # noqa: B023
             self.everywhere(f"the outage of {name}", lambda number: self.ask(number, f"availability?node=web/{name}")["total"]["outages"] == 1)  # noqa: B023
             self.run.expect(not self.messages(f"web/{name}", "closed"), f"the alert of {name} stays open")
+        self.compare_availability()
         for subject in ("web/n0", "web/n1", "rack=r0", "jobs/daily", "jobs/weekly"):
             self.run.expect(not self.messages(subject), f"no page for {subject}")
 
@@ -173,6 +183,36 @@ def two_replicas(run: Run) -> None:
     replace_all(Site(run, "--replicas=2"))
 
 
+def restore(run: Run) -> None:
+    """a detector gets the history that etcd has compacted from a backup, and the rest from etcd"""
+    site = Site(run)
+    site.prepare()
+    site.death("n2", "before the compaction")
+    node = site.beat("n2", rack=1)
+    until("the end of the alert", lambda: site.messages("web/n2", "closed"))
+    revision = json.loads(site.call(0, "etcdctl", "get", "none", "-w", "json").stdout)["header"]["revision"]
+    site.call(0, "etcdctl", "compact", str(revision)).check_returncode()
+    site.death("n4", "before the backup")
+    position = run.folder / "d0/cluster/position"
+    until("the position after the compaction", lambda: position.exists() and int(position.read_text().split()[1]) > 10_000 * revision)
+    site.command(0, "backup", str(run.folder / "backup"))
+    site.detectors[0].kill()
+    site.detectors[0].wait()
+    shutil.rmtree(run.folder / "d0")
+    site.command(1, "pause", "web/n9", "--for=1h")
+    site.death("n6", "after the backup")
+    time.sleep(10)  # longer than the tolerance for availability
+    site.command(1, "resume", "web/n9")
+    run.output("restore", "backup", "--state=d0")
+    site.detectors[0] = site.start_detector(0)
+    site.detectors[0].line("joined the cluster")
+    site.check(["n4", "n6"])
+    run.expect(site.ask(0, "availability?node=web/n2")["total"]["outages"] == 1, "the outage before the compaction is known")
+    stream = site.hosts[0].start("curl", "--noproxy", "*", "-sN", "http://127.0.0.1:7780/api/v1/events?scope=cluster&node=web/n2&to=suspected")
+    node.kill()
+    stream.line('"scope":"cluster"')
+
+
 def outages(run: Run) -> None:
     """etcd loses its majority, and then reaches its quota"""
     site = Site(run)
@@ -209,4 +249,4 @@ def isolation(run: Run) -> None:
     run.expect(subjects == {"web/n2", "members", "etcd"}, f"no further alert: {subjects}")
 
 
-Run(__doc__).main(replacement, two_replicas, outages, isolation)
+Run(__doc__).main(replacement, two_replicas, restore, outages, isolation)

@@ -30,8 +30,13 @@ package struct ClusterFeed: ~Copyable {
     package var mirrorsState = false
     /// Whether the subscriber uses the votes on an event. If it does not, the event comes without them.
     package var needsVotes: @Sendable (EventMessage) -> Bool = { _ in true }
-    /// If set, it reads only the events of at most so many past revisions, and then ends.
+    /// If set, it reads only the events of at most so many past revisions, and then ends. Older ones count as compacted.
     var backlogLimit: Int64?
+    /// Whether it also delivers the notices about pauses, which several detectors repeat.
+    var readsPauses = false
+    /// If set, it gets the sequence that the live feed has reached, about once a second. That rises with etcd's revision even without
+    /// events, and may then be a moment ahead of the watch.
+    var onProgress: ((_ epoch: UInt64, _ sequence: UInt64) -> Void)?
     /// It waits while the cluster has an id for which this is false.
     var isWanted: @Sendable (_ id: String) -> Bool = { _ in true }
     private let reader: ClusterReader
@@ -72,6 +77,9 @@ package struct ClusterFeed: ~Copyable {
             (isCompacted, needsState) = (false, false)
             do {
                 let oldest = backlogLimit.map { revision > $0 ? ClusterEvent.lastSequence(of: revision - $0) : 0 } ?? 0
+                if oldest > position ?? 0 {
+                    deliver(.compacted(after: Int64((position ?? 0) / ClusterEvent.perRevision)))
+                }
                 try follow(definition, from: max(oldest, position ?? (start == .now ? end : 0)), revision, deliver)
             } catch let error as EtcdError where error.reason == .compacted {
                 isCompacted = true
@@ -117,14 +125,15 @@ package struct ClusterFeed: ~Copyable {
         var lastChange: Instant? = MonotonicClock.now
         var lag = LagMeter()
         try reader.watch(reader.keys.feed, after: whole, in: definition) {
-            [onDetectors, needsVotes, backlogLimit] changes, news in
+            [onDetectors, needsVotes, backlogLimit, readsPauses, onProgress] changes, news in
             if let news { deliver(.note(news)) }
             if lastChange == nil, let count = reader.detectors { onDetectors?(count) }
             let newestRevision = max(reader.lastRevision, changes.last?.revision ?? 0)
             lag.noteEnd(ClusterEvent.lastSequence(of: newestRevision), at: MonotonicClock.now)
             // Other programs change etcd too, so revisions say neither whether events are missing nor how many.
             if changes.isEmpty, let report = lag.reportWhenIdle(after: .max) { deliver(.lag(report)) }
-            let events = changes.compactMap { ClusterEvent($0, needsVotes: needsVotes) }
+            var events = changes.compactMap { ClusterEvent($0, needsVotes: needsVotes) }
+            if readsPauses { events += changes.flatMap { PauseNotices.events(in: $0, of: reader.keys) } }
             for event in events.inOrder(epoch: definition.epoch) where event.message.place.sequence > last {
                 if var report = lag.report(before: event.message.place.sequence, at: MonotonicClock.now) {
                     report.events = nil
@@ -134,6 +143,10 @@ package struct ClusterFeed: ~Copyable {
             }
             if let change = changes.last { last = max(last, ClusterEvent.lastSequence(of: change.revision)) }
             (position, newest) = (last, changes.last { $0.value != nil } ?? newest)
+            if lastChange == nil {
+                onProgress?(
+                    definition.epoch, changes.isEmpty ? max(last, ClusterEvent.lastSequence(of: newestRevision)) : last)
+            }
             if !changes.isEmpty, lastChange != nil { lastChange = MonotonicClock.now }
             guard let since = lastChange,
                 last >= ClusterEvent.lastSequence(of: present) || MonotonicClock.now - since >= .seconds(1)

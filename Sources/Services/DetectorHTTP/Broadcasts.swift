@@ -34,6 +34,7 @@ final class Broadcasts: Sendable {
     private let sources = Mutex<[Source: Broadcast]>([:])
     private let lastListener = Atomic(0)
     private let api: API
+    private let scope: VerdictScope
     private let connections: ConnectionTable
     /// For listeners that take a snapshot, or are behind.
     private let repairs = RequestLane(capacity: ConnectionTable.maxListeners)
@@ -42,7 +43,11 @@ final class Broadcasts: Sendable {
     private static let period = Duration.milliseconds(100)
     private static let maxBatches = 16
 
-    init(of api: API, _ connections: ConnectionTable) { (self.api, self.connections) = (api, connections) }
+    init(of api: API, _ connections: ConnectionTable, scope: VerdictScope) {
+        self.api = api
+        self.connections = connections
+        self.scope = scope
+    }
 
     /// Has an element whenever one of the sources has something new.
     func subscribe(to wanted: [Source], filter: EventFilter) -> AsyncStream<Void> {
@@ -90,7 +95,9 @@ final class Broadcasts: Sendable {
     /// Short, because a listener that does not read keeps it.
     func page(_ selection: EventQuery.Selection, since: UInt64) async throws -> EventPage {
         try await repairs.run {
-            try await self.monitor.events(EventQuery(selection, since: since, epoch: nil, limit: 100)).answered().get()
+            try await self.monitor.events(
+                EventQuery(selection, since: since, epoch: nil, limit: 100), scope: self.scope
+            ).answered().get()
         }
     }
 
@@ -129,7 +136,7 @@ final class Broadcasts: Sendable {
     private func fetchEvents(after sequence: UInt64?) async throws -> Bool {
         // At first, only where the log ends.
         let query = EventQuery(sequence == nil ? .snapshot : .all, since: sequence ?? .max, epoch: nil)
-        guard let result = try await monitor.events(query) else { return false }
+        guard let result = try await monitor.events(query, scope: scope) else { return false }
         guard let page = try? result.get() else { return try await sequence == nil ? false : fetchEvents(after: nil) }
         guard page.through != sequence else { return false }
         let batch = EventBatch(page, since: sequence ?? page.through)

@@ -15,8 +15,11 @@ struct StreamOptions: Sendable {
         case otherEpoch = "other-epoch"
     }
     private enum ViewName: String, CaseIterable { case overview, fleet }
+    private enum ScopeName: String, CaseIterable { case local, cluster }
 
     let filter: EventFilter
+    /// Whether it wants the verdicts of the cluster, instead of those of this detector.
+    let wantsCluster: Bool
     /// How many of the last events stand in for a snapshot; nil for the state of all nodes.
     let tail: UInt64?
     let views: [Broadcasts.Source]
@@ -35,6 +38,7 @@ struct StreamOptions: Sendable {
             throw ControlError(unknown: "level", unknown, expected: levels)
         }
         (tail, self.lastID) = (try query.number("tail"), lastID)
+        wantsCluster = try query.text("scope").map { try ScopeName($0, as: "scope") } == .cluster
         let followed = try query.text("follow").map { [Broadcasts.Source.node(try NodeIdentity(writtenAs: $0))] } ?? []
         views =
             (try query.text("view").map { [.overview(hasCells: try ViewName($0, as: "view") == .fleet)] } ?? [])

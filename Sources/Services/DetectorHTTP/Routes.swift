@@ -59,13 +59,15 @@ struct Routes: Sendable {
     private let scrapes: Scrapes
     private let admission: Admission
     private let api: API
-    private let broadcasts: Broadcasts
+    private let ownBroadcasts: Broadcasts
+    private let clusterBroadcasts: Broadcasts
 
     init(of detector: ServedDetector, _ connections: ConnectionTable, _ admission: Admission) {
         (self.detector, self.connections, self.admission, api) = (
             detector, connections, admission, API(detector: detector)
         )
-        broadcasts = Broadcasts(of: api, connections)
+        ownBroadcasts = Broadcasts(of: api, connections, scope: .local)
+        clusterBroadcasts = Broadcasts(of: api, connections, scope: .cluster)
         scrapes = Scrapes { [start = WallClock.now] in
             Metrics(
                 process: ProcessUsage(start: start), http: connections.statistics,
@@ -127,6 +129,8 @@ struct Routes: Sendable {
         let address = channel.remoteAddress?.ipAddress
         let options = try StreamOptions(
             Parameters(of: request.path), lastID: request[field: "Last-Event-ID"], levels: monitor.levels)
+        let broadcasts =
+            options.wantsCluster && api.detector.monitor?.isInCluster == true ? clusterBroadcasts : ownBroadcasts
         let stream = try EventStream(options, from: broadcasts, hasTokens: admission.hasTokens) {
             try admission.admit(request, needing: options.views.isEmpty ? .someTopics : .read, from: address)?.rights
         }

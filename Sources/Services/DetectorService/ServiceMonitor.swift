@@ -81,11 +81,15 @@ package struct ServiceMonitor: Sendable {
         }
     }
 
-    package func events(_ query: EventQuery) async -> Result<EventPage, ControlError>? {
+    package var isInCluster: Bool { cluster != nil }
+
+    /// Outside a cluster, both scopes have the detector's own events.
+    package func events(_ query: EventQuery, scope: VerdictScope = .local) async -> Result<EventPage, ControlError>? {
         await reply(needsLoop: false) { deliver in
             links.publisher.put(
                 .reading { feed in
-                    do throws(ControlError) { deliver(.success(try feed.log.page(query, [[]]))) } catch {
+                    let log = scope == .cluster ? feed.verdicts : feed.log
+                    do throws(ControlError) { deliver(.success(try log.page(query, [[]]))) } catch {
                         deliver(.failure(error))
                     }
                 })

@@ -13,14 +13,20 @@ package struct BackupError: Error, CustomStringConvertible {
 /// The file is the SQLite database of the state store with one more table, `backup_2`. That has the folder's files about alerts, each
 /// in a row with its name and its contents. A `BackupSeal` follows the database. Version 0.4 wrote `backup_1` without one.
 /// Another format needs another name for this table.
+///
+/// A detector of a cluster has a second state store in the subfolder `cluster`, with the common verdicts. Its backup is inside the
+/// first one, in the rows `cluster/0`, `cluster/1`, and so on.
 package enum Backup {
     private static let table = "backup_2"
     private static let unsealedTable = "backup_1"
     /// Incidents come first, so that the ledgers of the receivers know of every alert for them. The file `id` is random, and
-    /// tells the folder of a backup from a new one that a detector has made in its place.
+    /// tells the folder of a backup from a new one that a detector has made in its place. Only the subfolder `cluster` has the last two.
     private static let alertFiles: KeyValuePairs<String, DurableFile.Layout> = [
         "incidents": .twoCopies, "notifications": .twoCopies, "scope": .text, "id": .text,
+        "since": .text, "position": .text,
     ]
+    /// In bytes.
+    private static let rowSize = 4 << 20
     /// What a copy must leave free on the disk for the state store itself, in bytes.
     private static let spareRoom = 32 << 20
 
@@ -37,21 +43,32 @@ package enum Backup {
     /// Copies a state store that is in use. The service goes on writing meanwhile.
     ///
     /// - Returns: The copy. It has no name, so its space is free again when it is closed.
-    package static func make(of store: StateStore) throws -> ReadableFile {
-        try store.checkpointAll()
+    package static func make(of store: StateStore, journal: StateStore? = nil) throws -> ReadableFile {
+        let inner = try journal.map { try make(of: $0) }
         let folder = store.folder.path
+        // It must not be ahead of the events in the copy.
+        let position = try DurableFile(path: folder + "/position", layout: .text).read()
+        try store.checkpointAll()
         let path = folder + "/backup.new"
         remove(path)
         defer { remove(path) }
-        try checkRoom(in: folder, for: store.size + spareRoom)
+        try checkRoom(in: folder, for: store.size + (inner?.size ?? 0) + spareRoom)
         let id = DurableFile(path: folder + "/id", layout: .text)
         if try id.read() == nil { try id.write(Array("\(UUID())\n".utf8)) }
         let copy = try copy(store.folder.database, to: path)
         try copy.write { database in
             try database.execute("DROP TABLE IF EXISTS \(table); CREATE TABLE \(table) (name TEXT, contents BLOB)")
             for (name, layout) in alertFiles {
-                guard let contents = try DurableFile(path: "\(folder)/\(name)", layout: layout).read() else { continue }
+                let file = DurableFile(path: "\(folder)/\(name)", layout: layout)
+                guard let contents = try name == "position" ? position : file.read() else { continue }
                 try database.run("INSERT INTO \(table) VALUES (?, ?)", [.text(name), .bytes(contents)])
+            }
+            for offset in stride(from: 0, to: inner?.size ?? 0, by: rowSize) {
+                guard let part = inner?.bytes(at: offset, upTo: rowSize) else {
+                    throw BackupError("cannot read the copy of the cluster's history: \(lastErrorText)")
+                }
+                try database.run(
+                    "INSERT INTO \(table) VALUES (?, ?)", [.text("cluster/\(offset / rowSize)"), .bytes(part)])
             }
         }
         copy.close()
@@ -93,7 +110,15 @@ package enum Backup {
         remove(new)
         defer { remove(new) }
         try checkRoom(in: path, for: status.size)
-        let files = try unpack(backup, to: new)
+        let inner = path + "/restored-cluster.new"
+        remove(inner)
+        defer { remove(inner) }
+        let files = try unpack(backup, to: new, inner: inner)
+        if FileStatus(of: inner) != nil {
+            // The position in etcd must go back with the history, so no file of the subfolder is kept.
+            unlink(path + "/cluster/id")
+            _ = try restore(inner, into: path + "/cluster", at: unixMilliseconds)
+        }
 
         guard OriginFile(in: path).markAsCopy() else { throw BackupError("cannot write to \(path): \(lastErrorText)") }
         let id = try? DurableFile(path: path + "/id", layout: .text).read()
@@ -108,11 +133,28 @@ package enum Backup {
         return Restoration(formerDatabase: hadDatabase ? former : nil, hasKeptAlerts: keepsAlerts)
     }
 
+    private static func writeInnerBackup(in database: Database, to path: String) throws {
+        for number in 0... {
+            let query = "SELECT contents FROM \(table) WHERE name = ?"
+            guard let part = try database.value(of: query, [.text("cluster/\(number)")], { Array($0.content(at: 0)) })
+            else { return }
+            try append(part, to: path)
+        }
+    }
+
+    static func append(_ bytes: [UInt8], to path: String) throws {
+        let descriptor = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+        defer { if descriptor >= 0 { close(descriptor) } }
+        guard descriptor >= 0, writeAll(bytes, to: descriptor) == nil else {
+            throw BackupError("cannot write \(path): \(lastErrorText)")
+        }
+    }
+
     private static var notBackup: BackupError { BackupError("it is not a file that 'phi backup' wrote") }
 
-    /// Writes the database of a backup to a path.
+    /// Writes the database of a backup to a path, and the backup inside it, if there is one, to `inner`.
     /// - Returns: The other files, by their names.
-    private static func unpack(_ backup: String, to path: String) throws -> [String: [UInt8]] {
+    private static func unpack(_ backup: String, to path: String, inner: String) throws -> [String: [UInt8]] {
         try FileManager.default.copyItem(
             atPath: URL(fileURLWithPath: backup).resolvingSymlinksInPath().path, toPath: path)
         chmod(path, 0o600)
@@ -137,6 +179,7 @@ package enum Backup {
                     let query = "SELECT contents FROM \(table) WHERE name = ?"
                     files[name] = try database.value(of: query, [.text(name)]) { Array($0.content(at: 0)) }
                 }
+                if table == Self.table { try writeInnerBackup(in: database, to: inner) }
                 try database.execute("DROP TABLE \(table)")
                 return files
             }

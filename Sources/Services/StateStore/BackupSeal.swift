@@ -7,12 +7,7 @@ enum BackupSeal {
 
     static func append(to path: String) throws {
         let file = try opened(path)
-        let seal = try seal(of: file, upTo: file.size)
-        let descriptor = open(path, O_WRONLY | O_APPEND | O_CLOEXEC)
-        defer { if descriptor >= 0 { close(descriptor) } }
-        guard descriptor >= 0, writeAll(seal, to: descriptor) == nil else {
-            throw BackupError("cannot write \(path): \(lastErrorText)")
-        }
+        try Backup.append(seal(of: file, upTo: file.size), to: path)
     }
 
     /// Checks the seal, and cuts it off.

@@ -29,6 +29,18 @@ import Testing
         }
     }
 
+    @Test mutating func `alerts while its quorum is undecided at any level`() throws {
+        try connect(.trusted)
+        let node = try NodeIdentity(group: "db", name: "a")
+        for (code, expected) in [
+            ("undecided", ["opened blind"]), ("undecided", []), ("decided", []), ("decided", ["closed blind"]),
+        ] {
+            let place = EventPosition(epoch: 1, sequence: 1, previous: 0, at: time)
+            apply(mirror.receive(.notice(NoticeMessage(code: code, about: node, at: place))))
+            #expect(changes() == expected)
+        }
+    }
+
     @Test mutating func `counts the first level of its source, and mends a gap from the state`() throws {
         try connect(.suspected)
         #expect(changes() == ["opened node"])

@@ -25,6 +25,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
 
     /// The random id of the cluster; nil until it is known, and from a detector before version 0.5, as are the following.
     public var id: String?
+    /// The number of nodes in the whole cluster.
+    public var nodes: Int?
     /// The names of the registered detectors.
     public var members: [String]?
     /// The detector that sends the alerts; nil if none does.

@@ -252,8 +252,9 @@ struct StatusCommand: AsyncParsableCommand {
     }
 
     private static func lines(_ service: StatusAnswer) -> [String] {
+        let nodes = max(service.nodes, service.cluster?.nodes ?? 0)
         var lines = [
-            "\(counted(service.nodes, "node")), up \(service.uptimeSeconds.formattedDuration), event \(service.sequence)"
+            "\(counted(nodes, "node")), up \(service.uptimeSeconds.formattedDuration), event \(service.sequence)"
         ]
         if let overrides = service.overrides {
             lines[0] +=

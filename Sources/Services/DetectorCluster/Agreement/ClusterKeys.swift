@@ -39,6 +39,7 @@ struct ClusterKeys: Sendable {
     func restartNotice(_ node: NodeIdentity) -> String { "\(feed.start)-/restarted/\(node)" }
     /// Notices about nodes that may have no other key. They share 2,048 keys, so a later one replaces an earlier one at some time.
     func nodeNotice(_ number: Int64) -> String { "\(feed.start)-/node/\(number % 2048)" }
+    var pauseNotices: String { "\(feed.start)-/pauses" }
     func holdNotice(_ scope: GroupName) -> String { "\(feed.start)-/hold/\(scope)" }
 
     /// Nil for a key that this version does not know.

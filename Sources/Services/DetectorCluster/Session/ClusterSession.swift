@@ -241,6 +241,7 @@ struct ClusterSession<Store: ClusterStore> {
             let revision = try etcd.commit(transaction)
             batch.noteSuccess(after: etcd.now - start)
             if revision != nil, !hasShared { member.notices.noteCommit() }
+            if revision != nil, hasShared { sharing?.noteCommit() }
             (isWorking, misses) = (true, revision == nil ? misses + 1 : 0)
             if misses >= Self.maxMisses { needsSnapshot = true }
             awaited = (revision, etcd.now + (revision == nil ? .milliseconds(20) : .seconds(5)))

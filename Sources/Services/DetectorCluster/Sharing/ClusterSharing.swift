@@ -22,6 +22,9 @@ struct ClusterSharing: Sendable {
     /// Whether it has caught up once. Until then, it has no vote.
     var mayVote: Bool { records.hasCaughtUp }
     private var confirmations: [@Sendable (String?) -> Void] = []
+    private var pauseNotices = PauseNotices()
+    /// How many of those the last transaction has.
+    private var proposedNotices = 0
     private let started: Timestamp
     private var watchedShards: Set<UInt8> = []
     private var nextAlertWrite = Instant(nanoseconds: .min)
@@ -42,7 +45,10 @@ struct ClusterSharing: Sendable {
             records.noteCaughtUp()
         case .confirm(let reply): confirmations.append(reply)
         case .votes(let node, let reply): reply(member.view.votes(on: node))
-        case .published, .restored, .paused, .silence: break
+        case .published(let events):
+            // Until it has caught up, it may announce pauses that have ended.
+            for event in events where mayVote && event.isAboutPause { pauseNotices.append(event) }
+        case .restored, .paused, .silence: break
         }
     }
 
@@ -96,12 +102,17 @@ struct ClusterSharing: Sendable {
     mutating func nextTransaction(for member: ClusterMember, limit: Int, at now: Instant, time: Timestamp)
         -> Transaction?
     {
+        proposedNotices = 0
         guard member.isRegistered else { return nil }
         var parts = sending(by: member, at: now)
         if parts.isEmpty {
             parts = records.writes(limit: limit, maxBytes: maxBytes, in: member.view, at: now, time: time)
         }
         if parts.isEmpty, mayVote { parts = Array(membership(of: member).prefix(limit)) }
+        if parts.isEmpty, let (write, count) = pauseNotices.nextWrite(to: member.keys, maxBytes: maxBytes) {
+            parts = [write]
+            proposedNotices = count
+        }
         guard !parts.isEmpty else { return nil }
         let keys = member.keys
         return Transaction(
@@ -111,6 +122,9 @@ struct ClusterSharing: Sendable {
             ],
             operations: [.put(keys.lastWriter, json: member.name)] + parts.map(Transaction.Operation.nested))
     }
+
+    /// etcd has applied the last transaction.
+    mutating func noteCommit() { pauseNotices.noteWritten(exchange(&proposedNotices, with: 0)) }
 
     private mutating func sending(by member: ClusterMember, at now: Instant) -> [Transaction] {
         let key = member.keys.sender

@@ -32,32 +32,37 @@ struct CommonFeedRun {
         past.backlogLimit = Self.maxMissedRevisions
         past.needsVotes = { _ in false }
         past.isWanted = isAdmitted
-        try past.run { if case .event(let event) = $0 { link.alerts.receive(.past(event.message)) } }
+        past.readsPauses = true
+        try past.run { item in
+            switch item {
+            case .event(let event): link.alerts.receive(.past(event.message))
+            case .compacted, .rolledBack: link.alerts.receive(.incompletePast)
+            case .live, .problem, .note, .lag: break
+            }
+        }
 
         var feed = ClusterFeed(cluster: name, etcd: access, from: .snapshot, after: nil, stop: stop)
         feed.mirrorsState = true
+        feed.readsPauses = true
         feed.needsVotes = { _ in false }
         feed.isWanted = isAdmitted
-        var position: Position?
+        // A position is stored one round late, when the history surely has all events up to it.
+        var reached: Position?
         var nextWrite = MonotonicClock.now
+        feed.onProgress = { epoch, sequence in
+            guard MonotonicClock.now >= nextWrite else { return }
+            nextWrite = MonotonicClock.now + .seconds(3)
+            if let reached, storedPosition.map({ $0 != reached }) ?? true { store(reached) }
+            reached = (epoch, sequence)
+        }
         try feed.run { item in
             switch item {
-            case .event(let event):
-                link.alerts.receive(.event(event.message))
-                position?.sequence = event.message.place.sequence
-            case .live(let epoch, let sequence):
-                link.alerts.receive(.live)
-                position = (epoch, sequence)
-            case .compacted, .rolledBack:
-                link.alerts.receive(.gap)
-                position = nil
-            case .problem, .note, .lag: return
+            case .event(let event): link.alerts.receive(.event(event.message))
+            case .live: link.alerts.receive(.live)
+            case .compacted, .rolledBack: link.alerts.receive(.gap)
+            case .problem, .note, .lag: break
             }
-            guard position != nil, MonotonicClock.now >= nextWrite else { return }
-            nextWrite = MonotonicClock.now + .seconds(5)
-            store(position)
         }
-        store(position)
     }
 
     private var storedPosition: Position? {
@@ -67,7 +72,7 @@ struct CommonFeedRun {
     }
 
     /// If this fails, the next run reads some events again, and the history leaves out the verdicts that it has.
-    private func store(_ position: Position?) {
-        if let position { try? file?.write(Array("\(position.epoch ?? 0) \(position.sequence)\n".utf8)) }
+    private func store(_ position: Position) {
+        try? file?.write(Array("\(position.epoch ?? 0) \(position.sequence)\n".utf8))
     }
 }

@@ -68,7 +68,9 @@ struct RecordExchange: Sendable {
                 }
                 continue
             }
-            let isBack = view.records[.job(node)] != nil || view.nodes[node]?.record.revision ?? 0 > version.revision
+            let verdicts = view.nodes[node]?.record
+            let hasLaterVerdict = verdicts?.revision ?? 0 > version.revision && verdicts?.value?.isForgotten != true
+            let isBack = view.records[.job(node)] != nil || hasLaterVerdict
             if !isKnown || version.revision > progress?.revision ?? 0, !isBack, !wasRestored {
                 forgotten.append(record)
             }

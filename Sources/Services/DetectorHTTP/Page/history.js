@@ -59,7 +59,8 @@ async function* pages(query, signal) {
 async function addLinked(entries, id, signal) {
   if (!id || entries.some(({ event }) => event && eventID(event) === id)) return;
   const [epoch, sequence] = id.split('-');
-  const { events } = await get('log', { epoch, since: sequence - 1, limit: 1 }, signal).catch(() => ({ events: [] }));
+  const read = (prefix) => get('log', { epoch, prefix, since: sequence - 1, limit: 1 }, signal).then((page) => page.events, () => []);
+  const events = (await Promise.all(['cluster/', ''].map(read))).flat();
   entries.unshift(...events.map((event) => ({ event })));
 }
 

@@ -92,7 +92,7 @@ function route() {
 /** A hidden tab has no stream, and so queues nothing. That also frees one of the six connections that a browser opens to a host. */
 function connect() {
   if (document.hidden) stream.close();
-  else stream.open(subscription);
+  else stream.open({ ...subscription, scope: 'cluster' });
 }
 
 /** The title and the icon of a hidden tab are all that its reader sees. */

@@ -59,6 +59,7 @@ const running = (seconds) => (seconds < 60 ? `${Math.max(0, seconds).toFixed(1)}
 export function tick() {
   for (const { cells, node } of rows) {
     const age = (now() - Date.parse(overview.at)) / 1000;
+    cells[3].dataset.label = node.silence_seconds == null ? '' : 'silent for';
     update(cells[3], node.silence_seconds == null ? 'never heard' : running(node.silence_seconds + age));
     update(cells[4], node.seconds_left != null ? `suspected in ${running(node.seconds_left - age)}` : node.since ? `since ${time(node.since)}` : '');
   }

@@ -39,6 +39,7 @@ package final class ClusterAlerts: Sendable {
 
     package func receive(_ item: CommonFeedItem) {
         if case .past(let event) = item { return links.publisher.put(.common(.past(event))) }
+        if case .incompletePast = item { return links.publisher.put(.common(.incompletePast)) }
         change { $0.receive(item, at: $1, time: $2) }
         if case .live = item, !hasReadFeed.exchange(true, ordering: .releasing) {
             links.publisher.put(.common(.stateComplete))

@@ -7,6 +7,8 @@ import PhiAccrual
 package enum CommonFeedItem: Sendable {
     /// An event from a time in which this detector did not run. Only the history needs it.
     case past(EventMessage)
+    /// etcd no longer has all events of that time.
+    case incompletePast
     case event(EventMessage)
     /// The whole state follows.
     case gap
@@ -80,7 +82,9 @@ struct ClusterIncidents: Sendable {
 
     mutating func receive(_ item: CommonFeedItem, at now: Instant, time: Timestamp) {
         switch item {
-        case .past: break
+        case .past, .incompletePast: break
+        // Incidents follow this detector's plan of pauses, which it also has without etcd.
+        case .event(let event) where event.isAboutPause: output.events.append(event)
         case .event(let event): verdicts.receive(common: event)
         case .gap: verdicts.noteGap(at: now)
         case .live: verdicts.noteLive(time: time)

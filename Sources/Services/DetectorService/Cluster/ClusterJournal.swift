@@ -13,6 +13,8 @@ struct ClusterJournal {
     enum Input: Sendable {
         /// From a time in which the detector did not run. The log may have it already.
         case past(EventMessage)
+        /// etcd no longer has all events of that time.
+        case incompletePast
         case events([EventMessage])
         /// Nodes of which it has not been told in this run were forgotten meanwhile.
         case stateComplete
@@ -34,14 +36,28 @@ struct ClusterJournal {
     /// The own notices wait until the past has been read, so that times rise. Nil afterwards.
     private var held: [NoticeMessage]? = []
     private var unstored: [StoredEvent] = []
+    private var pauses = LoggedPauses()
+    private var isPastComplete = true
+    /// The time of the first past event of this run.
+    private var startOfPast: Timestamp?
+
+    init(log: EventLog, store: StoreWriter?, since: Timestamp?, _ nodes: CommonNodes) {
+        self.log = log
+        self.store = store
+        self.since = since
+        self.nodes = nodes
+        for event in log.recentEvents(since: 0, limit: .max) where !event.isDropped {
+            let stored = event.unpacked
+            if stored.topic.names.level == nil, let notice = try? EventMessage(json: stored.json) {
+                _ = pauses.admits(notice)
+            }
+        }
+    }
 
     init(_ configuration: ServiceConfiguration, hasOwnPast: Bool, _ nodes: CommonNodes, _ links: ServiceLinks) throws {
         var own = configuration
         own.state = configuration.state.map { "\($0)/cluster" }
         let recovered = try RecoveredState(of: own, clocks: links.clocks, logger: links.logger)
-        log = try recovered.restoringLog(of: own)()
-        store = recovered.store
-        self.nodes = nodes
         let file = own.state.map { DurableFile(path: "\($0)/since", layout: .text) }
         var time = (try? file?.read()).flatMap { Int64(String(decoding: $0, as: UTF8.self).trimmedSetting) }
         if time == nil {
@@ -49,16 +65,18 @@ struct ClusterJournal {
             try? file?.write(Array("\(start)\n".utf8))
             time = start
         }
-        since = time.flatMap { $0 > 0 ? Timestamp(unixNanoseconds: $0) : nil }
+        let since = time.flatMap { $0 > 0 ? Timestamp(unixNanoseconds: $0) : nil }
+        self.init(log: try recovered.restoringLog(of: own)(), store: recovered.store, since: since, nodes)
     }
 
     mutating func apply(_ input: Input, to availability: AvailabilityLink, time: Timestamp) {
         switch input {
-        case .past(let event):
-            let last = log.lastTransition(on: event.topic)?.at ?? since?.unixNanoseconds ?? .min
-            if event.place.at.unixNanoseconds > last { append(event, to: availability) }
+        case .past(let event): add(past: event, to: availability)
+        case .incompletePast: isPastComplete = false
         case .events(let events):
-            for event in events where held == nil || event.kind == .transition { append(event, to: availability) }
+            for event in events where held == nil || event.kind == .transition || event.isAboutPause {
+                append(event, to: availability)
+            }
         case .stateComplete:
             for case (let level?, let group?, let name?) in log.state.filter({ !$0.isDropped }).map(
                 \.unpacked.topic.names)
@@ -72,13 +90,35 @@ struct ClusterJournal {
             }
         case .listening(let start):
             for notice in held.take() ?? [] {
-                append(.notice(Self.limitingAbsence(in: notice, to: start)), to: availability)
+                let common = isPastComplete ? Self.limitingAbsence(in: notice, to: start) : notice
+                if let common { append(.notice(common), to: availability) }
             }
         }
     }
 
+    private mutating func add(past event: EventMessage, to availability: AvailabilityLink) {
+        let last = log.lastTransition(on: event.topic)?.at
+        guard event.place.at.unixNanoseconds > last ?? since?.unixNanoseconds ?? .min else { return }
+        let start = startOfPast ?? event.place.at
+        startOfPast = start
+        // A restored log is empty. Without this, the node would seem unwatched until its next verdict.
+        if last == nil, isPastComplete, case .transition(let change) = event, change.from == .trusted,
+            let node = event.node
+        {
+            var earlier = TransitionMessage(about: node, level: change.level)
+            earlier.to = .trusted
+            earlier.scope = .cluster
+            earlier.incarnation = change.incarnation
+            earlier.labels = change.labels
+            earlier.place.at = start
+            earlier.explanation = "The cluster trusted the node before this log began."
+            append(.transition(earlier), to: availability)
+        }
+        append(event, to: availability)
+    }
+
     mutating func add(own event: EventMessage, to availability: AvailabilityLink) {
-        guard case .notice(let notice) = event, !event.isPassedOnByCluster, notice.kind != .hold,
+        guard case .notice(let notice) = event, !event.isPassedOnByCluster, !event.isAboutPause, notice.kind != .hold,
             !Self.omittedCodes.contains(notice.code)
         else { return }
         guard held?.count ?? .max < Self.maxHeldNotices else { return append(event, to: availability) }
@@ -86,17 +126,20 @@ struct ClusterJournal {
     }
 
     /// Of a detector's downtime, only that part is unknown in which no other detector listened.
-    private static func limitingAbsence(in notice: NoticeMessage, to listeningSince: Timestamp) -> NoticeMessage {
+    /// - Returns: Nil for the start of a detector whose cluster has listened all the time.
+    private static func limitingAbsence(in notice: NoticeMessage, to listeningSince: Timestamp) -> NoticeMessage? {
         guard let away = notice.numbers["away_seconds"], listeningSince < notice.place.at else { return notice }
         var notice = notice
         let unknown =
             away - notice.place.at.unixNanoseconds.subtractingSaturated(listeningSince.unixNanoseconds).seconds
-        notice.numbers["away_seconds"] = unknown > 0 ? unknown : nil
-        if unknown > 0 { notice.place.at = listeningSince }
+        guard unknown > 0 else { return nil }
+        notice.numbers["away_seconds"] = unknown
+        notice.place.at = listeningSince
         return notice
     }
 
     private mutating func append(_ event: EventMessage, to availability: AvailabilityLink) {
+        guard pauses.admits(event) else { return }
         var event = event
         if case .transition(var change) = event {
             let last = log.lastTransition(on: event.topic)?.verdict

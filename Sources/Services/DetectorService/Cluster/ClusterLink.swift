@@ -8,7 +8,7 @@ import Synchronization
 package final class ClusterLink: Sendable {
     /// From the detector.
     package enum Report: Sendable {
-        /// Transitions, restarts, and the notices that amend verdicts, in order.
+        /// Transitions, restarts, pauses, and the notices that amend verdicts, in order.
         case published([EventMessage])
         /// The verdicts of an earlier run.
         case restored(@Sendable () -> [EventMessage])
@@ -159,7 +159,7 @@ struct ClusterOutbox {
             {
                 paused.append(node)
             }
-            guard event.isPassedOnByCluster else { return }
+            guard event.isPassedOnByCluster || event.isAboutPause else { return }
         }
         events.append(event)
     }

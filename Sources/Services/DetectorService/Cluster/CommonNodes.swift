@@ -24,6 +24,8 @@ final class CommonNodes: Sendable {
 
     init(levels: [String]) { self.levels = levels }
 
+    var count: Int { nodes.withLock { $0.count } }
+
     subscript(key: NodeKey) -> Node? { nodes.withLock { $0[key] } }
 
     func page(from index: Int, limit: Int) -> [Node] {

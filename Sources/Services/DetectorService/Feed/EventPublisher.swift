@@ -226,7 +226,7 @@ struct EventPublisher: ~Copyable {
         counter.count(notice)
         guard folded.admits(notice, at: now) else { return }
         var message = EventMessage(notice) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
-        if message.amendsVerdicts { cluster?.add(&message) }
+        if message.amendsVerdicts || message.isAboutPause { cluster?.add(&message) }
         // The other notices have their own lines in the log.
         if case .node = notice { unlogged.append(message) }
         incidents.add(message)
@@ -345,7 +345,7 @@ struct EventPublisher: ~Copyable {
                 try incidents.link.request(before: cursor, limit: limit, to: received.sink, through: links.publisher)
             case .availability(let request): incidents.link.availability.ask(.availability(request), to: received.sink)
             case .backup(let id, let offset):
-                let answer = try backups.answer(copy: id, from: offset, of: store)
+                let answer = try backups.answer(copy: id, from: offset, of: store, journal: cluster?.journal.store)
                 if id == nil, received.sender == nil { operatorLog.logBackup(from: received.address) }
                 Reply(content: .answer { try WireJSON.encode(answer) }, sink: received.sink).deliver()
             case .detector(let request):
@@ -398,6 +398,7 @@ struct EventPublisher: ~Copyable {
         let statistics = incidents.link.statistics
         answer.openIncidents = statistics.open?.count
         answer.receivers = statistics.receivers.isEmpty ? nil : statistics.receivers
+        answer.cluster?.nodes = cluster?.link.alerts.nodes.count
         answer.problems = sources.problems
         answer.alertScope = incidents.link.notifier.scope
         return answer

@@ -28,8 +28,10 @@ final class BackupSource: Sendable {
     init(clock: LoopClock) { self.clock = clock }
 
     /// - Parameter id: Nil begins a new copy.
-    func answer(copy id: Timestamp?, from offset: Int, of writer: StoreWriter?) throws(ControlError) -> BackupAnswer {
-        guard let id else { return try begin(with: writer) }
+    func answer(copy id: Timestamp?, from offset: Int, of writer: StoreWriter?, journal: StoreWriter? = nil)
+        throws(ControlError) -> BackupAnswer
+    {
+        guard let id else { return try begin(with: writer, journal: journal) }
         return try current.withLock { current throws(ControlError) in
             guard current?.id == id else {
                 throw ControlError(
@@ -48,11 +50,11 @@ final class BackupSource: Sendable {
         current.withLock { if let copy = $0, copy.file != nil, now - copy.lastUse > time { $0 = nil } }
     }
 
-    private func begin(with writer: StoreWriter?) throws(ControlError) -> BackupAnswer {
+    private func begin(with writer: StoreWriter?, journal: StoreWriter?) throws(ControlError) -> BackupAnswer {
         guard let writer else {
             throw ControlError(.refused, "the detector has no state to back up: start it with --state DIR")
         }
-        if let loss = writer.loss { throw Self.refusal(loss) }
+        if let loss = writer.loss ?? journal?.loss { throw Self.refusal(loss) }
         dropUnusedCopy(at: clock.now, after: Self.timeAbandoned)
         guard let store = writer.store, current.withLock({ $0 == nil }) else {
             throw ControlError(.busy, "another backup is being made: try again in a minute")
@@ -60,8 +62,8 @@ final class BackupSource: Sendable {
         let id = Timestamp(unixNanoseconds: WallClock.now)
         current.withLock { $0 = Copy(id: id, lastUse: clock.now) }
         do throws(ControlError) {
-            try thread.run {
-                Result { try Backup.make(of: store) }.mapError(Self.refusal)
+            try thread.run { [journal = journal?.store] in
+                Result { try Backup.make(of: store, journal: journal) }.mapError(Self.refusal)
             } then: { [self] file in
                 current.withLock { $0 = Copy(id: id, file: file, lastUse: clock.now) }
             }

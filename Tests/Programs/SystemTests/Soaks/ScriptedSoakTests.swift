@@ -75,6 +75,7 @@ extension SystemTests.Soaks {
             "needs root, etcd, and nftables: run tools/setup --all-tests"))
     func `three detectors are one installation`() async throws {
         try await runScript(of: .cluster, part: Soak.isFull ? "" : "replacement")
+        if !Soak.isFull { try await runScript(of: .cluster, part: "restore") }
     }
 
     @Test(

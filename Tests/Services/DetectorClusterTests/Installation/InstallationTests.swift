@@ -17,6 +17,7 @@ private final class TwinHistory {
     }
     /// Seconds by which a page of the cluster may be later.
     private static let maxDelay = 10
+    private static let warmUp = 45
     private static let episode = 150
 
     private var random: SplitMix64
@@ -29,6 +30,10 @@ private final class TwinHistory {
     private var failing: Set<NodeIdentity> = []
     private var backups: [WholeDetector.Folder] = []
     private var second = 0
+    private var episodeStart = 0
+    /// By the start of an episode, the jobs that have reported to a detector without etcd. The others learn of that only afterwards, so
+    /// their pages may be late or false. At the end of the episode, all must agree again.
+    private var stranded: [Int: Set<String>] = [:]
     private(set) var story: [String] = []
     private(set) var violations: [String] = []
 
@@ -57,11 +62,12 @@ private final class TwinHistory {
     }
 
     func run() throws {
-        for _ in 0..<45 { try step() }
+        for _ in 0..<Self.warmUp { try step() }
         for _ in 0..<6 where violations.isEmpty { try runEpisode() }
     }
 
     private func runEpisode() throws {
+        episodeStart = second
         let fault = Fault.allCases[Int.random(in: 0..<Fault.allCases.count, using: &random)]
         let victim = Int.random(in: 0..<3, using: &random)
         let begin = Int.random(in: 0..<35, using: &random)
@@ -84,6 +90,7 @@ private final class TwinHistory {
             try step()
         }
         judge()
+        try judgeAvailability()
     }
 
     private func act() throws {
@@ -137,7 +144,14 @@ private final class TwinHistory {
                 var ping = Ping(
                     failing.contains(node.identity) ? .failed : .alive, of: node, interval: 30_000_000_000, reason: nil)
                 ping.options = try JobOptions(texts: ["grace": "8s"])
-                for detector in addressees() { detector.receive(ping) }
+                for member in all.dropFirst().shuffled(using: &random).prefix(1) {
+                    if !member.takesPart {
+                        story.append("\(second): \(node.identity) reports to \(member.name), which takes no part")
+                        stranded[episodeStart, default: []].insert(node.identity.description)
+                    }
+                    member.receive(ping)
+                }
+                single.receive(ping)
             }
         }
         for detector in all { detector.advance() }
@@ -160,6 +174,25 @@ private final class TwinHistory {
             delivery, second: second, time: Timestamp(virtual: server.now))
     }
 
+    /// Compares all episodes so far, because a new detector must know the past too.
+    private func judgeAvailability() throws {
+        for start in stride(from: Self.warmUp, to: second, by: Self.episode) {
+            let from = Instant(nanoseconds: 0) + .seconds(start)
+            let figures = try all.map { try $0.availability(from: from, for: .seconds(Self.episode)) }
+            for (member, found) in zip(all, figures).dropFirst() {
+                for node in nodes.map(\.identity.description) where stranded[start]?.contains(node) != true {
+                    let times = [found[node], figures[0][node]].map { each in
+                        [each?.trusted, each?.suspected, each?.paused, each?.unknown].map { Int($0 ?? 0) }
+                    }
+                    guard zip(times[0], times[1]).contains(where: { abs($0 - $1) > Self.maxDelay }) else { continue }
+                    violations.append(
+                        "at \(second) s, \(member.name) has for \(node) from \(start) s: \(times[0]) instead of \(times[1])"
+                    )
+                }
+            }
+        }
+    }
+
     private func judge() {
         func expect<Value: Equatable>(_ found: Value, _ wanted: Value, _ what: String) {
             if found != wanted { violations.append("at \(second) s, \(what): \(found) instead of \(wanted)") }
@@ -176,12 +209,14 @@ private final class TwinHistory {
                 "states at \(member.name)")
             expect(member.states.count, single.states.count, "nodes at \(member.name)")
             expect(member.nodesInIncidents, single.nodesInIncidents, "incidents at \(member.name)")
+            expect(member.headline, single.headline, "headline at \(member.name)")
+            expect(member.exitStatus, single.exitStatus, "exit status at \(member.name)")
         }
         let (wanted, found) = (exchange(&sides[0].pages, with: [:]), exchange(&sides[1].pages, with: [:]))
-        for (node, times) in wanted {
+        for (node, times) in wanted where stranded[episodeStart]?.contains(node) != true {
             expect(found[node]?.first ?? .max <= times[0] + Self.maxDelay, true, "\(node) is paged in time")
         }
-        for (node, times) in found {
+        for (node, times) in found where stranded[episodeStart]?.contains(node) != true {
             expect(times.count <= (wanted[node]?.count ?? 0) + 1, true, "at most one repeated page for \(node)")
             expect(wanted[node] != nil || single.states[node] != .trusted, true, "no page for the healthy \(node)")
         }
@@ -192,7 +227,7 @@ private final class TwinHistory {
     @Test(Soak.twins.trait) func `alert and answer like one that never fails`() async throws {
         let first = try Soak.twins.seed(short: 0)
         try await withThrowingTaskGroup(of: Void.self) { group in
-            for seed in (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map({ first &+ $0 }) {
+            for seed in (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map({ first &+ $0 }) + [75, 608] {
                 group.addTask {
                     let history = try TwinHistory(seed: seed)
                     try history.run()

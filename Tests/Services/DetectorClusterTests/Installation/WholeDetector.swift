@@ -17,6 +17,10 @@ final class WholeDetector {
         var policies: PolicyTable?
         var progress: RecordExchange.Progress?
         var ledgers = SavedLedgers()
+        var log = EventLog(epoch: 1, capacity: 1000)
+        var book = AvailabilityBook(levels: WholeDetector.levels, maxAge: .seconds(86_400))
+        /// How many changes in etcd the log has.
+        var position = 0
     }
     static let levels = ["suspect", "evict"]
     private static let wallOffset = Timestamp(virtual: Instant(nanoseconds: 0)).unixNanoseconds
@@ -31,10 +35,12 @@ final class WholeDetector {
     private let server: EtcdServer
     private var session: ClusterSession<EtcdConnection>?
     private var incidents: ClusterIncidents?
+    private var journal: ClusterJournal?
+    private let availabilityLink: AvailabilityLink
     private var standing: ClusterStanding
     private var isJoined = false
-    /// Nil until it has read the state of the feed.
-    private var readChanges: Int?
+    private var keptPings: [Ping] = []
+    private var hasReadState = false
 
     private var now: Instant { server.now }
     private var time: Timestamp { Timestamp(virtual: now) }
@@ -50,6 +56,7 @@ final class WholeDetector {
         reconciler = Reconciler(receivers, restoring: folder.ledgers, isInCluster: replicas != nil, seed: 1, at: now)
         standing = ClusterStanding(at: now)
         etcd = replicas == nil ? nil : EtcdConnection(to: server)
+        availabilityLink = try AvailabilityLink()
         self.name = name
         self.folder = folder
         self.server = server
@@ -62,6 +69,7 @@ final class WholeDetector {
         }
         let nodes = CommonNodes(levels: Self.levels)
         fleet.sharing = FleetSharing(nodes)
+        journal = ClusterJournal(log: folder.log, store: nil, since: nil, nodes)
         incidents = ClusterIncidents(
             cluster: "c", detector: name, levels: Self.levels, IncidentSettings(), nodes, at: now)
         let member = ClusterMember(
@@ -113,6 +121,7 @@ final class WholeDetector {
         folder.policies = fleet.detector.policies
         folder.progress = session?.sharing?.records.progress
         folder.ledgers = reconciler.saved
+        folder.log = journal?.log ?? folder.log
         return folder
     }
 
@@ -125,7 +134,9 @@ final class WholeDetector {
     }
 
     func receive(_ ping: Ping, isShared: Bool = false) {
-        if !isShared { _ = try? session?.share([ping]) }
+        if !isShared, (try? session?.share([ping])) != true, session?.member.isWatched(ping.node.identity) == false {
+            keptPings.append(ping)
+        }
         guard fleet.watches(ping.node.key), fleet.announce(ping.node, at: now) else { return }
         fleet.receive(ping, at: now)
     }
@@ -144,14 +155,44 @@ final class WholeDetector {
 
     /// What the status and the page show.
     var states: [String: NodeStatus.State] {
-        var states: [String: NodeStatus.State] = [:]
+        Dictionary(uniqueKeysWithValues: glances.map { ($0.identity.description, $0.state) })
+    }
+
+    private var glances: [NodeGlance] {
+        var all: [NodeGlance] = []
         var cursor: Int? = 0
         while let start = cursor {
             let (page, next) = fleet.glances(from: start, limit: 5, at: now)
-            for glance in page { states[glance.identity.description] = glance.state }
+            all += page
             cursor = next
         }
-        return states
+        return all
+    }
+
+    private var problems: [Problem] {
+        var facts = ProblemFacts()
+        facts.holds = fleet.detector.heldGroups.map { $0 ?? "all" }
+        facts.incidents = tracker.open
+        facts.receivers = reconciler.statuses
+        return facts.problems
+    }
+
+    var exitStatus: Int { problems.isEmpty && !states.values.contains(.suspected) ? 0 : 1 }
+
+    var headline: Headline {
+        let conditions = glances.map { $0.condition(downNodes: tracker.downNodes) }
+        var headline = Headline(incidents: OpenIncidents(tracker.open)) { wanted in conditions.count { $0 == wanted } }
+        headline.mention(problems)
+        return headline
+    }
+
+    /// By node.
+    func availability(from start: Instant, for time: Duration) throws -> [String: AvailabilityAnswer.Times<Double>] {
+        var request = AvailabilityRequest()
+        request.from = Timestamp(virtual: start)
+        request.to = Timestamp(virtual: start + time)
+        let rows = try folder.book.answer(request, defaultLevel: "suspect", at: self.time).nodes
+        return Dictionary(uniqueKeysWithValues: rows.map { ("\($0.group ?? "")/\($0.node ?? "")", $0.seconds) })
     }
 
     var nodesInIncidents: Set<String> { Set(tracker.open.filter { !$0.isSilenced }.flatMap(\.nodes)) }
@@ -168,6 +209,7 @@ final class WholeDetector {
         do {
             if !isJoined { isJoined = try session.join { _ in } }
             if isJoined { isJoined = try session.follow() }
+            if isJoined, !keptPings.isEmpty, try session.share(keptPings) { keptPings = [] }
             readFeed()
             session.sharing?.knowsVerdicts = true
             session.member.note(
@@ -191,16 +233,31 @@ final class WholeDetector {
     }
 
     private func readFeed() {
-        let versions = readChanges.map { Array(server.data.history[$0...]) } ?? Array(server.data.keys.values)
-        let events = versions.filter { $0.key.hasPrefix("/phi/c/verdicts/") }.compactMap {
-            ClusterEvent($0) { _ in false }
+        func events(in versions: some Collection<KeyVersion>) -> [ClusterEvent] {
+            let keys = ClusterKeys(cluster: "c")
+            let feed = versions.filter { $0.key.hasPrefix(keys.feed.start) }
+            let all =
+                feed.compactMap { ClusterEvent($0) { _ in false } }
+                + feed.flatMap { PauseNotices.events(in: $0, of: keys) }
+            return all.sorted { $0.message.place.sequence < $1.message.place.sequence }
         }
-        for event in events.sorted(by: { $0.message.place.sequence < $1.message.place.sequence })
-        where readChanges != nil || event.isState(withAmendments: true) {
+        let changes = events(in: server.data.history[folder.position...])
+        folder.position = server.data.history.count
+        if exchange(&hasReadState, with: true) {
+            for event in changes { incidents?.receive(.event(event.message), at: now, time: time) }
+            return
+        }
+        for event in changes { log(.past(event.message)) }
+        for event in events(in: server.data.keys.values) where event.isState(withAmendments: true) {
             incidents?.receive(.event(event.message), at: now, time: time)
         }
-        if readChanges == nil { incidents?.receive(.live, at: now, time: time) }
-        readChanges = server.data.history.count
+        incidents?.receive(.live, at: now, time: time)
+        log(.stateComplete)
+    }
+
+    private func log(_ input: ClusterJournal.Input) {
+        journal?.apply(input, to: availabilityLink, time: time)
+        for event in availabilityLink.dequeueEvents() { folder.book.apply(event) }
     }
 
     private func apply(_ request: ClusterLink.Request) {
@@ -216,6 +273,7 @@ final class WholeDetector {
         case .catchUp(let state):
             adoption.catchUp(with: state, &fleet)
             publish()
+            log(.listening(since: Timestamp(unixNanoseconds: state.listeningSince)))
             session?.receive(.caughtUp, at: now)
         }
         if adoption.hasChangedPauses { change(.follow, NodeSelection()) }
@@ -240,16 +298,22 @@ final class WholeDetector {
             if case .selectionPause(let pause) = change { folder.pauses[pause.id] = pause }
             if case .selectionPauseEnd(let id) = change { folder.pauses[id] = nil }
         }
-        guard session != nil else { return tracker.apply(.events(messages), at: now) }
+        guard session != nil else {
+            for message in messages { folder.book.apply(AvailabilityEvent(message, json: [])) }
+            return tracker.apply(.events(messages), at: now)
+        }
+        for message in messages { journal?.add(own: message, to: availabilityLink) }
         incidents?.pauses = fleet.pauses
         incidents?.receive(own: messages, at: now, time: time)
-        session?.receive(.published(messages.filter(\.isPassedOnByCluster)), at: now)
+        session?.receive(.published(messages.filter { $0.isPassedOnByCluster || $0.isAboutPause }), at: now)
         session?.receive(.changed(fleet.dequeueSharedChanges()), at: now)
     }
 
     func send(deliver: (Delivery) throws -> Outcome) throws {
         incidents?.advance(standing, to: now, time: time)
-        for input in incidents?.dequeueOutput().inputs ?? [] { tracker.apply(input, at: now) }
+        let output = incidents?.dequeueOutput()
+        log(.events(output?.events ?? []))
+        for input in output?.inputs ?? [] { tracker.apply(input, at: now) }
         reconciler.assume(standing.role(of: name, at: now), inheritance: standing.inheritance, at: now, time: time)
         let update = tracker.advance(to: now, time: time)
         if !update.states.isEmpty { reconciler.update(update, at: now, time: time) }

@@ -1,0 +1,41 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Each detector that watches a node announces its pauses, and one that was away does so late. This picks the first of those notices.
+struct LoggedPauses: Sendable {
+    /// In Unix nanoseconds.
+    private struct Entry {
+        let at: Int64
+        /// Nil after the pause was ended.
+        let end: Int64?
+    }
+    /// The detectors' notices about one pause give ends that differ by less.
+    private static let tolerance: Int64 = 1_000_000_000  // ns
+
+    private var nodes: [NodeIdentity: Entry] = [:]
+
+    /// Give it each event of the log.
+    /// - Returns: False if it is a notice about a pause, and says nothing new.
+    mutating func admits(_ event: EventMessage) -> Bool {
+        if case .transition(let change) = event, change.to == .forgotten, let node = event.node { nodes[node] = nil }
+        guard case .notice(let notice) = event, event.isAboutPause, let node = event.node else { return true }
+        let time = notice.place.at.unixNanoseconds
+        let length = Int64(saturating: (notice.numbers["seconds"] ?? 0) * 1e9)
+        let entry = Entry(
+            at: time, end: notice.code == Notice.Code.paused.rawValue ? time.addingSaturated(length) : nil)
+        if let last = nodes[node] {
+            let shift = (entry.end ?? 0).subtractingSaturated(last.end ?? 0)
+            guard time >= last.at, shift.magnitude > Self.tolerance else { return false }
+        }
+        nodes[node] = entry
+        return true
+    }
+}
+
+extension EventMessage {
+    /// Whether it says that the pause of a node begins, changes, or ends.
+    package var isAboutPause: Bool {
+        guard case .notice(let notice) = self else { return false }
+        return notice.code == Notice.Code.paused.rawValue || notice.code == Notice.Code.resumed.rawValue
+    }
+}
