@@ -80,16 +80,16 @@ package struct ComparisonPage: Sendable {
 
     private static let announcement: Markup = """
         <p>Each heartbeat sets a deadline for the next one. If the next one arrives later, the node is suspected \
-        although it is up: a <b>mistake</b> (false suspicion). A longer timeout means fewer mistakes, but also a later \
+        although it is up: a <b>false suspicion</b>. A longer timeout means fewer false suspicions, but also a later \
         detection of crashes. So the detectors are compared by their mean <b>timeout</b>, from the last heartbeat to \
-        the deadline, at equal mistake rates. Traces have no closed connections, by which a running \
+        the deadline, at equal rates of false suspicions. Traces have no closed connections, by which a running \
         detector finds killed processes sooner.</p>
         <p>A <b>ratio</b> is the timeout of the adaptive detector divided by that of the best baseline. The table has \
-        a cell for each trace and mistake rate. For each cell, the best baseline is chosen from \
+        a cell for each trace and rate of false suspicions. For each cell, the best baseline is chosen from \
         \(DetectorRegistry.compared.count.spelledOut) detectors, each with the parameter that is best there in \
         hindsight. <b class="better">Below 1</b>, the adaptive detector has a shorter timeout than all baselines; <b \
         class="worse">above 1.05</b>, a baseline is clearly better. A cell is empty if the trace is too short for 20 \
-        mistakes.</p>
+        false suspicions.</p>
 
         """
 
@@ -97,10 +97,10 @@ package struct ComparisonPage: Sendable {
     private static let legend: Markup = """
         <details>
         <summary>How to read the charts</summary>
-        <p><b>Mean timeout and mistake rate.</b> Each dot is a detector with one value of its parameter. Lower and \
+        <p><b>Mean timeout and rate of false suspicions.</b> Each dot is a detector with one value of its parameter. Lower and \
         further left is better. The adaptive detector is drawn in steps, because nothing is interpolated between \
         its dots. The baselines are joined by straight lines, which is how they are interpolated. Detectors without a \
-        mistake are at the bottom.</p>
+        false suspicion are at the bottom.</p>
         <p><b>Calibration.</b> φ predicts that one gap in 10^φ reaches it. On the dashed diagonal the prediction is \
         exact; in the grey band it is within a factor of two. Above the band there are more long gaps than predicted. \
         Dots mark each φ that at least 30 gaps should reach; at a higher φ, chance dominates. Detectors without φ are not \
@@ -108,9 +108,9 @@ package struct ComparisonPage: Sendable {
         <p><b>Gaps.</b> The black stairs show the recording: the share of gaps longer than a given length. The curves \
         show the estimates of the detectors, 10^−φ, averaged over the trace, and for the adaptive detector also at its \
         end (dashed).</p>
-        <p><b>Mistakes.</b> φ around some mistakes of the adaptive detector, spread over all of them, at the price at which it \
-        makes about 1 mistake in 1000 heartbeats. Below are the heartbeats, and for each detector its deadlines \
-        (strokes) and its mistakes (boxes). Each baseline has the parameter at which it makes about as many mistakes.</p>
+        <p><b>False suspicions.</b> φ around some false suspicions of the adaptive detector, spread over all of them, at the price at which it \
+        makes about 1 false suspicion in 1000 heartbeats. Below are the heartbeats, and for each detector its deadlines \
+        (strokes) and its false suspicions (boxes). Each baseline has the parameter at which it makes about as many false suspicions.</p>
         </details>
 
         """

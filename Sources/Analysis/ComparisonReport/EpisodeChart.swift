@@ -7,7 +7,7 @@ import HeartbeatProtocol
 enum EpisodeChart {
     static func chart(_ episode: Episode, _ diagnostics: TraceDiagnostics) -> Chart {
         let (from, to) = (episode.shown.lowerBound, episode.shown.upperBound)
-        let x = Axis(secondsFrom: from, to: to, label: "time since the last heartbeat before the mistake")
+        let x = Axis(secondsFrom: from, to: to, label: "time since the last heartbeat before the false suspicion")
 
         let highest = highestPhi(episode)
         let lane = highest * 0.09

@@ -21,7 +21,7 @@ package struct OneSettingText {
         table.rows.map { row in
             let best =
                 row.best.map { "\($0.timeout.decimals(2)) (\($0.detector))" }
-                ?? (row.isSignificant ? "none reaches this rate" : "too few mistakes (\(row.cost.mistakes))")
+                ?? (row.isSignificant ? "none reaches this rate" : "too few to tell (\(row.cost.mistakes))")
             let interval = row.resampled?.interval.map { "\($0.lowerBound.decimals(2)) … \($0.upperBound.decimals(2))" }
             return [
                 row.setting == .standard ? "default: \(row.setting.notation)" : row.setting.notation,
@@ -39,7 +39,7 @@ package struct OneSettingText {
             "Every heartbeat after its deadline is a false suspicion (mistake), however long the silence was.",
             "Each of \(table.baselines.count.spelledOut) baselines has the one parameter that gives the same rate on the whole "
                 + "set, chosen in hindsight.",
-            "Below a ratio of 1, all of them need a longer timeout. A ratio needs \(Int(ComparisonCell.minMistakes)) mistakes, and its "
+            "Below a ratio of 1, all of them need a longer timeout. A ratio needs \(Int(ComparisonCell.minMistakes)) false suspicions, and its "
                 + "90 % interval needs \(OneSettingTable.minTracesToResample) traces.",
         ]
     }

@@ -17,7 +17,7 @@ enum ParetoChart {
                 ticks: Tick.durations(from: range.shortest, to: range.longest, about: 9, label: NumberFormatting.tick))
         let shares = Tick.logarithmic(from: range.fewest * 3, to: 1, label: NumberFormatting.share)
         let y = Axis(
-            .logarithmic, from: range.fewest, to: range.most, label: "mistakes per heartbeat",
+            .logarithmic, from: range.fewest, to: range.most, label: "false suspicions per heartbeat",
             ticks: [Tick(range.fewest, "none", hasLine: false)] + shares)
 
         var marks: [Mark] = []
@@ -32,12 +32,13 @@ enum ParetoChart {
                 Mark.NotedPoint(
                     Point(point.timeout, max(point.rate, range.fewest)),
                     "\(NumberFormatting.parameter(point.parameter)): \(point.timeout.formattedDuration), \(NumberFormatting.share(point.rate)) "
-                        + "(\(point.mistakes) mistakes)")
+                        + "(\(point.mistakes) false suspicions)")
             }
             marks += [.line(staircase(adaptive, range), pen), .notedDots(noted, pen)]
         }
         return Chart(
-            title: "Mean timeout and mistake rate of each detector on the trace \(diagnostics.name.shown)", x: x, y: y,
+            title: "Mean timeout and rate of false suspicions of each detector on the trace \(diagnostics.name.shown)",
+            x: x, y: y,
             marks: marks,
             legend: curves.enumerated().map { number, curve in
                 .init(curve.detector, DetectorStyles.pen(of: curve.detector), number == 0 ? .lineWithDots : .line)

@@ -50,7 +50,7 @@ struct Summary {
         }
         return """
             <div class="wide"><table class="matrix">
-            <thead><tr><th scope="col">mistakes per heartbeat</th>\(heads)</tr></thead>
+            <thead><tr><th scope="col">false suspicions per heartbeat</th>\(heads)</tr></thead>
             <tbody>
             \(rows)</tbody>
             </table></div>
@@ -82,7 +82,7 @@ struct Summary {
             <details>
             <summary>Timeout relative to each baseline</summary>
             <p>Timeout of the adaptive detector divided by that of the baseline with its best parameter: geometric \
-            mean over all traces and mistake rates. Below 1, the adaptive detector is faster.</p>
+            mean over all traces and rates of false suspicions. Below 1, the adaptive detector is faster.</p>
             <table>
             <tbody>
             \(means)</tbody>
@@ -104,9 +104,9 @@ struct Summary {
         }
         return """
             <details>
-            <summary>Timeouts for each trace and mistake rate (\(report.cells.count) cells)</summary>
+            <summary>Timeouts for each trace and rate of false suspicions (\(report.cells.count) cells)</summary>
             <div class="wide"><table>
-            <thead><tr><th scope="col">trace</th><th scope="col">mistakes per heartbeat</th>\
+            <thead><tr><th scope="col">trace</th><th scope="col">false suspicions per heartbeat</th>\
             <th scope="col">adaptive</th><th scope="col" colspan="2">best baseline</th><th scope="col">ratio</th>\
             <th scope="col">90 % interval</th></tr></thead>
             <tbody>

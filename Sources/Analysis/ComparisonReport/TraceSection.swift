@@ -19,7 +19,7 @@ struct TraceSection {
 
     var markup: Markup {
         let charts = [
-            figure(ParetoChart.chart(diagnostics), "Mean timeout and mistake rate"),
+            figure(ParetoChart.chart(diagnostics), "Mean timeout and rate of false suspicions"),
             figure(CalibrationChart.chart(diagnostics), "Calibration of φ"),
             figure(GapChart.chart(diagnostics), "Gaps"),
         ]
@@ -49,13 +49,13 @@ struct TraceSection {
         let figures = diagnostics.episodes.map { episode in
             figure(
                 EpisodeChart.chart(episode, diagnostics),
-                "\(episode.node.shown): mistake after a silence of \(episode.silence.formattedDuration)")
+                "\(episode.node.shown): false suspicion after a silence of \(episode.silence.formattedDuration)")
         }
         let policies = diagnostics.views.map { view in
             "\(view.detector) \(NumberFormatting.parameter(view.policy)) (\(view.rate.map(NumberFormatting.share) ?? "none"))"
         }
         return """
-            <h4>Mistakes: \(diagnostics.episodes.count) of \(diagnostics.mistakes)</h4>
+            <h4>False suspicions: \(diagnostics.episodes.count) of \(diagnostics.mistakes)</h4>
             <p class="facts">\(policies.joined(separator: ", "))</p>
             <div class="charts">
             \(figures)</div>

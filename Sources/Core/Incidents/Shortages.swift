@@ -75,7 +75,7 @@ struct Shortages: Sendable {
         let jobs = group.slots.count { fleet[$0].isJob }
         let remark = jobs == 0 ? "" : " (min_trusted also counts the group's \(counted(jobs, "job")))"
         var trouble = Finding.Trouble(
-            summary: "\(name) has \(living) of \(counted(minimum, "node"))\(remark)", began: began,
+            summary: "\(name) has \(counted(living, "node")) up, and needs \(minimum)\(remark)", began: began,
             origin: (name, missing.first.map { fleet[$0].since } ?? began))
         trouble.members = missing.map { fleet[$0].member }
         trouble.labelsOfOthers = group.slots.filter { fleet[$0].isHeard }.map { fleet[$0].labels }

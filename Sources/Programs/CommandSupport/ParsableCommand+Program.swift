@@ -17,7 +17,11 @@ extension ParsableCommand {
         do {
             command = try parseAsRoot(arguments)
         } catch {
-            exit(explaining: error)
+            guard let meant = subcommand(misspelledAs: (arguments ?? Array(CommandLine.arguments.dropFirst())).first)
+            else {
+                exit(explaining: error)
+            }
+            exit(explaining: ValidationError("There is no such command. Did you mean '\(meant)'?"))
         }
         do {
             if var asynchronous = command as? any AsyncParsableCommand {
@@ -47,6 +51,12 @@ extension ParsableCommand {
             LogOutput.flush()
             exit(withError: ExitCode(2))
         }
+    }
+
+    private static func subcommand(misspelledAs word: String?) -> String? {
+        let names = configuration.subcommands.compactMap { $0.configuration.commandName } + ["help"]
+        guard let word, !word.hasPrefix("-"), names.count > 1, !names.contains(word) else { return nil }
+        return word.nearest(in: names)
     }
 
     /// The parser's messages repeat arguments, so they go through `Console`, and lose the token of an invitation.

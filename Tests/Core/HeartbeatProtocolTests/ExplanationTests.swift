@@ -116,11 +116,11 @@ import Testing
                 .budgetInfeasible,
                 shortfall: BudgetShortfall(mistakesPerHeartbeat: 0.004, possibleWithin: .milliseconds(7400))
             )
-                == "The budget mistakes=1/10000hb,within=3s of level suspect cannot be met for group lab. One mistake in 250 heartbeats is likely. The budget can be met with within=7400ms."
+                == "The budget mistakes=1/10000hb,within=3s of level suspect cannot be met for group lab. One false suspicion in 250 heartbeats is likely. The budget can be met with within=7400ms."
         )
         #expect(
             sentence(.budgetInfeasible, shortfall: BudgetShortfall(mistakesPerHeartbeat: 0.004, possibleWithin: nil))
-                == "The budget mistakes=1/10000hb,within=3s of level suspect cannot be met for group lab. One mistake in 250 heartbeats is likely. Silences of more than 135 intervals, the longest possible timeout, are too frequent: allow more mistakes."
+                == "The budget mistakes=1/10000hb,within=3s of level suspect cannot be met for group lab. One false suspicion in 250 heartbeats is likely. Silences of more than 135 intervals, the longest possible timeout, are too frequent: allow more false suspicions."
         )
         #expect(
             sentence(.budgetFeasible)

@@ -6,7 +6,7 @@ import Testing
     private func incident(_ kind: Incident.Kind, nodes: Int = 1, isSilenced: Bool = false) -> Incident {
         var incident = Incident()
         (incident.kind, incident.count, incident.isSilenced) = (kind, nodes, isSilenced)
-        incident.summary = "db has 1 of 2 nodes"
+        incident.summary = "db has 1 node up, and needs 2"
         return incident
     }
 
@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test func `names an incident without suspected nodes, unless it is silenced`() {
-        #expect(headline([.up: 2], incident(.group)) == "warning: db has 1 of 2 nodes")
+        #expect(headline([.up: 2], incident(.group)) == "warning: db has 1 node up, and needs 2")
         #expect(headline([.up: 2], incident(.group, isSilenced: true)) == "ok: All 2 nodes are up")
     }
 

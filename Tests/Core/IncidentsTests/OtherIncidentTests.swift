@@ -12,7 +12,7 @@ import Testing
         watch.set(all, .left, at: 100, apart: 1)
         watch.set(all, .trusted, at: 200, apart: 1)
         watch.run(to: 999)
-        #expect(watch.lines == ["110 opened: api has 0 of 3 nodes", "202 closed: api has 3 nodes again"])
+        #expect(watch.lines == ["110 opened: api has 0 nodes up, and needs 3", "202 closed: api has 3 nodes again"])
         #expect(watch.opened.first?.nodes.sorted() == all)
     }
 
@@ -23,7 +23,8 @@ import Testing
         watch.run(to: 100)
         watch.change { $0.minTrusted = [:] }
         watch.run(to: 999)
-        #expect(watch.messages.map(\.at) == [10, 100] && watch.lines.first == "10 opened: api has 0 of 1 node")
+        #expect(
+            watch.messages.map(\.at) == [10, 100] && watch.lines.first == "10 opened: api has 0 nodes up, and needs 1")
         #expect(watch.tracker.recentlyClosed.map(\.endReason) == [.reconfigured])
     }
 

@@ -220,10 +220,10 @@ enum Explanation {
     private static func shortfall(_ notice: Notice) -> String? {
         guard let shortfall = notice.shortfall else { return nil }
         let heartbeatsPerMistake = Int64(saturating: (1 / shortfall.mistakesPerHeartbeat).rounded())
-        let likely = "One mistake in \(counted(heartbeatsPerMistake, "heartbeat")) is likely."
+        let likely = "One false suspicion in \(counted(heartbeatsPerMistake, "heartbeat")) is likely."
         guard let needed = shortfall.possibleWithin else {
             return
-                "\(likely) Silences of more than 135 intervals, the longest possible timeout, are too frequent: allow more mistakes."
+                "\(likely) Silences of more than 135 intervals, the longest possible timeout, are too frequent: allow more false suspicions."
         }
         // Rounded up, and in the notation of policies, so that it can be used as it is.
         let unit = needed < 10_000_000_000 ? 1e7 : 1e9  // ns

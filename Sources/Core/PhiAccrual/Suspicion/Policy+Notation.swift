@@ -95,7 +95,7 @@ private struct Parts {
             if text == "stated" { return MistakeBudget(rate, initially: .stated) }
             let initial = try self.rate("initially", or: ", or 'stated'")
             if initial.isStricter(than: rate) == true {
-                throw Unreadable(reason: "initially=\(text) allows fewer mistakes than mistakes=\(rate)")
+                throw Unreadable(reason: "initially=\(text) allows fewer false suspicions than mistakes=\(rate)")
             }
             return MistakeBudget(rate, initially: .rate(initial))
         }
@@ -107,7 +107,8 @@ private struct Parts {
             \.trimmedSetting)
         guard parts.count == 2, let count = Double(parts[0]), count >= 1e-200, count.isFinite else {
             throw Unreadable(
-                reason: "\(name) must be a number of mistakes per time or per heartbeats, such as 1/30d or 1/10000hb"
+                reason:
+                    "\(name) must be a number of false suspicions per time or per heartbeats, such as 1/30d or 1/10000hb"
                     + alternative)
         }
         if parts[1].hasSuffix("hb") {
@@ -115,7 +116,9 @@ private struct Parts {
                 heartbeats >= count
             else {
                 throw Unreadable(
-                    reason: "\(name) cannot exceed one mistake per heartbeat; a valid rate is for example 1/10000hb")
+                    reason:
+                        "\(name) cannot exceed one false suspicion per heartbeat; a valid rate is for example 1/10000hb"
+                )
             }
             return .perHeartbeat(count / heartbeats)
         }
@@ -130,7 +133,8 @@ private struct Parts {
         let mean = Double(time.nanoseconds) / count
         guard mean >= Double(Policy.minTime) else {
             throw Unreadable(
-                reason: "\(name) allows more than one mistake per millisecond; a valid rate is for example 1/30d")
+                reason:
+                    "\(name) allows more than one false suspicion per millisecond; a valid rate is for example 1/30d")
         }
         return .every(mean)
     }

@@ -12,13 +12,14 @@ import Traces
 struct CompareCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "compare",
-        abstract: "Compare detectors on traces or recordings: timeouts at equal mistake rates, and calibration.",
+        abstract:
+            "Compare detectors on traces or recordings: timeouts at equal rates of false suspicions, and calibration.",
         discussion: """
             The first table has one setting for all traces, as in a fleet: the default policy, each --policy, and fixed \
             timeouts. It compares their mean timeout with that of the best baseline detector at the same rate of false \
             suspicions. Every trace weighs the same, and each baseline has one parameter for all of them.
 
-            Then, for each trace and each mistake rate (false suspicions per heartbeat) that the trace is long enough for, \
+            Then, for each trace and each rate of false suspicions per heartbeat that the trace is long enough for, \
             the command prints the mean timeout of the adaptive detector, that of the best of \
             \(DetectorRegistry.compared.count.spelledOut) baseline detectors, and their ratio. Each baseline has the \
             parameter that is best for this trace and rate in hindsight. A ratio below 1 means that the adaptive \
@@ -57,7 +58,7 @@ struct CompareCommand: AsyncParsableCommand {
             "Traces that were measured together: with --cold-start, none is evaluated with a profile of the others (repeatable).",
             valueName: "name,name"))
     var campaign: [String] = []
-    @Flag(help: "Print a check instead: whether the adaptive detector keeps its budgets of mistakes.")
+    @Flag(help: "Print a check instead: whether the adaptive detector keeps its budgets of false suspicions.")
     var checkBudgets = false
     @Flag var formerFlags: [FormerFlag] = []
     @Flag(help: "Print one JSON object.")
@@ -67,7 +68,7 @@ struct CompareCommand: AsyncParsableCommand {
         help: ArgumentHelp(
             """
             Also write a self-contained HTML page to this file: the comparison tables, and for each trace charts of \
-            mean timeout and mistake rate, calibration of φ, gap lengths, and φ around some mistakes.
+            mean timeout and rate of false suspicions, calibration of φ, gap lengths, and φ around some false suspicions.
             """, valueName: "file"))
     var html: String?
     @OptionGroup(title: "Reading traces")
@@ -207,7 +208,7 @@ struct CompareCommand: AsyncParsableCommand {
 
     private func table(_ report: ComparisonResults, isSynthetic: Bool = false) -> [String] {
         var lines = ComparisonTables.oneSetting(report) + ["", "EACH DETECTOR TUNED FOR EACH TRACE AND RATE"]
-        lines += ["TRACE                      MISTAKES   ADAPTIVE     BEST BASELINE             RATIO  90 %"]
+        lines += ["TRACE                      RATE       ADAPTIVE     BEST BASELINE             RATIO  90 %"]
         for cell in report.cells {
             let ratio = cell.ratio.map { $0.decimals(3) } ?? "not reached"
             let colour: Colour? = cell.ratio.map { $0 <= 1.0 ? .green : $0 > 1.05 ? .red : nil } ?? .red

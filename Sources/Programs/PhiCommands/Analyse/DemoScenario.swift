@@ -34,7 +34,7 @@ final class DemoScenario: Sendable {
                     + "(\(reason))",
                 "event            received \(event.formattedDuration) after the suspicion",
                 "recovery         \(recovery.formattedDuration) from restart to trust",
-                "mistakes         \(counted(otherSuspicions, "false suspicion")) of steady nodes",
+                "steady nodes     \(counted(otherSuspicions, "false suspicion"))",
                 "goodbyes         \(goodbyes) of \(DemoScenario.names.count) nodes left without being suspected",
             ]
         }

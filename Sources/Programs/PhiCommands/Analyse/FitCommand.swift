@@ -15,7 +15,7 @@ struct FitCommand: ParsableCommand {
             replay --profile' use it for nodes with few heartbeats. All traces have the same weight, whatever their \
             length.
 
-            With two or more traces, the command also prints how much a profile helps: mistakes and timeouts of each \
+            With two or more traces, the command also prints how much a profile helps: false suspicions and timeouts of each \
             trace's nodes during their first heartbeats, without a profile and with a profile of the other traces.
 
             \(ReplayCommand.formats)
@@ -112,8 +112,8 @@ struct FitCommand: ParsableCommand {
     private static func table(_ fit: ProfileFit) -> [String] {
         guard !fit.rows.isEmpty else { return [] }
         var lines = [
-            "MISTAKES AND TIMEOUTS DURING THE FIRST HEARTBEATS           WITHOUT PROFILE        PROFILE OF THE OTHER TRACES",
-            "TRACE                             POLICY                    MISTAKES    TIMEOUT    MISTAKES    TIMEOUT",
+            "DURING THE FIRST HEARTBEATS                                 WITHOUT PROFILE        PROFILE OF THE OTHER TRACES",
+            "TRACE                             POLICY                    FALSE       TIMEOUT    FALSE       TIMEOUT",
         ]
         for row in fit.rows {
             lines.append(
@@ -124,7 +124,7 @@ struct FitCommand: ParsableCommand {
                 ].joined(separator: " "))
         }
         return lines + [
-            "MISTAKES: false suspicions per 1000 heartbeats. TIMEOUT: mean timeout, in intervals between heartbeats."
+            "FALSE: false suspicions per 1000 heartbeats. TIMEOUT: mean timeout, in intervals between heartbeats."
         ]
     }
     private static func mistakes(_ trial: ColdStartTrial) -> String { (trial.rate * 1000).decimals(1) }

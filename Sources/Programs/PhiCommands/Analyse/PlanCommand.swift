@@ -21,7 +21,7 @@ struct PlanCommand: AsyncParsableCommand {
             is the one of 'phi detect', and runs on simulated heartbeats.
 
             Heartbeats are delayed as in a recording of your network, or as in a network profile. Without either, each kind of \
-            network has its own rows. A missed budget of mistakes is marked with '!', and makes the exit status 1. \
+            network has its own rows. A missed budget of false suspicions is marked with '!', and makes the exit status 1. \
             docs/how-to/evaluate.md explains the results.
 
             Example: phi plan --profile wan --nodes 500 --every 500ms --every 2s

@@ -13,7 +13,7 @@ struct ReplayCommand: ParsableCommand {
         abstract: "Replay a trace or a recording through a detector, and report its quality of service.",
         discussion: """
             The time comes from the trace, so a day replays in seconds, always with the same result. A suspicion counts as an \
-            outage, and not as a mistake, if the node restarted or was paused, or if the last of several levels \
+            outage, and not as a false suspicion, if the node restarted or was paused, or if the last of several levels \
             would have suspected it without --policy.
 
             \(formats)

@@ -121,19 +121,22 @@ struct ReplayReport: Encodable {
         return [read, outcome, "It suspected these nodes most often: \(worst.joined(separator: ", "))."]
     }
 
-    var table: [String] { rows.map { "\($0.name.padded(to: 18))\($0.value)" } }
+    var table: [String] { rows(forScripts: !Console.isTerminal).map { "\($0.name.padded(to: 18))\($0.value)" } }
 
-    var rows: [(name: String, value: String)] {
+    var rows: [(name: String, value: String)] { rows(forScripts: false) }
+
+    /// - Parameter forScripts: Whether to keep the released wording, by which scripts find lines.
+    private func rows(forScripts: Bool) -> [(name: String, value: String)] {
         var rows = [("trace", trace)] + inputs.flatMap(\.facts)
         let settings = [detector, profile.map { "profile \($0)" }, policy].compactMap { $0 }.joined(separator: "; ")
         rows += [
             jobRule.map { ("job", $0) } ?? ("detector", settings),
             ("heartbeats", "\(quality.samples) from \(counted(quality.nodes, "node")), \(quality.losses) lost"),
             ("interval", seconds(quality.interval)),
-            ("mistakes", mistakes),
+            (forScripts ? "mistakes" : "false suspicions", mistakes(withNoun: forScripts)),
+            (forScripts ? "between mistakes" : "  one every", seconds(quality.mistakeRecurrence)),
+            (forScripts ? "mistakes last" : "  mean length", seconds(quality.mistakeDuration)),
             ("outages", "\(quality.outages)"),
-            ("between mistakes", seconds(quality.mistakeRecurrence)),
-            ("mistakes last", seconds(quality.mistakeDuration)),
             ("query accuracy", quality.queryAccuracy.map { "\($0.decimals(6))" } ?? "-"),
             ("detection time", detectionTimes),
             ("mean timeout", timeouts),
@@ -158,8 +161,8 @@ struct ReplayReport: Encodable {
     }
 
     private func seconds(_ value: Double?) -> String { value?.formattedDuration ?? "-" }
-    private var mistakes: String {
-        var text = counted(quality.mistakes, "false suspicion")
+    private func mistakes(withNoun: Bool) -> String {
+        var text = withNoun ? counted(quality.mistakes, "false suspicion") : "\(quality.mistakes)"
         if let rate = quality.mistakesPerHeartbeat, quality.mistakes >= NumberFormatting.minEventsForRate {
             text += ", 1 in \((1 / rate).decimals(0)) heartbeats"
         }

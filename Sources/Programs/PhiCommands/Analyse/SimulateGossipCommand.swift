@@ -11,7 +11,7 @@ struct SimulateGossipCommand: ParsableCommand {
         abstract: "Simulate a cluster of gossip agents in virtual time.",
         discussion: """
             Each simulated agent runs the protocol of 'phi gossip', and most have the real detector. \
-            docs/explanation/gossip.md explains the tables.
+            docs/internals/gossip.md explains the tables.
 
             Example: phi simulate-gossip spread --agents 100
             """)

@@ -44,7 +44,7 @@ enum ComparisonTables {
         return
             "second half  geometric mean \(mean.decimals(3)), worst \(ratio.decimals(2)) "
             + "(\(worst.trace) at \(formattedRate(worst.rate))), \(counted(cells.count, "cell")); "
-            + "mistake rates differ between the halves by a factor of: \(factors.joined(separator: ", "))"
+            + "rates of false suspicions differ between the halves by a factor of: \(factors.joined(separator: ", "))"
     }
 
     static func referenceScenario(_ plain: ReferenceScenario) -> [String] {
@@ -52,11 +52,11 @@ enum ComparisonTables {
             + plain.goals.map { goal in
                 let found =
                     goal.best.map {
-                        "\(counted($0.mistakes, "mistake")) with a mean timeout of \($0.timeout.formattedDuration) at price \($0.price.formattedToThreeDigits)"
+                        "\(counted($0.mistakes, "false suspicion")) with a mean timeout of \($0.timeout.formattedDuration) at price \($0.price.formattedToThreeDigits)"
                     }
                     ?? "no price gives a timeout as short as that"
                 return "timeout at most \(goal.timeout.formattedDuration): \(found); "
-                    + "\(counted(goal.fixed, "mistake")) with a fixed timeout"
+                    + "\(counted(goal.fixed, "false suspicion")) with a fixed timeout"
             }
     }
 

@@ -50,7 +50,7 @@ private let bound =
         ("phi=8,within=1ns", "within must be at least 1ms, found 1ns"),
         (
             "mistakes=1/1ns",
-            "mistakes allows more than one mistake per millisecond; a valid rate is for example 1/30d"
+            "mistakes allows more than one false suspicion per millisecond; a valid rate is for example 1/30d"
         ),
         ("phi=8,phi=9", "'phi' is given twice"),
         ("phi=8,initially=1/10hb", "'initially' cannot be combined with 'phi'"),
@@ -60,27 +60,36 @@ private let bound =
             "timeout must be a duration above 0, such as 3s, or a multiple of the interval up to 1000000x, such as 5x"
         ),
         ("within=5s", "'within' must follow a price, a budget, or a threshold of phi; a plain timeout is 'timeout='"),
-        ("mistakes=1", "mistakes must be a number of mistakes per time or per heartbeats, such as 1/30d or 1/10000hb"),
+        (
+            "mistakes=1",
+            "mistakes must be a number of false suspicions per time or per heartbeats, such as 1/30d or 1/10000hb"
+        ),
         (
             "mistakes=0/1d",
-            "mistakes must be a number of mistakes per time or per heartbeats, such as 1/30d or 1/10000hb"
+            "mistakes must be a number of false suspicions per time or per heartbeats, such as 1/30d or 1/10000hb"
         ),
         (
             "mistakes=1/0d",
             "'0d' is neither a duration above 0, such as 30d, nor a number of heartbeats, such as 10000hb"
         ),
         ("mistakes=1/x", "'x' is neither a duration above 0, such as 30d, nor a number of heartbeats, such as 10000hb"),
-        ("mistakes=3/2hb", "mistakes cannot exceed one mistake per heartbeat; a valid rate is for example 1/10000hb"),
+        (
+            "mistakes=3/2hb",
+            "mistakes cannot exceed one false suspicion per heartbeat; a valid rate is for example 1/10000hb"
+        ),
         ("mistakes=1/1d,within=0s", "within \(bound), or 'never'"),
         ("mistakes=1/1d,within=0x", "within \(bound), or 'never'"),
         ("mistakes=1/1d,within=1e9x", "within \(bound), or 'never'"), ("phi=8,after=never", "after \(bound)"),
         ("mistakes=1/1d,after=5s,within=3s", "after=5s is longer than within=3s"),
         ("price=9,after=5.5x,within=5x", "after=5.5x is longer than within=5x"),
-        ("mistakes=1/100hb,initially=1/1000hb", "initially=1/1000hb allows fewer mistakes than mistakes=1/100hb"),
-        ("mistakes=1/1h,initially=1/1d", "initially=1/1d allows fewer mistakes than mistakes=1/1h"),
+        (
+            "mistakes=1/100hb,initially=1/1000hb",
+            "initially=1/1000hb allows fewer false suspicions than mistakes=1/100hb"
+        ),
+        ("mistakes=1/1h,initially=1/1d", "initially=1/1d allows fewer false suspicions than mistakes=1/1h"),
         (
             "mistakes=1/1d,initially=0",
-            "initially must be a number of mistakes per time or per heartbeats, such as 1/30d or 1/10000hb, or 'stated'"
+            "initially must be a number of false suspicions per time or per heartbeats, such as 1/30d or 1/10000hb, or 'stated'"
         ),
         ("mistakes=1/1d,phi=8", "'phi' cannot be combined with 'mistakes'"),
     ])

@@ -205,7 +205,9 @@ extension SystemTests {
                 let status = try await demo.exit()
                 // On a busy machine a running node may be late enough to be suspected. The demo reports that and exits
                 // with 1.
-                let isGood = demo.output.contains { $0.hasPrefix("mistakes ") && $0.contains(" 0 false suspicions") }
+                let isGood = demo.output.contains {
+                    $0.hasPrefix("steady nodes ") && $0.contains(" 0 false suspicions")
+                }
                 #expect(status == (isGood ? 0 : 1), "\((demo.output + demo.errors).joined(separator: "\n"))")
                 #expect(demo.errors.first?.hasPrefix("live page at http://127.0.0.1:") == true)
                 let story = demo.output.filter { $0.contains("demo/node-3") }
@@ -213,7 +215,7 @@ extension SystemTests {
                 #expect(story.contains { $0.contains("suspected → trusted") }, "\(story)")
                 #expect(demo.output.filter { $0.contains("→ left") }.count == 6)
                 #expect(demo.output.contains { $0.contains("5 of 5 nodes left") }, "\(demo.output.suffix(5))")
-                for title in ["detection time", "recovery", "mistakes", "goodbyes"] {
+                for title in ["detection time", "recovery", "steady nodes", "goodbyes"] {
                     #expect(demo.output.contains { $0.hasPrefix(title) })
                 }
             }

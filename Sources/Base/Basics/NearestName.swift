@@ -30,7 +30,7 @@ extension String {
     }
 
     /// “did you mean …?”, or a list of the known names.
-    func suggestion(from names: [String]) -> String {
+    package func suggestion(from names: [String]) -> String {
         if let name = nearest(in: names) { return "did you mean \"\(name)\"?" }
         return "expected one of \(names.joined(separator: ", "))"
     }
