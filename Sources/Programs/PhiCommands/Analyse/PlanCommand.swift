@@ -75,6 +75,7 @@ struct PlanCommand: AsyncParsableCommand {
     @Flag(help: "Print one JSON object.")
     var json = false
     @Option(
+        name: [.long, .customLong("report")],
         help: ArgumentHelp(
             "Also write a self-contained HTML page with a chart of detection times to this file.", valueName: "file"))
     var html: String?

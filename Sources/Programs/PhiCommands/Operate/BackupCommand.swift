@@ -11,11 +11,11 @@ struct BackupCommand: ParsableCommand {
         commandName: "backup",
         abstract: "Copy the state of a running detector to a file.",
         discussion: """
-            The file has all that is in the detector's state directory: what it has learned, its history, tuned policies, pauses, \
+            The file has the detector's state, but not its keys: what it has learned, its history, tuned policies, pauses, \
             incidents, and what its receivers were told. The detector goes on working meanwhile, and needs room for one more \
             copy of its state on its disk. An earlier file is replaced only when the new one is complete.
 
-            With keys, the command needs the right 'backup'. 'phi restore' is the way back.
+            With keys, the command needs the permission 'backup'. 'phi restore' is the way back.
 
             Example: phi backup /srv/backups/phi.backup
             """)

@@ -116,7 +116,7 @@ struct InviteCommand: ParsableCommand {
         // The detector reads its role files within this time, so the token works as soon as it is printed.
         usleep(500_000)
         Console.note(
-            "This token is a secret: whoever has it can \(invitation.rights). 'phi invite --revoke \(given)' ends that."
+            "This token is a secret: whoever has it can \(invitation.rights). 'phi invite --revoke \(given)\(state.map { " --state \($0)" } ?? "")' ends that."
         )
         Console.print("phi join \(invitation.token)")
     }

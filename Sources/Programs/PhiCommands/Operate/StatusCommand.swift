@@ -36,7 +36,7 @@ struct StatusCommand: AsyncParsableCommand {
         transform: Parsing.duration)
     var timeout: Duration = .seconds(3)
     @OptionGroup var nodes: NodeOptions
-    @Option(help: "Only nodes in this state at any level, such as suspected or held (repeatable).")
+    @Option(help: "Only nodes in this state at any level, such as suspected, down, or held (repeatable).")
     var state: [NodeStatus.State] = []
     @Flag(help: "Also list healthy nodes.")
     var all = false
@@ -247,7 +247,7 @@ struct StatusCommand: AsyncParsableCommand {
             lines.append(security.key == nil ? "insecure: peers need no keys" : "insecure: HTTP needs no token")
         }
         let refused = security.refused.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
-        if !refused.isEmpty { lines.append("refused for lack of a key or a right: \(refused.joined(separator: ", "))") }
+        if !refused.isEmpty { lines.append("refused for lack of a key or a permission: \(refused.joined(separator: ", "))") }
         return lines
     }
 

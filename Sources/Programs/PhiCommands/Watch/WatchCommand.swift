@@ -37,7 +37,7 @@ struct WatchCommand: AsyncParsableCommand {
             next one continues from the current state. With --start, it continues at once.
 
             With several --from, it prints only the verdicts on which a quorum of those detectors agrees, with their votes. \
-            docs/how-to/high-availability.md shows the steps. If commands are slow, a suspicion that has already ended \
+            docs/reference/quorum.md shows the steps. If commands are slow, a suspicion that has already ended \
             may be left out.
 
             With --cluster, it prints the verdicts of a cluster. It asks one detector, and turns to the next --from if that one \
@@ -131,7 +131,7 @@ struct WatchCommand: AsyncParsableCommand {
     var time: Duration?
     @OptionGroup(title: "Notifications") var notify: NotifyOptions
     @OptionGroup(title: "Cluster") var cluster: ClusterOptions
-    @Option(help: ArgumentHelp("With --cluster: begin after this etcd revision.", valueName: "number"))
+    @Option(help: ArgumentHelp("With --cluster and --etcd: begin after this etcd revision.", valueName: "number"))
     var afterRevision: Int64?
     @OptionGroup(title: "Security") var keys: KeyOptions
 
@@ -162,7 +162,7 @@ struct WatchCommand: AsyncParsableCommand {
         }
         if let afterRevision, cluster.etcd.isEmpty || start != nil || !(0..<1 << 49).contains(afterRevision) {
             throw ValidationError(
-                "--after-revision needs --cluster and the revision of one of its events, and replaces --start")
+                "--after-revision needs --cluster, --etcd, and the revision of one of its events, and replaces --start")
         }
         let needsCommand = [
             ("--cursor", cursor != nil), ("--retry", retry > 0), ("--on-failure", onFailure != nil),
