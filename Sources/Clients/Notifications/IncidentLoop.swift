@@ -18,6 +18,8 @@ package protocol IncidentHost: Sendable {
     func requestEvents(since time: Timestamp)
     /// The incidents have changed. Called after they were saved, and before receivers get them.
     func publish(_ notices: [IncidentChange], of tracker: IncidentTracker, at now: Instant)
+    /// Called whenever the incidents are saved, which takes a bounded share of the time.
+    func share(incidentsOf tracker: IncidentTracker, at now: Instant)
     func note(droppedNodes: [DroppedNode])
     func warn(_ sentence: String)
 }
@@ -130,7 +132,7 @@ package struct IncidentLoop: ~Copyable {
         case .events, .beacon: lastFromSource = now
         case .settings: if tracker.hasSnapshot, tracker.needsSnapshot { host.requestSnapshot() }
         case .snapshot: if tracker.hasDroppedNodes, let lastEventTime { host.requestEvents(since: lastEventTime) }
-        case .missedEvents, .pauses, .labels, .droppedNodes, .learningNodes, .blindness: break
+        case .missedEvents, .pauses, .labels, .droppedNodes, .learningNodes, .incidentsOfOthers, .blindness: break
         }
     }
 
@@ -151,6 +153,7 @@ package struct IncidentLoop: ~Copyable {
 
     private mutating func save() {
         let start = clock.now
+        host.share(incidentsOf: tracker, at: start)
         do {
             try file?.write(tracker.saved(at: start, time: host.time(of: start)))
             isSaved = true

@@ -16,6 +16,8 @@ struct FailedRun: Sendable {
     private var newsCount = 0
     /// Whether a detector has reported a later success, without a verdict.
     private(set) var isFollowedBySuccess = false
+    /// If the run was missed, the last success that was known then. It is not saved, because a snapshot brings it again.
+    private var successBeforeMiss: Timestamp?
 
     /// Output often differs from run to run. After so many new reasons, further ones are news only after `newsInterval`.
     private static let maxNewsCount = 5
@@ -27,6 +29,9 @@ struct FailedRun: Sendable {
         else { return nil }
         time = run.failed ?? verdict.since
         reason = verdict.failure ?? Self.reason(for: verdict.cause.flatMap(Evidence.Cause.init), run)
+        if verdict.cause == Evidence.Cause.timeout.rawValue, run.started == nil {
+            successBeforeMiss = run.lastSuccess ?? .distantPast
+        }
         var facts: [String] = []
         // A run by hand may fail long before the next one is due.
         if let due = run.due { facts.append("\(due <= time ? "due" : "next run due") \(due.forPeople)") }
@@ -51,9 +56,11 @@ struct FailedRun: Sendable {
 
     /// Takes over a later run of the same job.
     mutating func follow(_ later: FailedRun) {
-        guard later.time > time else { return }
-        circumstances = later.circumstances
-        noteFailure(later.reason, at: later.time)
+        if later.time > time {
+            circumstances = later.circumstances
+            noteFailure(later.reason, at: later.time)
+        }
+        if later.time == time { successBeforeMiss = later.successBeforeMiss }
     }
 
     mutating func noteFailure(_ newReason: String, at newTime: Timestamp) {
@@ -66,6 +73,7 @@ struct FailedRun: Sendable {
         }
         reason = newReason
         time = newTime
+        successBeforeMiss = nil
         isFollowedBySuccess = false
     }
 
@@ -73,7 +81,11 @@ struct FailedRun: Sendable {
 
     /// Whether trust in the job rests on a success after this run.
     func isEnded(by trust: TransitionMessage.Run) -> Bool {
-        isFollowedBySuccess || trust.lastSuccess ?? .distantPast >= time
+        // The run was not missed after all: its ping has waited at a detector that had lost its cluster.
+        if let known = successBeforeMiss, let success = trust.lastSuccess, success.earlier(by: .seconds(1)) > known {
+            return true
+        }
+        return isFollowedBySuccess || trust.lastSuccess ?? .distantPast >= time
     }
 }
 

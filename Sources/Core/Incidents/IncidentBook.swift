@@ -195,6 +195,8 @@ struct IncidentBook: Sendable {
         return true
     }
 
+    func knows(_ id: String) -> Bool { ids.contains(id) }
+
     mutating func restore(closed incident: Incident) {
         ids.insert(incident.id)
         closed.append(incident)

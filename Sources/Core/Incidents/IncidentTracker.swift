@@ -25,6 +25,9 @@ package struct IncidentTracker: Sendable {
         case droppedNodes([DroppedNode], Timestamp)
         /// By group, the number of nodes that are learning. It is needed for a feed that shows only trusted nodes.
         case learningNodes([String: Int])
+        /// What another observer of the same verdicts has `savedForOthers`, and the present time. It counts only before the first
+        /// snapshot, which would give one incident for nodes that have failed at different times.
+        case incidentsOfOthers([UInt8], Timestamp)
         case beacon(Beacon)
         /// Why the observer cannot judge, as a sentence; nil if it can again.
         case blindness(Blindness, String?)
@@ -188,6 +191,9 @@ package struct IncidentTracker: Sendable {
         case .snapshot(let snapshot): apply(snapshot, at: now)
         case .missedEvents(let events):
             for event in events {
+                if !hasSnapshot, let incident = event.closedIncident, !book.knows(incident.id) {
+                    book.restore(closed: incident)
+                }
                 applyToDroppedNode(event, at: now)
                 applyRun(event, at: now)
             }
@@ -195,6 +201,7 @@ package struct IncidentTracker: Sendable {
         case .droppedNodes(let nodes, let time): for node in nodes { apply(node, at: Moment(now: now, time: time)) }
         case .labels(let all): for (node, labels) in all { troubles.relabel(node, labels, at: now) }
         case .learningNodes(let counts): troubles.shortages.note(unseenNodes: counts)
+        case .incidentsOfOthers(let bytes, let time): adopt(bytes, at: Moment(now: now, time: time))
         case .beacon(let beacon): blindSpots.apply(beacon, at: now)
         case .blindness(let cause, let sentence): blindSpots.set(cause, sentence, at: now)
         case .settings(let settings):
@@ -313,6 +320,25 @@ package struct IncidentTracker: Sendable {
         let moment = Moment(now: now, time: time)
         let open = book.open.map { SavedIncidents.Open($0, in: book, troubles, at: moment) }
         return SavedIncidents(level: level, lastEventTime: lastEventTime, closed: book.closed, open: open).bytes
+    }
+
+    /// The open incidents about nodes. Each observer knows the pauses itself, and one that has ended must not silence an incident.
+    package func savedForOthers(at now: Instant, time: Timestamp) -> [UInt8] {
+        let open = book.open.filter { $0.kind != .blind }.map { incident in
+            var saved = SavedIncidents.Open(incident, in: book, troubles, at: Moment(now: now, time: time))
+            for index in saved.nodes.indices { saved.nodes[index].pause = nil }
+            return saved
+        }
+        return SavedIncidents(level: level, open: open).bytes
+    }
+
+    /// Its own incidents stay, because it may have sent alerts for them.
+    private mutating func adopt(_ bytes: [UInt8], at moment: Moment) {
+        guard !hasSnapshot, let saved = try? SavedIncidents(bytes, at: moment.time) else { return }
+        for open in saved.open
+        where !book.knows(open.incident.id) && open.nodes.allSatisfy({ troubles[$0.verdict.node] == nil }) {
+            _ = restore(open, at: moment)
+        }
     }
 
     /// Continues the incidents of an earlier run, with their ids and beginnings. Apply a snapshot next.

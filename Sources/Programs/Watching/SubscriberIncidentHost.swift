@@ -119,5 +119,8 @@ package final class SubscriberIncidentHost: IncidentHost {
     /// A subscriber answers no requests.
     package func note(droppedNodes: [DroppedNode]) {}
 
+    /// Subscribers do not know of each other.
+    package func share(incidentsOf tracker: IncidentTracker, at now: Instant) {}
+
     package func warn(_ sentence: String) { Console.note(sentence) }
 }

@@ -32,8 +32,8 @@ package struct ClusterFeed: ~Copyable {
     package var needsVotes: @Sendable (EventMessage) -> Bool = { _ in true }
     /// If set, it reads only the events of at most so many past revisions, and then ends. Older ones count as compacted.
     var backlogLimit: Int64?
-    /// Whether it also delivers the notices about pauses, which several detectors repeat.
-    var readsPauses = false
+    /// Whether it also delivers the notices of `SharedHistory`.
+    var readsHistory = false
     /// If set, it gets the sequence that the live feed has reached, about once a second. That rises with etcd's revision even without
     /// events, and may then be a moment ahead of the watch.
     var onProgress: ((_ epoch: UInt64, _ sequence: UInt64) -> Void)?
@@ -89,6 +89,11 @@ package struct ClusterFeed: ~Copyable {
         }
     }
 
+    /// Those that the detectors have shared; empty if etcd fails.
+    func readIncidents() -> [UInt8] {
+        SharedHistory.incidents(in: try? reader.etcd.read(reader.keys.incidents).version)
+    }
+
     private func isNewestLost() throws(EtcdError) -> Bool {
         guard let newest else { return false }
         do {
@@ -125,7 +130,7 @@ package struct ClusterFeed: ~Copyable {
         var lastChange: Instant? = MonotonicClock.now
         var lag = LagMeter()
         try reader.watch(reader.keys.feed, after: whole, in: definition) {
-            [onDetectors, needsVotes, backlogLimit, readsPauses, onProgress] changes, news in
+            [onDetectors, needsVotes, backlogLimit, readsHistory, onProgress] changes, news in
             if let news { deliver(.note(news)) }
             if lastChange == nil, let count = reader.detectors { onDetectors?(count) }
             let newestRevision = max(reader.lastRevision, changes.last?.revision ?? 0)
@@ -133,7 +138,7 @@ package struct ClusterFeed: ~Copyable {
             // Other programs change etcd too, so revisions say neither whether events are missing nor how many.
             if changes.isEmpty, let report = lag.reportWhenIdle(after: .max) { deliver(.lag(report)) }
             var events = changes.compactMap { ClusterEvent($0, needsVotes: needsVotes) }
-            if readsPauses { events += changes.flatMap { PauseNotices.events(in: $0, of: reader.keys) } }
+            if readsHistory { events += changes.flatMap { SharedHistory.events(in: $0, of: reader.keys) } }
             for event in events.inOrder(epoch: definition.epoch) where event.message.place.sequence > last {
                 if var report = lag.report(before: event.message.place.sequence, at: MonotonicClock.now) {
                     report.events = nil

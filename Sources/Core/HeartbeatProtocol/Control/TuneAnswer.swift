@@ -70,7 +70,7 @@ package struct TimeoutSummary: Sendable {
         }
         if let next, reachingNext > 0 {
             warnings.append(
-                "the levels \(level) and \(next.name) now expire together for \(counted(reachingNext, "node")); "
+                "the levels \(level) and \(next.name) may now expire together for \(counted(reachingNext, "node")); "
                     + "to keep them apart, give \(next.name) a longer timeout too")
         }
         if settled.all > 0, settled.atMaximum == settled.all {

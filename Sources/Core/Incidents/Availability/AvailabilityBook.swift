@@ -150,6 +150,7 @@ package struct AvailabilityBook: Sendable {
     private mutating func beginLog(at time: Int64, after end: Int64) {
         endOfEarlierLog = end
         hasEarlierLog = true
+        self.end(.stopped, at: time)
         suspicions.closeAll(at: end)
         for index in nodes.values.indices {
             for level in levels.indices.map(UInt8.init(clamping:)) {

@@ -32,6 +32,8 @@ struct HistoryCommand: ParsableCommand {
         help: ArgumentHelp(
             "Only events of nodes whose name matches, such as 'db-*' or 'edge/edge-1'.", valueName: "pattern"))
     var node: String?
+    @Argument(help: ArgumentHelp("The same as --node.", valueName: "pattern"))
+    var bareNode: String?
     @Option(help: "Only events of this group.")
     var group: String?
     @Option(help: "Only events of this level, such as suspect.")
@@ -62,7 +64,8 @@ struct HistoryCommand: ParsableCommand {
         return HistoryRequest(
             from: period.from, to: period.to,
             nodes: try Parsing.explained {
-                try NodeSelection(groups: group.map { [$0] } ?? [], nodes: node.map { [$0] } ?? [], labels: label)
+                try NodeSelection(
+                    groups: group.map { [$0] } ?? [], nodes: [node, bareNode].compactMap(\.self), labels: label)
             },
             level: level)
     }

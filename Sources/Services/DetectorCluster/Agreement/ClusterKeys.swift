@@ -18,6 +18,7 @@ struct ClusterKeys: Sendable {
     var formerLife: String { prefix + "life" }
     var lastWriter: String { prefix + "last-writer" }
     var sender: String { prefix + "sender" }
+    var incidents: String { prefix + "incidents" }
     var alerts: String { prefix + "alerts" }
     func member(_ name: String) -> String { "\(prefix)members/\(name)" }
     func record(_ name: SharedRecord.Name) -> String { prefix + name.key }
@@ -39,7 +40,7 @@ struct ClusterKeys: Sendable {
     func restartNotice(_ node: NodeIdentity) -> String { "\(feed.start)-/restarted/\(node)" }
     /// Notices about nodes that may have no other key. They share 2,048 keys, so a later one replaces an earlier one at some time.
     func nodeNotice(_ number: Int64) -> String { "\(feed.start)-/node/\(number % 2048)" }
-    var pauseNotices: String { "\(feed.start)-/pauses" }
+    var history: String { "\(feed.start)-/history" }
     func holdNotice(_ scope: GroupName) -> String { "\(feed.start)-/hold/\(scope)" }
 
     /// Nil for a key that this version does not know.

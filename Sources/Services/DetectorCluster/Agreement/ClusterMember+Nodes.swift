@@ -19,6 +19,7 @@ extension ClusterMember {
         if locals[node]?.isForgotten == true, !stored.record.exists || locals[node]?.opinion == nil {
             locals[node] = nil
         }
+        if hasDroppedAfterMissedGoodbye(node, stored.record.value) { locals[node] = nil }
         let shard = NodeKey(of: node).firstByte
         let (nodeOwners, isWatched) = (owners[shard], shards.contains(shard))
         waits.due[node] = nil
@@ -34,7 +35,9 @@ extension ClusterMember {
             operations.append(.put(ownKey, json: own, lease: own.lease == nil ? lease : 0))
         }
         if own == nil, all.opinions[name] != nil { operations.append(.delete(ownKey)) }
-        if own?.isMiss == true, stored.opinions.values.contains(where: { $0.value?.isUp == true }) {
+        if own?.isMiss == true, view.records[.job(node)] == nil,
+            stored.opinions.values.contains(where: { $0.value?.isUp == true })
+        {
             hearing.noteMissOfHeardNode()
         }
         let stale = all.opinions.keys.filter { isWatched && $0 != name && stored.opinions[$0] == nil }
@@ -61,6 +64,15 @@ extension ClusterMember {
         }
         if !stored.record.exists { conditions.append(.revision(of: keys.formerLife, is: view.formerLife.revision)) }
         return Transaction(conditions: conditions, operations: operations + shared)
+    }
+
+    /// A detector that catches up drops the jobs that have left meanwhile. That is no vote to forget them: an operator's request has
+    /// a record of its own.
+    private func hasDroppedAfterMissedGoodbye(_ node: NodeIdentity, _ record: NodeRecord?) -> Bool {
+        guard registration.since != nil, record?[0] == .left, let last = locals[node]?.transitions[0] else {
+            return false
+        }
+        return last.to == .forgotten && last.from != .left && last.cause == nil
     }
 
     /// A node may die while it has no owner. So a new owner expects the nodes that the cluster trusts, and forgets the others in time.

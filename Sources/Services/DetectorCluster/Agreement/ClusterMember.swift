@@ -70,7 +70,7 @@ struct ClusterMember: Sendable {
         case .restored(let events): for event in events() { receive(event, at: nil) }
         case .paused(let nodes): for node in nodes where isWatched(node) { pauses.insert(node, at: now) }
         case .silence(let node, let silence): note(silence, of: node)
-        case .changed, .caughtUp, .confirm, .votes: break
+        case .changed, .incidents, .caughtUp, .confirm, .votes: break
         }
     }
 
@@ -87,7 +87,8 @@ struct ClusterMember: Sendable {
                 transition.to != .forgotten || locals[node] != nil
             else { return }
             locals[node, default: LocalNode(levels: levels.count)].apply(transition, level: level, at: now)
-            if [.learning, .trusted].contains(transition.to) { hearing.noteHeartbeat() }
+            // It may know a job only through etcd.
+            if [.learning, .trusted].contains(transition.to), !transition.isJob { hearing.noteHeartbeat() }
         case .notice(let notice):
             guard notice.code == Notice.Code.restarted.rawValue else { return }
             locals[node]?.apply(restart: notice)

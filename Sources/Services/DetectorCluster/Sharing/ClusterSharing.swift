@@ -22,9 +22,9 @@ struct ClusterSharing: Sendable {
     /// Whether it has caught up once. Until then, it has no vote.
     var mayVote: Bool { records.hasCaughtUp }
     private var confirmations: [@Sendable (String?) -> Void] = []
-    private var pauseNotices = PauseNotices()
-    /// How many of those the last transaction has.
-    private var proposedNotices = 0
+    private var history = SharedHistory()
+    /// Whether the last transaction is one of `history`.
+    private var hasProposedHistory = false
     private let started: Timestamp
     private var watchedShards: Set<UInt8> = []
     private var nextAlertWrite = Instant(nanoseconds: .min)
@@ -47,7 +47,10 @@ struct ClusterSharing: Sendable {
         case .votes(let node, let reply): reply(member.view.votes(on: node))
         case .published(let events):
             // Until it has caught up, it may announce pauses that have ended.
-            for event in events where mayVote && event.isAboutPause { pauseNotices.append(event) }
+            for event in events where event.isForOtherHistories && (mayVote || !event.dependsOnRequests) {
+                history.append(event, of: member)
+            }
+        case .incidents(let saved): history.unsharedIncidents = saved
         case .restored, .paused, .silence: break
         }
     }
@@ -102,16 +105,16 @@ struct ClusterSharing: Sendable {
     mutating func nextTransaction(for member: ClusterMember, limit: Int, at now: Instant, time: Timestamp)
         -> Transaction?
     {
-        proposedNotices = 0
+        hasProposedHistory = false
         guard member.isRegistered else { return nil }
         var parts = sending(by: member, at: now)
         if parts.isEmpty {
             parts = records.writes(limit: limit, maxBytes: maxBytes, in: member.view, at: now, time: time)
         }
         if parts.isEmpty, mayVote { parts = Array(membership(of: member).prefix(limit)) }
-        if parts.isEmpty, let (write, count) = pauseNotices.nextWrite(to: member.keys, maxBytes: maxBytes) {
+        if parts.isEmpty, let write = history.nextWrite(for: member, maxBytes: maxBytes, at: now) {
             parts = [write]
-            proposedNotices = count
+            hasProposedHistory = true
         }
         guard !parts.isEmpty else { return nil }
         let keys = member.keys
@@ -124,7 +127,7 @@ struct ClusterSharing: Sendable {
     }
 
     /// etcd has applied the last transaction.
-    mutating func noteCommit() { pauseNotices.noteWritten(exchange(&proposedNotices, with: 0)) }
+    mutating func noteCommit() { if hasProposedHistory { history.noteCommit() } }
 
     private mutating func sending(by member: ClusterMember, at now: Instant) -> [Transaction] {
         let key = member.keys.sender

@@ -32,7 +32,7 @@ struct CommonFeedRun {
         past.backlogLimit = Self.maxMissedRevisions
         past.needsVotes = { _ in false }
         past.isWanted = isAdmitted
-        past.readsPauses = true
+        past.readsHistory = true
         try past.run { item in
             switch item {
             case .event(let event): link.alerts.receive(.past(event.message))
@@ -40,10 +40,11 @@ struct CommonFeedRun {
             case .live, .problem, .note, .lag: break
             }
         }
+        link.alerts.receive(.incidents(past.readIncidents()))
 
         var feed = ClusterFeed(cluster: name, etcd: access, from: .snapshot, after: nil, stop: stop)
         feed.mirrorsState = true
-        feed.readsPauses = true
+        feed.readsHistory = true
         feed.needsVotes = { _ in false }
         feed.isWanted = isAdmitted
         // A position is stored one round late, when the history surely has all events up to it.

@@ -38,7 +38,7 @@ package final class ClusterAlerts: Sendable {
     package var canSend: Bool { hasReceivers.load(ordering: .relaxed) }
 
     package func receive(_ item: CommonFeedItem) {
-        if case .past(let event) = item { return links.publisher.put(.common(.past(event))) }
+        if case .past(let event) = item { links.publisher.put(.common(.past(event))) }
         if case .incompletePast = item { return links.publisher.put(.common(.incompletePast)) }
         change { $0.receive(item, at: $1, time: $2) }
         if case .live = item, !hasReadFeed.exchange(true, ordering: .releasing) {

@@ -9,6 +9,8 @@ package enum CommonFeedItem: Sendable {
     case past(EventMessage)
     /// etcd no longer has all events of that time.
     case incompletePast
+    /// The open incidents of the other detectors. They come between the past and the state.
+    case incidents([UInt8])
     case event(EventMessage)
     /// The whole state follows.
     case gap
@@ -82,9 +84,13 @@ struct ClusterIncidents: Sendable {
 
     mutating func receive(_ item: CommonFeedItem, at now: Instant, time: Timestamp) {
         switch item {
-        case .past, .incompletePast: break
+        case .past(let event): if event.closedIncident != nil { output.inputs.append(.missedEvents([event])) }
+        case .incompletePast: break
+        case .incidents(let saved): output.inputs.append(.incidentsOfOthers(saved, time))
         // Incidents follow this detector's plan of pauses, which it also has without etcd.
         case .event(let event) where event.isAboutPause: output.events.append(event)
+        // While it runs, it has such notices of its own.
+        case .event(let event) where event.isForOtherHistories: break
         case .event(let event): verdicts.receive(common: event)
         case .gap: verdicts.noteGap(at: now)
         case .live: verdicts.noteLive(time: time)

@@ -40,15 +40,24 @@ struct ClusterJournal {
     private var isPastComplete = true
     /// The time of the first past event of this run.
     private var startOfPast: Timestamp?
+    /// The last sequence of earlier runs, and their last time in Unix nanoseconds.
+    private let earlierSequence: UInt64
+    private var endOfEarlierRuns = Int64.min
+    /// The incidents that ended while the detector did not run. Its own tracker ends those again that it had open.
+    private var missedEnds: Set<String> = []
+    /// The notice about a time in which no detector listened, until it is passed on.
+    var downtimeOfCluster: NoticeMessage?
 
     init(log: EventLog, store: StoreWriter?, since: Timestamp?, _ nodes: CommonNodes) {
         self.log = log
         self.store = store
         self.since = since
         self.nodes = nodes
+        earlierSequence = log.lastSequence
         for event in log.recentEvents(since: 0, limit: .max) where !event.isDropped {
             let stored = event.unpacked
-            if stored.topic.names.level == nil, let notice = try? EventMessage(json: stored.json) {
+            endOfEarlierRuns = max(endOfEarlierRuns, stored.at)
+            if stored.verdict ?? .forgotten == .forgotten, let notice = try? EventMessage(json: stored.json) {
                 _ = pauses.admits(notice)
             }
         }
@@ -90,15 +99,26 @@ struct ClusterJournal {
             }
         case .listening(let start):
             for notice in held.take() ?? [] {
-                let common = isPastComplete ? Self.limitingAbsence(in: notice, to: start) : notice
-                if let common { append(.notice(common), to: availability) }
+                guard let common = isPastComplete ? limitingAbsence(in: notice, to: start) : notice else { continue }
+                if common.place.at != notice.place.at { downtimeOfCluster = common }
+                append(.notice(common), to: availability)
             }
         }
     }
 
+    /// The past begins with some events that the log has. After those, times say nothing, because they come from several clocks.
+    private func isNews(_ past: EventMessage) -> Bool {
+        let time = past.place.at.unixNanoseconds
+        guard time > since?.unixNanoseconds ?? .min else { return false }
+        // The log has this detector's own notice about an incident, which may be a moment earlier.
+        guard past.kind == .transition else { return past.isAboutPause || time > endOfEarlierRuns + 1_000_000_000 }
+        return log.lastTransition(on: past.topic).map { $0.sequence > earlierSequence || time > $0.at } ?? true
+    }
+
     private mutating func add(past event: EventMessage, to availability: AvailabilityLink) {
-        let last = log.lastTransition(on: event.topic)?.at
-        guard event.place.at.unixNanoseconds > last ?? since?.unixNanoseconds ?? .min else { return }
+        guard isNews(event) else { return }
+        if let id = event.closedIncident?.id, !missedEnds.insert(id).inserted { return }
+        let last = log.lastTransition(on: event.topic)
         let start = startOfPast ?? event.place.at
         startOfPast = start
         // A restored log is empty. Without this, the node would seem unwatched until its next verdict.
@@ -121,14 +141,19 @@ struct ClusterJournal {
         guard case .notice(let notice) = event, !event.isPassedOnByCluster, !event.isAboutPause, notice.kind != .hold,
             !Self.omittedCodes.contains(notice.code)
         else { return }
+        if let id = event.closedIncident?.id, missedEnds.remove(id) != nil { return }
         guard held?.count ?? .max < Self.maxHeldNotices else { return append(event, to: availability) }
         held?.append(notice)
     }
 
     /// Of a detector's downtime, only that part is unknown in which no other detector listened.
     /// - Returns: Nil for the start of a detector whose cluster has listened all the time.
-    private static func limitingAbsence(in notice: NoticeMessage, to listeningSince: Timestamp) -> NoticeMessage? {
+    private func limitingAbsence(in notice: NoticeMessage, to listeningSince: Timestamp) -> NoticeMessage? {
         guard let away = notice.numbers["away_seconds"], listeningSince < notice.place.at else { return notice }
+        // The time before the journal began is known only from the detector's own log.
+        if let since, notice.place.at.unixNanoseconds.subtractingSaturated(since.unixNanoseconds).seconds < away {
+            return notice
+        }
         var notice = notice
         let unknown =
             away - notice.place.at.unixNanoseconds.subtractingSaturated(listeningSince.unixNanoseconds).seconds

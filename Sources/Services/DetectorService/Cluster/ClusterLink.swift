@@ -8,7 +8,7 @@ import Synchronization
 package final class ClusterLink: Sendable {
     /// From the detector.
     package enum Report: Sendable {
-        /// Transitions, restarts, pauses, and the notices that amend verdicts, in order.
+        /// Transitions, restarts, and the notices that amend verdicts or belong to the common history, in order.
         case published([EventMessage])
         /// The verdicts of an earlier run.
         case restored(@Sendable () -> [EventMessage])
@@ -16,6 +16,8 @@ package final class ClusterLink: Sendable {
         case paused([NodeIdentity])
         /// The answer to `reportSilence`; nil if the detector does not know the node.
         case silence(NodeIdentity, Silence?)
+        /// The open incidents, for detectors that start later.
+        case incidents([UInt8])
         case changed([SharedChange])
         /// The answer to `catchUp`.
         case caughtUp
@@ -159,9 +161,14 @@ struct ClusterOutbox {
             {
                 paused.append(node)
             }
-            guard event.isPassedOnByCluster || event.isAboutPause else { return }
+            guard event.isPassedOnByCluster || event.isForOtherHistories else { return }
         }
         events.append(event)
+    }
+
+    mutating func apply(_ input: ClusterJournal.Input, to availability: AvailabilityLink, time: Timestamp) {
+        journal.apply(input, to: availability, time: time)
+        if let notice = journal.downtimeOfCluster.take() { events.append(.notice(notice)) }
     }
 
     /// Call it after a batch, so that the levels of a node change together.

@@ -1,4 +1,5 @@
 import HeartbeatProtocol
+import Incidents
 import PhiAccrual
 
 /// Each detector that watches a node announces its pauses, and one that was away does so late. This picks the first of those notices.
@@ -37,5 +38,17 @@ extension EventMessage {
     package var isAboutPause: Bool {
         guard case .notice(let notice) = self else { return false }
         return notice.code == Notice.Code.paused.rawValue || notice.code == Notice.Code.resumed.rawValue
+    }
+
+    /// Whether it is a notice that a detector of a cluster misses if it is away: about a pause, an incident, or a downtime.
+    package var isForOtherHistories: Bool {
+        guard case .notice(let notice) = self else { return false }
+        return isAboutPause || notice.incident?.isAboutOneDetector == false || notice.code == "detector-started"
+    }
+
+    /// Whether it is about a pause that an operator has begun or ended. Windows come from the configuration instead.
+    package var dependsOnRequests: Bool {
+        guard case .notice(let notice) = self else { return false }
+        return isAboutPause && notice.reason != PauseEntry.reasonOfWindows
     }
 }

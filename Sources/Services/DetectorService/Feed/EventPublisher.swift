@@ -131,7 +131,7 @@ struct EventPublisher: ~Copyable {
             case .events(let batch): lanes.append(batch)
             case .numbered(let input): lanes.append(input)
             case .common(let input):
-                cluster?.journal.apply(
+                cluster?.apply(
                     input, to: incidents.link.availability, time: links.clocks.civilTime(of: links.now))
             case .answered(let input): lanes.append(input)
             // A node that is forgotten later must find it among the pages, and not come after them.
@@ -183,7 +183,8 @@ struct EventPublisher: ~Copyable {
             changes.append(.tuning(level: level, scope, policy))
             try number(.tuned(level: level, scope: scope, policy, effectivePolicy: effectivePolicy), at: now)
         case .incident(let change, let now):
-            let message = EventMessage(change) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
+            var message = EventMessage(change) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
+            cluster?.add(&message)
             unlogged.append(message)
             try number(message)
         case .reset(let port): try reset(port)

@@ -50,6 +50,11 @@ struct DetectorIncidentHost: IncidentHost {
         for notice in notices { links.publisher.put(.numbered(.incident(notice, at: now))) }
     }
 
+    func share(incidentsOf tracker: IncidentTracker, at now: Instant) {
+        guard let cluster, tracker.hasSnapshot else { return }
+        cluster.reports.put(.incidents(tracker.savedForOthers(at: now, time: time(of: now))))
+    }
+
     func note(droppedNodes: [DroppedNode]) { links.downNodes.replace(dropped: droppedNodes) }
 
     func warn(_ sentence: String) { links.logger.warning("\(sentence)") }

@@ -3,6 +3,7 @@ import PhiAccrual
 import TestSupport
 import Testing
 
+@testable import DetectorCluster
 @testable import DetectorService
 @testable import Notifications
 
@@ -23,9 +24,9 @@ private final class TwinHistory {
     private var random: SplitMix64
     private let server = EtcdServer(minLease: .seconds(1))
     private let single: WholeDetector
-    private var members: [WholeDetector?] = []
+    private(set) var members: [WholeDetector?] = []
     private var sides: [Side]
-    private let nodes: [NodeAnnouncement]
+    let nodes: [NodeAnnouncement]
     private var stopped: Set<NodeIdentity> = []
     private var failing: Set<NodeIdentity> = []
     private var backups: [WholeDetector.Folder] = []
@@ -64,6 +65,30 @@ private final class TwinHistory {
     func run() throws {
         for _ in 0..<Self.warmUp { try step() }
         for _ in 0..<6 where violations.isEmpty { try runEpisode() }
+        if let first = violations.first { story += eventsInEtcd(ofNodesIn: first) }
+    }
+
+    func eventsInEtcd(ofNodesIn text: String) -> [String] {
+        var lines: [String] = []
+        let keys = ClusterKeys(cluster: "c")
+        for version in server.data.history where version.key.hasPrefix(keys.feed.start) {
+            for event in (ClusterEvent(version).map { [$0] } ?? SharedHistory.events(in: version, of: keys)).map(
+                \.message)
+            {
+                guard let node = event.node, text.contains("\(node)") else { continue }
+                lines.append("in etcd: " + String(decoding: event.json, as: UTF8.self))
+            }
+        }
+        return lines
+    }
+
+    func wait(_ seconds: Int) throws { for _ in 0..<seconds { try step() } }
+    func stop(_ index: Int) { stopped.insert(nodes[index].identity) }
+
+    func replace(_ index: Int) throws -> WholeDetector {
+        let new = try start(index, in: .init())
+        members[index] = new
+        return new
     }
 
     private func runEpisode() throws {
@@ -224,10 +249,49 @@ private final class TwinHistory {
 }
 
 @Suite struct `Three detectors on etcd` {
+    @Test func `give a new one the incidents of nodes that died one by one`() throws {
+        let history = try TwinHistory(seed: 1)
+        for node in 0..<6 {
+            try history.wait(80)
+            history.stop(node)
+        }
+        try history.wait(30)
+        let new = try history.replace(0)
+        try history.wait(60)
+        #expect(new.nodesInIncidents == Set((0..<6).map { ["web/n\($0)"] }))
+    }
+
+    @Test func `notice that a new one hears no node, although it knows the jobs`() throws {
+        let history = try TwinHistory(seed: 1)
+        try history.wait(45)
+        let new = try history.replace(2)
+        new.isCutFromNodes = true
+        try history.wait(90)
+        #expect(new.isDeaf)
+    }
+
+    @Test func `end the alert for a run whose ping has waited at one without etcd`() throws {
+        let history = try TwinHistory(seed: 1)
+        try history.wait(45)
+        history.stop(10)
+        history.members[2]?.etcd?.isCut = true
+        try history.wait(25)
+        history.members[2]?.receive(Ping(.alive, of: history.nodes[10], interval: 86_400_000_000_000, reason: nil))
+        try history.wait(25)
+        #expect(history.members[0]?.nodesInIncidents.contains(["jobs/n10"]) == true)
+        history.members[2]?.etcd?.isCut = false
+        try history.wait(60)
+        #expect(
+            history.members[0]?.nodesInIncidents == [],
+            "\(history.eventsInEtcd(ofNodesIn: "jobs/n10").joined(separator: "\n"))")
+    }
+
     @Test(Soak.twins.trait) func `alert and answer like one that never fails`() async throws {
         let first = try Soak.twins.seed(short: 0)
         try await withThrowingTaskGroup(of: Void.self) { group in
-            for seed in (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map({ first &+ $0 }) + [75, 608] {
+            for seed in (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map({ first &+ $0 }) + [
+                75, 290, 480, 543, 608,
+            ] {
                 group.addTask {
                     let history = try TwinHistory(seed: seed)
                     try history.run()

@@ -195,7 +195,8 @@ final class WholeDetector {
         return Dictionary(uniqueKeysWithValues: rows.map { ("\($0.group ?? "")/\($0.node ?? "")", $0.seconds) })
     }
 
-    var nodesInIncidents: Set<String> { Set(tracker.open.filter { !$0.isSilenced }.flatMap(\.nodes)) }
+    var nodesInIncidents: Set<Set<String>> { Set(tracker.open.filter { !$0.isSilenced }.map { Set($0.nodes) }) }
+    var isDeaf: Bool { session?.member.hearing.isDeaf == true }
 
     // MARK: Time
 
@@ -238,7 +239,7 @@ final class WholeDetector {
             let feed = versions.filter { $0.key.hasPrefix(keys.feed.start) }
             let all =
                 feed.compactMap { ClusterEvent($0) { _ in false } }
-                + feed.flatMap { PauseNotices.events(in: $0, of: keys) }
+                + feed.flatMap { SharedHistory.events(in: $0, of: keys) }
             return all.sorted { $0.message.place.sequence < $1.message.place.sequence }
         }
         let changes = events(in: server.data.history[folder.position...])
@@ -247,7 +248,12 @@ final class WholeDetector {
             for event in changes { incidents?.receive(.event(event.message), at: now, time: time) }
             return
         }
-        for event in changes { log(.past(event.message)) }
+        for event in changes {
+            log(.past(event.message))
+            incidents?.receive(.past(event.message), at: now, time: time)
+        }
+        incidents?.receive(
+            .incidents(SharedHistory.incidents(in: server.data.keys["/phi/c/incidents"])), at: now, time: time)
         for event in events(in: server.data.keys.values) where event.isState(withAmendments: true) {
             incidents?.receive(.event(event.message), at: now, time: time)
         }
@@ -316,6 +322,11 @@ final class WholeDetector {
         for input in output?.inputs ?? [] { tracker.apply(input, at: now) }
         reconciler.assume(standing.role(of: name, at: now), inheritance: standing.inheritance, at: now, time: time)
         let update = tracker.advance(to: now, time: time)
+        if !update.isEmpty, tracker.hasSnapshot {
+            let place = EventPosition(epoch: 0, sequence: 0, previous: 0, at: time)
+            session?.receive(.published(update.notices.map { EventMessage($0) { _ in place } }), at: now)
+            session?.receive(.incidents(tracker.savedForOthers(at: now, time: time)), at: now)
+        }
         if !update.states.isEmpty { reconciler.update(update, at: now, time: time) }
         for key in reconciler.keys {
             while case .send(let delivery)? = reconciler.next(for: key, at: now) {
