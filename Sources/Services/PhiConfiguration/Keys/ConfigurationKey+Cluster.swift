@@ -33,9 +33,7 @@ extension ConfigurationKey {
                     help:
                         "How many detectors watch each node (default 3 in a new cluster).", example: "3")
             ],
-            meaning:
-                "Number of detectors that watch each node: 1 to 9. `auto` is the present number, or 3 in a new cluster."
-        ),
+            meaning: "Number of detectors that watch each node: 1 to 9. `auto` is the cluster's number, at first 3."),
         ConfigurationKey(
             "cluster.presence", .presence,
             options: [
