@@ -247,7 +247,9 @@ struct StatusCommand: AsyncParsableCommand {
             lines.append(security.key == nil ? "insecure: peers need no keys" : "insecure: HTTP needs no token")
         }
         let refused = security.refused.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
-        if !refused.isEmpty { lines.append("refused for lack of a key or a permission: \(refused.joined(separator: ", "))") }
+        if !refused.isEmpty {
+            lines.append("refused for lack of a key or a permission: \(refused.joined(separator: ", "))")
+        }
         return lines
     }
 
