@@ -42,7 +42,11 @@ import Testing
             example = String(example[start.upperBound..<end.lowerBound])
         }
         let configuration = try read(example).configuration
-        #expect(configuration.heartbeats == ["tcp://*:7710"] || configuration.security.listen != nil)
+        if path.hasSuffix(".md") {
+            #expect(configuration.security.listen?.host == "192.0.2.1")
+        } else {
+            #expect(configuration.heartbeats == ["tcp://*:7710"])
+        }
         #expect(configuration.levels.map(\.name) == ["suspect", "evict"])
         #expect(configuration.expected.map(\.description) == ["edge/edge-1", "edge/edge-2"])
         #expect(configuration.suspicion.hold == HoldRule())

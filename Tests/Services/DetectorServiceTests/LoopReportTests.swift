@@ -3,6 +3,16 @@ import Testing
 
 @testable import DetectorService
 
+@Suite struct `What the detector loop says about itself` {
+    @Test func `is believed for two seconds`() {
+        let report = LoopReport(at: Instant(nanoseconds: 0))
+        report.note(LoopReport.Turn(at: Instant(nanoseconds: 5), listening: .overloaded, heldGroups: ["web", nil]))
+        let turns = [2_000_000_005, 2_000_000_006].map { report.turn(at: Instant(nanoseconds: $0)) }
+        #expect(turns.map(\.listening) == [.overloaded, .stalled])
+        #expect(turns.allSatisfy { $0.heldGroups == ["web", nil] && $0.at == Instant(nanoseconds: 5) })
+    }
+}
+
 @Suite struct `A beacon after a stop of the whole process` {
     @Test(arguments: [3, 9, 3600]) func `calls the loop stalled only if that does not go on`(stop: Int) {
         let start = Instant(nanoseconds: 0)
