@@ -129,8 +129,7 @@ struct Routes: Sendable {
         let address = channel.remoteAddress?.ipAddress
         let options = try StreamOptions(
             Parameters(of: request.path), lastID: request[field: "Last-Event-ID"], levels: monitor.levels)
-        let broadcasts =
-            options.wantsCluster && api.detector.monitor?.isInCluster == true ? clusterBroadcasts : ownBroadcasts
+        let broadcasts = options.wantsCluster && monitor.isInCluster ? clusterBroadcasts : ownBroadcasts
         let stream = try EventStream(options, from: broadcasts, hasTokens: admission.hasTokens) {
             try admission.admit(request, needing: options.views.isEmpty ? .someTopics : .read, from: address)?.rights
         }

@@ -5,7 +5,7 @@ import PhiAccrual
 
 /// What the feed of a cluster delivers to a detector.
 package enum CommonFeedItem: Sendable {
-    /// An event from a time in which this detector did not run. Only the history needs it.
+    /// An event from a time in which this detector did not run. It is for the history and the list of ended incidents.
     case past(EventMessage)
     /// etcd no longer has all events of that time.
     case incompletePast

@@ -55,11 +55,10 @@ struct ClusterJournal {
         self.nodes = nodes
         earlierSequence = log.lastSequence
         for event in log.recentEvents(since: 0, limit: .max) where !event.isDropped {
-            let stored = event.unpacked
-            endOfEarlierRuns = max(endOfEarlierRuns, stored.at)
-            if stored.verdict ?? .forgotten == .forgotten, let notice = try? EventMessage(json: stored.json) {
-                _ = pauses.admits(notice)
-            }
+            endOfEarlierRuns = max(endOfEarlierRuns, event.at)
+            // Only notices and the forgetting of a node affect its pauses.
+            guard event.verdict == nil || event.verdict == .forgotten else { continue }
+            if let message = try? EventMessage(json: event.unpacked.json) { _ = pauses.admits(message) }
         }
     }
 
@@ -106,13 +105,18 @@ struct ClusterJournal {
         }
     }
 
-    /// The past begins with some events that the log has. After those, times say nothing, because they come from several clocks.
+    /// Whether the log lacks an event from etcd. The stored position lags by some seconds, so the first events may be in the log already.
     private func isNews(_ past: EventMessage) -> Bool {
         let time = past.place.at.unixNanoseconds
         guard time > since?.unixNanoseconds ?? .min else { return false }
-        // The log has this detector's own notice about an incident, which may be a moment earlier.
-        guard past.kind == .transition else { return past.isAboutPause || time > endOfEarlierRuns + 1_000_000_000 }
-        return log.lastTransition(on: past.topic).map { $0.sequence > earlierSequence || time > $0.at } ?? true
+        // `LoggedPauses` leaves out repeated ones.
+        if past.isAboutPause { return true }
+        // The log has this detector's own notice about an incident, which may be up to a second earlier.
+        guard past.kind == .transition else { return time > endOfEarlierRuns + 1_000_000_000 }
+        guard let last = log.lastTransition(on: past.topic) else { return true }
+        // After one new verdict on a node, all further ones are new. Their times may go back, because they come from several clocks.
+        let isLastOfThisRun = last.sequence > earlierSequence
+        return isLastOfThisRun || time > last.at
     }
 
     private mutating func add(past event: EventMessage, to availability: AvailabilityLink) {

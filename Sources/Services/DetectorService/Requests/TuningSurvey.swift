@@ -45,12 +45,13 @@ struct TuningSurvey: FleetSurvey {
                         })
                 }
             case .whatIf(let request, let level, let thread):
-                let question = WhatIf(
-                    recent: fleet.recorded.recent, request: request, level: level, policies: policies,
-                    nodes: Array(pages.joined()),
-                    now: now)
                 try thread.run(
-                    { Result { try question.replay() } },
+                    { [recent = fleet.recorded.recent] in
+                        let question = WhatIf(
+                            recent: recent, request: request, level: level, policies: policies,
+                            nodes: Array(pages.joined()), now: now)
+                        return Result { try question.replay() }
+                    },
                     then: { trial in finish { try WireJSON.encode(trial.get().answer(after: $0, $1)) } })
             }
         } catch {
