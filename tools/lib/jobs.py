@@ -89,6 +89,16 @@ def set_priority(kind: Kind) -> None:
         os.nice(10)
 
 
+def reset_signals() -> None:
+    """Ignored and blocked signals outlast exec, and tests send signals to the programs that they start."""
+    if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:
+        # Under nohup, the job must still outlast the terminal, whose SIGHUP goes to the runner's process group.
+        os.setpgid(0, 0)
+    for number in signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP}:
+        signal.signal(number, signal.SIG_DFL)
+    signal.pthread_sigmask(signal.SIG_SETMASK, [])
+
+
 class Started:
     """A job that runs."""
 
@@ -102,6 +112,7 @@ class Started:
                 preexec_fn=self.prepare)  # noqa: PLW1509, since there are no threads
 
     def prepare(self) -> None:
+        reset_signals()
         if self.job.is_isolated:
             isolate()
         if not self.is_alone:
@@ -195,6 +206,7 @@ def no_process_left() -> Iterator[None]:
     """Ends all processes that were started inside, also those in other sessions. Each stop signal acts like Ctrl-C."""
     # This process then inherits the children of each one that ends.
     LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # if it is ignored, the system discards exit statuses
     for number in STOP_SIGNALS:
         if number == signal.SIGINT or signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, signal.default_int_handler)
