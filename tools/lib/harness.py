@@ -167,8 +167,8 @@ def socket_files(folder: Path, name: object) -> dict[str, str]:
 
 
 def plain_environment() -> dict[str, str]:
-    """The environment without the caller's settings of Phi."""
-    return {name: value for name, value in os.environ.items() if not name.startswith("PHI_")}
+    """The environment without the caller's settings of Phi, in which programs search for no invitation."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("PHI_")} | {"PHI_INVITATION": "none"}
 
 
 def until(what: str, find: Callable[..., Value | Literal[False] | None], program: Program | None = None, seconds: float = MAX_WAIT) -> Value:

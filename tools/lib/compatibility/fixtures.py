@@ -17,7 +17,10 @@ from harness import Failure, free_port, until
 from . import layouts, stored_alerts, stored_jobs
 from .build import ROOT, Build
 from .peers import FAILURE, INTERVAL, LONG, Node, StagedDetector, teach
+from .receivers import Receivers
+from .scenes import invitations
 from .scenes.of_many import Etcd, busy_cluster
+from .scenes.of_sharing import share
 from .stage import Process, Stage
 from .web import ping
 
@@ -229,6 +232,32 @@ def cause_notices(detector: StagedDetector, server: Etcd) -> None:
     wait_for("hold/", "begins")
 
 
+def shared_records(stage: Stage, target: Path) -> None:
+    """What a cluster with an open alert shares in etcd. The state folder of its detector becomes the fixture `cluster-member`."""
+    preset_scope(stage)
+    server = Etcd(stage)
+    receivers = Receivers(stage)
+    detector = share(stage, server, receivers, pause_seconds=YEAR)
+    time.sleep(6)  # the acknowledgement of the alert reaches etcd in the background
+    events = detector.ask("events", prefix="cluster/e1/suspect/")["events"]
+    detector.program.stop()
+    (stage.folder / "values").write_text(json.dumps(server.values(lasting=True), indent=0))
+    (stage.folder / "events").write_text("".join(f"{json.dumps(event)}\n" for event in events))
+    (stage.folder / "requests").write_text(json.dumps(receivers.requests, indent=0))
+    pack(stage.folder / "values", target)
+    for name in ("events", "requests"):
+        pack(stage.folder / name, target.with_suffix(f".{name}"))
+    pack(stage.folder / "state", target.with_name("cluster-member"))
+
+
+def invited(stage: Stage, target: Path) -> None:
+    """The keys of a detector with `listen`, and the files of the users who have joined it."""
+    StagedDetector(stage, f"detect --state state --listen {invitations.free_address()}")
+    invitations.join_all(stage)
+    for name in ("state/keys", "homes"):
+        pack(stage.folder / name, target / name)
+
+
 def alerts(stage: Stage, target: Path) -> None:
     """The state folder or backup of a sender that has open alerts at each kind of receiver, and the requests that opened them."""
     preset_scope(stage)
@@ -286,6 +315,7 @@ MAKERS: dict[str, tuple[str, Callable[[Stage, Path], None]]] = {
     "profile": ("0.1.0", profile), "security": ("0.2.0", keys), "cursor": ("0.2.0", cursor), "etcd": ("0.2.0", etcd),
     "golden": ("0.2.0", golden), "alerts": ("0.3.0", alerts), "watcher-alerts": ("0.3.0", alerts), "members": ("0.3.0", members),
     "backup": ("0.4.0", state), "alerts-backup": ("0.4.0", alerts), "jobs": ("0.4.0", jobs),
+    "invitations": ("0.5.0", invited), "shared-records": ("0.5.0", shared_records),
 }
 
 

@@ -16,6 +16,8 @@ from .facts import Facts
 
 # Seconds after which a wait for an answer is in vain. Only a broken program reaches it.
 PATIENCE = 45
+# The same for a command, which may compute: 'phi compare --synthetic' takes minutes without optimisation.
+COMMAND_LIMIT = 600
 
 
 class Process(Program):
@@ -61,7 +63,7 @@ class Stage(contextlib.ExitStack[None]):
         try:
             return subprocess.run(
                 [str(self.build.phi), *shlex.split(command)], cwd=self.folder, env=ENVIRONMENT | variables,
-                stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=4 * PATIENCE, check=False)
+                stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=COMMAND_LIMIT, check=False)
         except subprocess.TimeoutExpired:
             raise Failure(f"phi {command} did not end") from None
 
@@ -76,6 +78,12 @@ class Stage(contextlib.ExitStack[None]):
         """Notes the keys and types of a JSON value."""
         self.facts.update(shapes.merged(self.facts, shapes.of(section, value)))
         return value
+
+    def see_status(self, name: str, command: str, **variables: str) -> int:
+        """Notes the exit status of a command."""
+        status = self.attempt(command, **variables).returncode
+        self.facts["exit status", f"phi {name}"] = str(status)
+        return status
 
     def see_command(self, command: str, rest: str = "", name: str = "") -> None:
         """Notes what a command prints with --json. `rest` has the arguments that are no part of the section's name."""

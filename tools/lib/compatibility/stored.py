@@ -13,7 +13,10 @@ from . import stored_alerts, stored_jobs
 from .facts import Facts
 from .fixtures import AGENT, LEVELS, YEAR, unpack, unpack_state, unpacked
 from .peers import Node, StagedDetector, teach
+from .receivers import Receivers
+from .scenes import invitations
 from .scenes.of_many import Etcd, member
+from .scenes.of_sharing import alerting_member
 from .stage import Stage
 
 NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")
@@ -36,11 +39,15 @@ def written_at(folder: Path) -> float:
     return datetime.fromisoformat(published(folder)[0]["at"][:19] + "+00:00").timestamp()
 
 
+def has_pauses(fixture: Path) -> bool:
+    return time.time() < written_at(fixture) + YEAR - 86_400
+
+
 def still_due(promised: Facts, fixtures: Path) -> Facts:
     """A pause lasts a year at most. After that, only tests with a set clock can show it."""
     return {
         (section, thing): value for (section, thing), value in promised.items()
-        if not thing.startswith(PAUSE) or time.time() < written_at(fixtures / section) + YEAR - 86_400}
+        if not thing.startswith(PAUSE) or has_pauses(fixtures / section)}
 
 
 def install(stage: Stage, fixture: Path) -> None:
@@ -178,8 +185,7 @@ def cursor(stage: Stage, file: Path) -> dict[str, object]:
 def etcd(stage: Stage, file: Path) -> dict[str, object]:
     """A reader finds the verdicts, and a detector joins the cluster and continues its lives."""
     server, values = Etcd(stage), json.loads(unpacked(file))
-    for key, value in values.items():
-        server.call("kv/put", key=key, value=value)
+    server.fill(values)
     event = stage.start(f"watch --json {server.options}").json_line(node="down", level="evict")
     found = notices(stage, server, values)
     detector = member(stage, server)
@@ -200,6 +206,64 @@ def notices(stage: Stage, server: Etcd, values: dict[str, str]) -> dict[str, obj
         notice = watch.json_line(code=code)
         found[f"notice {code}"] = [notice.get(field) for field in NOTICE_FIELDS]
     return found
+
+
+def rejoined(stage: Stage, records: Path) -> tuple[StagedDetector, dict[str, object]]:
+    """A detector finds what its cluster has shared, and ends the cluster's open alert when the node is back."""
+    server = Etcd(stage)
+    server.fill(json.loads(unpacked(records)))
+    receivers = Receivers(stage, json.loads(unpacked(records.with_suffix(".requests"))))
+    detector = alerting_member(stage, server, receivers)
+    found: dict[str, object] = {"invitations": until("the invitation", lambda: invitations.listed(stage))}
+
+    def tunings() -> list[Any]:
+        return [override for override in detector.ask("tune")["overrides"] if override["origin"].startswith("tune")]
+    until("two tunings", lambda: len(tunings()) == 2)
+    for override in tunings():
+        found[f"policy of {override['level']} from {override['origin']}"] = override["policy"]
+    job = until("the job", lambda: detector.request("explain", node="jobs/nightly").get("ok", {}).get("job"))
+    found |= {f"{thing} of the job": value for thing, value in stored_jobs.lasting_facts(job).items()}
+    found["open incidents"] = until("the incident", lambda: [
+        incident["id"] for incident in detector.ask("incidents")["open"] if incident["subject"] == "lab/failed"])
+    node = Node("lab/failed", detector)
+
+    def is_ended() -> bool:
+        node.send()
+        return "lab/failed" not in receivers.open_at_pagerduty()
+    until("the end of the alert", is_ended)
+    return detector, found
+
+
+def shared_records(stage: Stage, file: Path) -> dict[str, object]:
+    """A new detector has only what is in etcd."""
+    detector, found = rejoined(stage, file)
+    teach(detector, 0, Node("db/resting", detector))
+    if has_pauses(file):
+        pause = until("the pause", lambda: detector.ask("explain", node="db/resting").get("pause"))
+        found[PAUSE + "db/resting"] = pause["reason"]
+    return found
+
+
+def cluster_member(stage: Stage, folder: Path) -> dict[str, object]:
+    """An upgraded detector also has the cluster's history in its state folder."""
+    install(stage, folder)
+    records = folder.with_name("shared-records")
+    detector, found = rejoined(stage, records)
+    past = list(history(detector))
+    found["history"] = digest(old for old in published(records) if any(contains(new, old) for new in past))
+    return found
+
+
+def invited(stage: Stage, folder: Path) -> dict[str, object]:
+    """The users who joined keep their rights. Their tokens get a new address, because the stored one may be in use."""
+    unpack(folder, stage.folder)
+    address = invitations.free_address()
+    for file in stage.folder.glob("homes/*/phi/invitation"):
+        text = file.read_text()
+        token = text.split()[-1]
+        file.write_text(text.replace(token, invitations.with_address(token, address)))
+    detector = StagedDetector(stage, f"detect --state state --listen {address}")
+    return invitations.rights(detector) | {"invitations": invitations.listed(stage)}
 
 
 def alerts(stage: Stage, folder: Path) -> dict[str, object]:
@@ -226,6 +290,7 @@ OPENERS: dict[str, Callable[[Stage, Path], dict[str, object]]] = {
     "stopped": state, "killed": state, "recording": recording, "baselines": baselines, "profile": profile, "security": keys,
     "cursor": cursor, "etcd": etcd, "alerts": alerts, "watcher-alerts": alerts, "members": members,
     "backup": state, "alerts-backup": alerts, "jobs": jobs,
+    "invitations": invited, "shared-records": shared_records, "cluster-member": cluster_member,
 }
 
 

@@ -7,6 +7,8 @@ import json
 import time
 from typing import Any
 
+from harness import until
+
 from .peers import StagedDetector
 from .stage import Stage
 from .web import ping
@@ -48,6 +50,8 @@ def run_jobs(stage: Stage) -> None:
         ping(detector, f"/beat/jobs/{path}", output)
         time.sleep(0.2)  # gives each run a duration
     detector.logged(node="failed", to="suspected")
+    if stage.build.since("0.5.0"):
+        until("the incident of the failed job", lambda: detector.ask("incidents")["open"])
     detector.program.stop()
 
 
@@ -55,6 +59,8 @@ def find_jobs(stage: Stage) -> dict[str, object]:
     detector = start(stage)
     nodes = {f"{node['group']}/{node['node']}": node for node in detector.ask("nodes")["nodes"]}
     found: dict[str, object] = {"jobs": sorted(nodes), "state of jobs/failed": nodes["jobs/failed"]["state"]}
+    found["incidents of jobs/failed"] = [
+        incident["id"] for incident in detector.ask("incidents")["open"] if incident["subject"] == "jobs/failed"]
     for name, node in nodes.items():
         found[f"labels of {name}"] = node["labels"]
         for thing, value in lasting_facts(detector.ask("explain", node=name)["job"]).items():

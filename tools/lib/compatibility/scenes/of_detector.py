@@ -9,7 +9,7 @@ from typing import Any
 
 from harness import until
 
-from ..build import Build
+from ..build import ENVIRONMENT, Build
 from ..peers import FAILURE, GOODBYE, LONG, Feed, Node, StagedDetector, see_event, teach
 from ..stage import Stage
 from ..web import see_metrics, see_route, see_stream
@@ -127,8 +127,9 @@ def changes(stage: Stage, detector: StagedDetector) -> None:
 
 def see_variables(stage: Stage, section: str, environment: str) -> None:
     for line in environment.splitlines():
-        if line.startswith("PHI_") and "=" in line:
-            stage.facts[section, line.partition("=")[0]] = "variable"
+        name = line.partition("=")[0]
+        if name.startswith("PHI_") and "=" in line and name not in ENVIRONMENT:
+            stage.facts[section, name] = "variable"
 
 
 def events(stage: Stage) -> None:

@@ -29,6 +29,13 @@ def analyses(stage: Stage) -> None:
         (stage.folder / "scenario").write_text(SCENARIO)
         stage.see_command("simulate", "scenario --events")
         stage.see_command("plan", "--no-timing --warm-up 100 --heartbeats 100 --every 1s")
+    if stage.build.since("0.5.0"):
+        # Every ten minutes, the node stalls for 20 s, which exceeds the default maximum.
+        rows = [f"train/n,{number},{(number + number // 600 * 20) * 10**9}\n" for number in range(4000)]
+        (stage.folder / "stalls.csv").write_text("node,seq,arrival_ns\n" + "".join(rows))
+        report = json.loads(stage.run("replay --suggest --json stalls.csv"))
+        stage.see("phi replay --suggest --json", {key: report[key] for key in ("suggestions", "suggestion_notes")})
+        stage.see_command("replay", "stalls.csv --policy after=25s --group train --node 'n*'", "replay with a setting")
 
 
 def comparisons(stage: Stage) -> None:

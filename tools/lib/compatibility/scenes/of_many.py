@@ -37,6 +37,10 @@ class Etcd:
                 return json.load(response)
         return until("etcd", attempt)
 
+    def fill(self, values: dict[str, str]) -> None:
+        for key, value in values.items():
+            self.call("kv/put", key=key, value=value)
+
     def values(self, lasting: bool = False) -> dict[str, str]:
         """By key, in the order in which they were written. `lasting` leaves out those that end with a lease."""
         pairs = self.call("kv/range", key="/phi/", range_end="/phi0").get("kvs", [])

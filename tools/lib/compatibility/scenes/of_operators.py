@@ -1,0 +1,145 @@
+"""Scripts for invitations, suggestions, filters, and exit statuses, under the rules of `of_detector.py`."""
+import json
+import signal
+import time
+from typing import Any
+
+from harness import until
+
+from ..peers import FAILURE, GOODBYE, LONG, Node, StagedDetector, teach
+from ..stage import PATIENCE, Stage
+from ..web import see_route
+from .invitations import free_address, home, invite, join_all, rights, with_address
+from .of_detector import levels, token
+
+
+def see_problem(detector: StagedDetector, kind: str) -> None:
+    problems = until(f"the problem {kind}", lambda: [
+        problem for problem in detector.ask("status").get("problems", []) if problem["kind"] == kind])
+    detector.stage.see(f"problem {kind}", problems[0])
+
+
+def invitations(stage: Stage) -> None:
+    """Each kind of invitation, the ways in which a client finds its detector, and a revocation."""
+    address = free_address()
+    detector = StagedDetector(stage, f"detect {levels(stage.build)} --state state --listen {address}")
+    tokens = join_all(stage)
+    for thing, value in rights(detector).items():
+        stage.facts["invitations", thing] = json.dumps(value)
+    stage.facts["invitations", "the token has the address"] = json.dumps(with_address(tokens["node"], address) == tokens["node"])
+
+    explain = f"explain web/one --timeout {PATIENCE}s"
+    file = "credentials/phi-invitation"
+    stage.see_status("join --output", f"join {tokens['subscriber']} --output {file}")
+    stage.see_status("explain with a token in PHI_INVITATION", explain, PHI_INVITATION=tokens["subscriber"])
+    stage.see_status("explain with a path in PHI_INVITATION", explain, PHI_INVITATION=file)
+    stage.see_status("explain with a credential of systemd", explain, CREDENTIALS_DIRECTORY="credentials", **home(stage, "unit"))
+    stage.see_status("explain with PHI_CONTROL", explain, PHI_CONTROL=detector.control)
+    stage.see_status("beat --once with PHI_HEARTBEATS", "beat --once --group jobs --node local", PHI_HEARTBEATS=detector.heartbeats)
+    watch = stage.start("watch --json --start beginning", PHI_EVENTS=detector.events, PHI_CONTROL=detector.control)
+    watch.json_line(node="local")
+
+    stage.see_status("beat --once of an invited job", "beat --once --group jobs --node logs", **home(stage, "node"))
+    stage.start("beat --group db --node uninvited", **home(stage, "node"))
+    see_problem(detector, "refused-sender")
+    stage.see_status("status with a refused sender", f"status {detector.asking}")
+    invite(stage, "guests --expires 1d")
+    see_problem(detector, "expiring-key")
+
+    stage.see_status("invite --list", "invite --list --state state")
+    stage.see_status("invite --revoke", "invite --revoke laptop --state state")
+    stage.see_status("invite --revoke of an unknown name", "invite --revoke unknown --state state")
+    join = f"join {tokens['operator']} --output revoked"
+    until("the refusal of a revoked token", lambda: stage.attempt(join).returncode)
+    stage.see_status("join with a revoked token", join)
+    stage.see_status("join with a token that is cut off", f"join {tokens['node'][:-5]} --output damaged")
+
+
+def suggestions(stage: Stage) -> None:
+    """A node that works most of the time, and has short stalls of one length. Only the keys of the advice are promised, and no values.
+
+    The timeout is fixed, so that the detector cannot learn the stalls.
+    """
+    header = token(stage)
+    detector = StagedDetector(stage, "detect --level suspect=timeout=300ms --hold off --roles roles", serves=True)
+    node = stage.start(f"beat --to {detector.heartbeats} --group lab --node stalling --label zone=a --every 50ms")
+    detector.logged(node="stalling", to="trusted")
+
+    def wait_for(state: str) -> None:
+        until(f"a {state} node", lambda: detector.ask("nodes")["nodes"][0]["state"] == state)
+
+    def stall() -> Any:
+        time.sleep(6)
+        node.send_signal(signal.SIGSTOP)
+        wait_for("suspected")
+        time.sleep(0.2)
+        node.send_signal(signal.SIGCONT)
+        wait_for("trusted")
+        return detector.ask("suggest")["suggestions"]
+    until("a suggestion", stall)
+    selection = {"group": "lab", "nodes": "lab/*", "labels": ["zone=a"]}
+    stage.see("request suggest", detector.ask("suggest", **selection))
+    stage.see_command("tune --suggest", detector.asking)
+    for path in ("suggest", "suggest?group=lab&node=lab/*&label=zone"):
+        see_route(detector, f"/api/v1/{path}")
+    see_route(detector, "/api/v1/what-if", {"policy": "timeout=1h", **selection}, "of a selection", **header)
+    stage.see_command("tune", f"timeout=1h --node 'lab/*' --label zone=a {detector.asking}", "tune of a selection")
+
+
+def filters(stage: Stage) -> None:
+    """Which nodes a filter for states selects. Only reports change a verdict here."""
+    detector = StagedDetector(stage, f"detect {levels(stage.build)} --hold off")
+    up, failed, gone = (Node(f"lab/{name}", detector) for name in ("up", "failed", "gone"))
+    teach(detector, 10, up, failed, gone)
+    failed.send(LONG | FAILURE)
+    gone.send(LONG | GOODBYE)
+    for name, state in (("up", "trusted"), ("failed", "suspected"), ("gone", "left")):
+        detector.logged(node=name, to=state, level="suspect")
+    for states in ("suspected", "suspected,left"):
+        for do in ("events", "snapshot"):
+            events = detector.ask(do, state=states, prefix="e1/suspect/")["events"]
+            stage.facts[f"request {do}", f"nodes for the state {states}"] = ",".join(sorted({event["node"] for event in events}))
+    for state in ("suspected", "forgotten"):
+        answer = detector.see("wait", state=state, prefix="e1/suspect/", since=0)
+        stage.facts["request wait", f"more for the state {state}"] = json.dumps(answer["more"])
+    until("an incident", lambda: detector.ask("incidents")["open"])
+    see_problem(detector, "incident")
+    for state in ("suspected", "down", "left"):
+        nodes = json.loads(stage.run(f"status --json --state {state} {detector.asking}"))["nodes"]
+        stage.facts["phi status", f"nodes for --state {state}"] = ",".join(sorted(node["node"] for node in nodes))
+
+
+def statuses(stage: Stage) -> None:
+    """The exit statuses on which scripts rely."""
+    detector = StagedDetector(stage, f"detect {levels(stage.build)} --hold off --state state")
+    up, failing = Node("web/up", detector), Node("db/failing", detector)
+    teach(detector, 10, up, failing)
+    status = f"status {detector.asking}"
+    # On a busy machine, the detector may report an overload for a moment.
+    until("status 0 for a healthy fleet", lambda: stage.see_status("status of a healthy fleet", status) == 0)
+    stage.see_status("status of an unknown group", f"{status} --group unknown")
+    failing.send(LONG | FAILURE)
+    detector.logged(node="failing", to="suspected")
+    stage.see_status("status with a suspected node", status)
+    stage.see_status("status of the group of a suspected node", f"{status} --group db")
+    until("status 0 for a healthy group", lambda: stage.see_status("status of a healthy group", f"{status} --group web") == 0)
+    for command in ("explain", "pause --for 1h", "resume", "forget", "tune after=90m --node"):
+        stage.see_status(f"{command.split()[0]} of an unknown node", f"{command} web/unknown {detector.asking}")
+    stage.see_status("status with an unknown option", f"{status} --unknown")
+    stage.see_status("status without a detector", f"status --control ipc://{stage.folder}/nobody --timeout 100ms")
+    stage.see_status("replay of a missing file", "replay missing.csv")
+    stage.see_status("detect --check-config with an error", "detect --check-config", PHI_RETENTION="nonsense")
+
+    once = f"beat --once --to {detector.heartbeats} --group jobs --node nightly"
+    stage.see_status("beat --once of a program that succeeds", f"{once} -- true")
+    stage.see_status("beat --once of a program that exits with 3", f"{once} -- sh -c 'exit 3'")
+    stage.see_status("beat --once of a missing program", f"{once} -- ./missing")
+    stage.see_status("beat --once with an invalid schedule", f"{once} --schedule nonsense -- true")
+
+    stage.see_status("backup", f"backup backup {detector.asking}")
+    stage.see_status("restore", "restore backup --state restored")
+    content = bytearray((stage.folder / "backup").read_bytes())
+    content[len(content) // 2] ^= 1
+    (stage.folder / "backup").write_bytes(content)
+    stage.see_status("restore of a damaged backup", "restore backup --state damaged")
+    stage.facts["exit status", "phi detect after SIGTERM"] = str(detector.program.stop())
