@@ -3,7 +3,7 @@
 #   sudo chown 10001 keys/detector.key keys/publisher.key && sudo chown 65534 keys/prometheus.token
 services:
   detector:
-    image: phi:0.5.0
+    image: phi:0.6.0
     build: {context: ../.., dockerfile: examples/containers/Dockerfile}
     environment:
       PHI_HEARTBEATS: tcp://*:7710
@@ -15,7 +15,7 @@ services:
     restart: unless-stopped
 
   node:
-    image: phi:0.5.0
+    image: phi:0.6.0
     pull_policy: never
     command: [phi-beat, --to, "tcp://detector:7710", --group, web, --node, web-1]
     environment: {PHI_KEY: /run/secrets/publisher.key, PHI_SERVER_KEY: /run/secrets/detector.pub}

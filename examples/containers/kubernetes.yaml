@@ -39,7 +39,7 @@ spec:
       securityContext: {runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: phi
-          image: phi:0.5.0
+          image: phi:0.6.0
           ports:
             - {name: heartbeats, containerPort: 7710}
             - {name: http, containerPort: 7780}
@@ -87,7 +87,7 @@ spec:
           image: nginx:1.28
           readinessProbe: {httpGet: {path: /, port: 80}}
         - name: heartbeats
-          image: phi:0.5.0
+          image: phi:0.6.0
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: PHI_KEY, value: /run/keys/publisher.key}

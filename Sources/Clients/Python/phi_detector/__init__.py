@@ -16,7 +16,7 @@ from ._events import Events, events
 from ._job import Job, job
 from ._node import Node, Publisher, heartbeat
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 __all__ = [
     "Cause", "Change", "Client", "Cursor", "CursorError", "Error", "Event", "Events", "Explanation", "Incidents", "Job", "Kind", "NoAnswer", "Node",
     "NodeStatus", "Policies", "Publisher", "Refused", "State", "Status", "Verdict", "cluster_events", "events", "heartbeat", "job",
