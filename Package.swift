@@ -247,7 +247,7 @@ let tests: [Target] = [
     .tests(
         .clients, "EventHooksTests",
         ["ChildProcesses", "EventHooks", "HeartbeatProtocol", "PhiAccrual", "TestSupport"]),
-    .tests(.clients, "HeartbeatPublisherTests", ["HeartbeatPublisher"]),
+    .tests(.clients, "HeartbeatPublisherTests", ["Basics", "HeartbeatPublisher"]),
     .tests(.clients, "LoadGeneratorTests", ["LoadGenerator", "PhiAccrual"]),
     .tests(
         .clients, "NotificationsTests",

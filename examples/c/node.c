@@ -149,11 +149,10 @@ int main(int count, char **arguments) {
         pace_new_connections(monitor, milliseconds);
         bool is_new = has_new_subscriber(socket), is_due = now() >= start + next * interval;
         if (is_due) {
-            sequence = next;
             sent = now();
             /* Numbers follow the schedule. If this program was paused, the heartbeats of that time count as missing. */
-            int64_t slot = (sent - start) / interval;
-            next = slot > sequence ? slot : sequence + 1;
+            sequence = (sent - start) / interval;
+            next = sequence + 1;
         }
         /* A new subscriber has missed the last heartbeat. Other detectors recognise the copy. */
         if (is_due || is_new) send_heartbeat(socket, group, name, seconds, incarnation, (uint32_t)sequence, sent, 0);

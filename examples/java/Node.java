@@ -82,21 +82,23 @@ public class Node {
     }
 
     private void run(CountDownLatch stopping) throws Exception {
-        long start = System.nanoTime(), sequence = 0, left;
+        long start = System.nanoTime(), next = 0, left;
         byte[] frame = null;
         do {
             boolean isNew = hasNewSubscriber();
-            if (System.nanoTime() - start >= sequence * interval) {
-                frame = heartbeat((int) sequence, 0);
-                socket.send(frame, 0);
+            long now = System.nanoTime();
+            if (now - start >= next * interval) {
                 // Numbers follow the schedule. If this program was paused, the heartbeats of that time count as missing.
-                sequence = Math.max(sequence + 1, (System.nanoTime() - start) / interval);
+                long sequence = (now - start) / interval;
+                frame = heartbeat((int) sequence, now, 0);
+                socket.send(frame, 0);
+                next = sequence + 1;
             } else if (isNew) {
                 socket.send(frame, 0); // the subscriber has missed it; other detectors recognise the copy
             }
-            left = start + sequence * interval - System.nanoTime();
+            left = start + next * interval - System.nanoTime();
         } while (!stopping.await(Math.min(left, TimeUnit.MILLISECONDS.toNanos(100)), TimeUnit.NANOSECONDS));
-        socket.send(heartbeat((int) sequence, LEAVING), 0);
+        socket.send(heartbeat((int) next, System.nanoTime(), LEAVING), 0);
         socket.close();
         context.term();
     }
@@ -112,13 +114,13 @@ public class Node {
     }
 
     /** One frame as in docs/reference/protocol.md. The long form has the node's name every time. */
-    private byte[] heartbeat(int sequence, int flags) throws NoSuchAlgorithmException {
+    private byte[] heartbeat(int sequence, long sent, int flags) throws NoSuchAlgorithmException {
         byte[] path = (group + "/" + name).getBytes(StandardCharsets.UTF_8);
         ByteBuffer frame = ByteBuffer.allocate(1024).order(ByteOrder.LITTLE_ENDIAN);
         frame.put((byte) 'P').put((byte) 'H');
         frame.put(MessageDigest.getInstance("SHA-256").digest(path), 0, 8);
         frame.put((byte) 1).put((byte) (LONG_FORM | flags)); // version, flags
-        frame.putFloat(interval / 1e9f).putInt(incarnation).putInt(sequence).putLong(System.nanoTime());
+        frame.putFloat(interval / 1e9f).putInt(incarnation).putInt(sequence).putLong(sent);
         for (String part : new String[] {group, name}) {
             byte[] text = part.getBytes(StandardCharsets.UTF_8);
             frame.put((byte) text.length).put(text);

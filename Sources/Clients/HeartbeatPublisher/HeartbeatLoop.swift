@@ -24,9 +24,6 @@ final class PublisherState: Sendable {
 
 /// Sends one node's heartbeats at the instants of its schedule.
 ///
-/// Sequence numbers count the slots of the schedule, not the heartbeats sent. After a pause of this process the numbers
-/// show how many heartbeats were never sent, and the schedule continues unchanged.
-///
 /// When a detector subscribes, the heartbeat of the present slot is sent again, with the same number and send time. Detectors
 /// that have it recognise the copy, and learn nothing from it.
 struct HeartbeatLoop: ~Copyable {
@@ -40,8 +37,7 @@ struct HeartbeatLoop: ~Copyable {
     private var beat: Heartbeat
     /// Whether the present slot has a heartbeat: the application worked when it began.
     private var isSent = false
-    private let start = MonotonicClock.now
-    private var nextSlot: Int64 = 0
+    private var schedule: HeartbeatSchedule
     private var nextAnnouncement = Int64.min
 
     /// The age up to which a node's first connections may still be under way.
@@ -55,6 +51,7 @@ struct HeartbeatLoop: ~Copyable {
         sender.add(to: &loop)
         self.loop = loop
         self.sender = sender
+        schedule = HeartbeatSchedule(start: MonotonicClock.now, interval: .nanoseconds(first.announcedInterval))
         (beat, self.announcement, self.state, self.end) = (first, announcement, state, end)
     }
 
@@ -75,12 +72,8 @@ struct HeartbeatLoop: ~Copyable {
         if hasClockIncarnation, sender.hasSubscribers { outlastIncarnation() }
     }
 
-    private var nextSlotStart: Instant {
-        let (offset, overflow) = nextSlot.multipliedReportingOverflow(by: beat.announcedInterval)
-        return Instant(nanoseconds: overflow ? .max : start.nanoseconds.addingSaturated(offset))
-    }
     private var nextWakeUp: Instant? {
-        let instant = min(nextSlotStart, sender.repetitions.due ?? nextSlotStart)
+        let instant = min(schedule.nextSlotStart, sender.repetitions.due ?? schedule.nextSlotStart)
         return instant.nanoseconds == .max ? nil : instant
     }
 
@@ -88,15 +81,16 @@ struct HeartbeatLoop: ~Copyable {
         let now = MonotonicClock.now
         try sender.update(at: now.nanoseconds)
         state.isSubscribed.store(sender.hasSubscribers(for: beat.key), ordering: .relaxed)
-        if now >= nextSlotStart {
-            try beginSlot(at: now.nanoseconds)
+        if let sequence = schedule.takeDueSequence(at: now) {
+            try beginSlot(sequence, at: now.nanoseconds)
         } else if sender.repetitions.admit(at: now), isSent, state.isWorking(at: now.nanoseconds) {
             try sender.send(beat, announcing: announcement)
         }
     }
 
-    private mutating func beginSlot(at now: Int64) throws {
-        (beat.sequence, beat.sent) = (UInt32(truncatingIfNeeded: nextSlot), now)
+    private mutating func beginSlot(_ sequence: UInt32, at now: Int64) throws {
+        beat.sequence = sequence
+        beat.sent = now
         isSent = state.isWorking(at: now)
         if isSent {
             let announces = try sender.hasNewSubscribers(at: now) || now >= nextAnnouncement
@@ -104,12 +98,11 @@ struct HeartbeatLoop: ~Copyable {
             try sender.send(beat, announcing: announces ? announcement : nil)
             sender.repetitions.cancel()
         }
-        nextSlot = max(nextSlot + 1, (MonotonicClock.now - start).nanoseconds / beat.announcedInterval)
     }
 
     /// A short life would be over before its connections are there. Heartbeats continue meanwhile.
     private mutating func waitForSubscribers(atMost time: Duration) throws {
-        let deadline = min(MonotonicClock.now + time, start + Self.startingTime)
+        let deadline = min(MonotonicClock.now + time, schedule.start + Self.startingTime)
         try sender.update(at: MonotonicClock.now.nanoseconds)
         while sender.awaitsSubscribers, MonotonicClock.now < deadline {
             end.clear()
