@@ -59,6 +59,9 @@ package struct SelfObservation: Sendable {
     private var nodesConnectUntil: Instant
     /// The latest end of a time in which silence is ignored.
     private var endOfIgnoredTime = Instant(nanoseconds: .min)
+    /// The same for pauses and backlogs alone. A pause within the time to reconnect adds to that time, because nodes need a
+    /// detector that runs.
+    private var endOfIgnoredStalls = Instant(nanoseconds: .min)
     /// How far a thread had come that hears nodes for the caller, when it fell behind.
     private var sourceLateSince: Instant?
     /// A thread that does not return must not keep other nodes from being suspected.
@@ -230,7 +233,7 @@ package struct SelfObservation: Sendable {
         overload.notePause(until: end)
         systemQueues.notePause(until: end)
         lastPause = (end, recovered)
-        ignoreSilence(from: start, to: recovered, into: &conclusions)
+        ignoreStall(from: start, to: recovered, into: &conclusions)
         conclusions.append(.report(.paused(time), at: end))
     }
 
@@ -247,8 +250,21 @@ package struct SelfObservation: Sendable {
         // Each extension is as long as the time since the pause, because it costs a scan of every node. It is bounded,
         // because an extension that is too long delays every suspicion.
         let until = now + max(Self.recoveryTime, min(Self.maxExtension, now - end))
-        ignoreSilence(from: ignoredUntil, to: until, into: &conclusions)
+        ignoreStall(from: ignoredUntil, to: until, into: &conclusions)
         lastPause = (end, until)
+    }
+
+    /// Ignores the part of a pause or a backlog that is not ignored yet.
+    ///
+    /// Stalls overlap: a slow turn begins within the recovery from the last one, and a stop of the process delays two threads.
+    /// Deadlines move by the length of each ignored period, so an overlap would delay the suspicion of a dead node twice.
+    private mutating func ignoreStall(from start: Instant, to end: Instant, into conclusions: inout [Conclusion]) {
+        // The pause of a late thread is reported only at its end. The part before this stall could not be added then.
+        let stalledSince = min(start, sourceLateSince ?? start)
+        let newSince = max(stalledSince, endOfIgnoredStalls)
+        guard newSince < end else { return }
+        endOfIgnoredStalls = end
+        ignoreSilence(from: newSince, to: end, into: &conclusions)
     }
 
     private mutating func ignoreSilence(from start: Instant, to end: Instant, into conclusions: inout [Conclusion]) {
