@@ -17,6 +17,7 @@ struct SilenceBound {
 
     private struct Message {
         var at: Int64
+        var incarnation: UInt32
         var report: Heartbeat.Report
         /// Newer than all before it, so that the detector must accept it.
         var isFresh: Bool
@@ -82,7 +83,8 @@ struct SilenceBound {
         let number = (heartbeat.incarnation, heartbeat.sequence)
         let isFresh = nodes[heartbeat.key]?.newest.map { number > $0 } ?? true
         if isFresh, heartbeat.report != .failed { nodes[heartbeat.key]?.newest = number }
-        nodes[heartbeat.key]?.messages.append(Message(at: now, report: heartbeat.report, isFresh: isFresh))
+        nodes[heartbeat.key]?.messages.append(
+            Message(at: now, incarnation: heartbeat.incarnation, report: heartbeat.report, isFresh: isFresh))
     }
 
     private var end: Int64 { scenario.learning + scenario.time }
@@ -196,6 +198,10 @@ struct SilenceBound {
                 last.report == .alive, last.isFresh, node.pauses.isEmpty,
                 !blindTimes().contains(where: { $0.overlaps(last.at..<restart) })
             else { return false }
+            // A queue can deliver heartbeats from before the restart at the same instant. Those end the silence, and show that
+            // the network was at fault.
+            let wasDelayed = arrivals.contains { $0.at == restart && $0.isFresh && $0.incarnation == last.incarnation }
+            if wasDelayed { return false }
             let isHeld =
                 holds(of: node).contains { $0.time.contains(restart) } && !node.isSuspected(atLevel: 0, at: restart - 1)
                 && restart - last.at > timeouts[0] + 2 * Self.interval
