@@ -15,8 +15,12 @@ import Testing
     private static let count = Soak.isFull ? 20_000 : 2000
     /// Seeds that failed once, in scenarios in which nothing is planned.
     private static let kept: [UInt64] = [49_023_392, 1_000_014_937]
-    /// The same with all faults: holds of a group and of all nodes took turns.
-    private static let keptWithLives: [UInt64] = [9023, 22_310, 23_450]
+    /// The same with all faults.
+    private static let keptWithLives: [UInt64] = [
+        9023, 22_310, 23_450,  // holds of a group and of all nodes took turns
+        2375, 17_744, 18_481,  // an overloaded detector ignored the same time twice
+        16_125,  // heartbeats from before and after a restart arrived together
+    ]
 
     private static func scenario(seed: UInt64) -> String {
         var lines = faults(seed: seed)
@@ -144,6 +148,11 @@ import Testing
                     .map { $0 + 1 }.filter { !spared.contains($0) }
                 return nodes.isEmpty ? nil : "\(level.name): nodes \(nodes)"
             }
+    }
+
+    @Test func `a new node that dies behind two delays is suspected in time`() throws {
+        let mistakes = try Self.mistakes(seed: 4050)
+        withKnownIssue("the first batch replaces the announced interval") { #expect(mistakes.isEmpty) }
     }
 
     @Test(Soak.faults.trait) func `every dead node is suspected in time and for good, and every living one trusted`()
