@@ -74,7 +74,8 @@ def write(build: Build, release: Release) -> list[str]:
         if value.startswith("refused"):
             raise Failure(f"the release does not accept its own {thing}: {value}")
     for name, snapshot in snapshots.items():
-        facts.write(release.folder / f"{name}.txt", snapshot)
+        release.snapshot(name).parent.mkdir(exist_ok=True)
+        facts.write(release.snapshot(name), snapshot)
     release.seal()
     return [*unseen(build, seen, snapshots["commands"]), *[f"{len(unused)} Swift declarations: {', '.join(unused[:20])}"] * bool(unused)]
 

@@ -33,9 +33,15 @@ class Release:
     def fixtures(self) -> Path:
         return self.root / "Tests/Fixtures" / self.version
 
+    def snapshot(self, name: str) -> Path:
+        """From 0.5.0 on, the snapshots of the scenes have their own folder."""
+        if name.startswith("scene-") and ordered(self.version) >= ordered("0.5.0"):
+            return self.folder / "scenes" / f"{name}.txt"
+        return self.folder / f"{name}.txt"
+
     def promises(self, name: str) -> Facts:
         """The facts of a snapshot, without those that are excepted."""
-        return self.without_exceptions(facts.read(self.folder / f"{name}.txt"))
+        return self.without_exceptions(facts.read(self.snapshot(name)))
 
     def without_exceptions(self, offered: Facts) -> Facts:
         excepted = self.exceptions()
