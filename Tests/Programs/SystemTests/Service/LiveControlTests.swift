@@ -95,7 +95,8 @@ extension SystemTests {
         {
             try await TestBed.run { bed in
                 try bed.write(
-                    "trust_again_after: 3\ndamping: {flaps: 2, within: 5m, quiet_period: 3s}\n", to: "phi.yaml")
+                    "trust_again_after: 3\ndamping: {flaps: 2, within: 5m, quiet_period: 3s}\nincidents: {after: 5m}\n",
+                    to: "phi.yaml")
                 let detector = try await bed.detector("--config", "phi.yaml")
                 let watch = try await bed.watch(detector)
                 let node = try bed.beat("n", to: detector, every: "200ms")

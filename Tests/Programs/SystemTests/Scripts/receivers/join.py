@@ -204,7 +204,8 @@ def proxies(run):
     (folder / "Caddyfile").write_text("{\nadmin off\nauto_https off\nservers {\nprotocols h1\n}\n}\n" + site)
     machine.start(f"env HOME={folder} caddy run --config Caddyfile")
     server = f"listen 127.0.0.1:{ports[1]} ssl; ssl_certificate crt; ssl_certificate_key key; {recipes['nginx.conf']}"
-    (folder / "nginx.conf").write_text(f"daemon off; master_process off; pid pid; events {{}} http {{ access_log off; server {{ {server} }} }}")
+    folders = "".join(f"{kind}_temp_path temp; " for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    (folder / "nginx.conf").write_text(f"daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {folders}server {{ {server} }} }}")
     machine.start(f"/usr/sbin/nginx -p {folder} -c nginx.conf -e stderr")
 
     def get(port, path, headers):
