@@ -11,8 +11,8 @@ enum RecordingFormat {
     /// format 3 cannot read. Format 5 has closed connections as evidence instead of `disconnection`, and bounds of
     /// timeouts in policies. Format 6 has refusals, and rules for goodbyes and for holds after closed connections.
     /// Format 7 has pings. Format 8 has common causes, and the schedules and runs of jobs. Format 9 has the records of format 8,
-    /// and checkpoints of layout 8 or 9. Format 10 has the identifiers of runs.
-    static let version: UInt32 = 10
+    /// and checkpoints of layout 8 or 9. Format 10 has the identifiers of runs. Format 11 has checkpoints of layout 11.
+    static let version: UInt32 = 11
     /// A checkpoint names its own layout, and records of earlier formats are read as well, so one reader is enough.
     static let readableVersions: ClosedRange<UInt32> = 3...version
     /// The first format whose closed connections can be evidence.
@@ -23,6 +23,7 @@ enum RecordingFormat {
         case ..<6: StateLayout.lives
         case 6...7: StateLayout.jobs
         case 8...9: StateLayout.silences
+        case 10: StateLayout.runs
         default: StateLayout.current
         }
     }

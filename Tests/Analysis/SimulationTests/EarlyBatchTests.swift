@@ -10,8 +10,6 @@ import Testing
         for (sequence, arrival) in zip(Int64(0)..., arrivals) {
             watch.hear("a", sequence, sent: .seconds(1 + sequence), announcing: .seconds(1), at: .milliseconds(arrival))
         }
-        withKnownIssue("the first batch replaces the announced interval") {
-            #expect(watch.timeout("a") <= .seconds(15))
-        }
+        #expect(watch.timeout("a") <= .seconds(15))
     }
 }

@@ -136,7 +136,7 @@ private struct PunctualNode {
             for (index, name) in names.enumerated() {
                 watch.hear(name, second, announcing: .seconds(1), at: .seconds(second) + Int64(index))
             }
-            let healthy = second >= 470 ? ["1", "new"] : second >= 30 ? ["1"] : []
+            let healthy = second >= 485 ? ["1", "new"] : second >= 30 ? ["1"] : []
             cautious += healthy.count { watch.timeout($0) > .seconds(4) }
         }
         #expect(cautious == 0)
@@ -201,8 +201,8 @@ private struct PunctualNode {
         let long = try #require(watch.detector.inspector.longTimeout(of: .named("a")))
         let cause =
             outages == 1
-            ? "heartbeats stopped for 25 s and returned 10 s ago" : "2 of the last 210 heartbeats came after"
-        let timeout = outages == 1 ? "13.6 s" : "15 s"
+            ? "heartbeats stopped for 25 s and returned 10 s ago" : "1 of the last 209 heartbeats came after"
+        let timeout = outages == 1 ? "12.5 s" : "13.6 s"
         #expect(
             long.explanation(afterSilence: 0).hasPrefix("The timeout is \(timeout) instead of 3.2 s, because \(cause)"))
         let forecast = try #require(long.heartbeatsLeft)

@@ -19,6 +19,7 @@ import Testing
     private static let keptWithLives: [UInt64] = [
         9023, 22_310, 23_450,  // holds of a group and of all nodes took turns
         2375, 17_744, 18_481,  // an overloaded detector ignored the same time twice
+        4050,  // two delays of a new node were taken for batches at another interval
         16_125,  // heartbeats from before and after a restart arrived together
     ]
 
@@ -148,11 +149,6 @@ import Testing
                     .map { $0 + 1 }.filter { !spared.contains($0) }
                 return nodes.isEmpty ? nil : "\(level.name): nodes \(nodes)"
             }
-    }
-
-    @Test func `a new node that dies behind two delays is suspected in time`() throws {
-        let mistakes = try Self.mistakes(seed: 4050)
-        withKnownIssue("the first batch replaces the announced interval") { #expect(mistakes.isEmpty) }
     }
 
     @Test(Soak.faults.trait) func `every dead node is suspected in time and for good, and every living one trusted`()

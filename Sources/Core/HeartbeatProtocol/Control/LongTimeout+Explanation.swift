@@ -18,6 +18,7 @@ extension LongTimeout {
         case .batches(let period):
             return "heartbeats arrive in batches, up to \(period.seconds.formattedDuration) apart"
         case .habit: return "it covers silences that the node has had several times"
+        case .start: return "the node has just started, and announces no interval"
         case .slowDetector: return "the detector itself is late in reading heartbeats"
         case .fewHeartbeats(let count):
             return "Phi has learned from only \(counted(count, "heartbeat")) so far, and cannot rule out longer delays"
@@ -27,6 +28,7 @@ extension LongTimeout {
     private var outlook: String {
         if case .batches = cause { return "It is back to normal when they arrive one by one." }
         if case .habit = cause { return "It is back to normal when Phi no longer expects them." }
+        if case .start = cause { return "It is back to normal after the node's first step." }
         if case .slowDetector = cause { return "It is back to normal when the detector has caught up." }
         guard let heartbeatsLeft else { return "It stays long for more than \(Self.horizon) heartbeats." }
         let unit = heartbeatsLeft < 200 ? 10 : 100

@@ -136,10 +136,15 @@ enum Explanation {
             // Such a deadline was set for an expected node, or for one that was restored without learned state.
             return "That is as long as Phi waits for a node whose timeout it has not learned yet."
         }
-        if evidence.timeoutBasis == .maximum {
-            return "Its timeout of \(timeout) is the longest that its policy allows."
+        switch evidence.timeoutBasis {
+        case .maximum: return "Its timeout of \(timeout) is the longest that its policy allows."
+        case .start: return "The node announces no interval, and had \(timeout) for its first step."
+        case .shortfall:
+            return "The node delivers less than a quarter of the heartbeats that it announces, "
+                + "so its timeout stays at \(timeout)."
+        case .rule, .minimum, .previous, .habit, .recentGaps:
+            return timeout == formatted(evidence.silence) ? nil : "Its timeout is \(timeout)."
         }
-        return timeout == formatted(evidence.silence) ? nil : "Its timeout is \(timeout)."
     }
 
     private static func missing(_ evidence: Evidence) -> String? {

@@ -1,6 +1,6 @@
 import BinaryCoding
 
-// How levels decide when to suspect.
+// How levels choose among the candidates for a timeout.
 
 extension AdaptiveModel {
     package typealias Threshold = TimeoutRule
@@ -20,12 +20,12 @@ extension AdaptiveModel {
     /// State that one node keeps per level.
     package struct LevelState: Sendable {
         /// Timeout in nanoseconds after the last arrival; nil while no interval is known.
-        fileprivate(set) var timeout: Int64?
-        fileprivate(set) var choice = TimeoutChoice()
+        var timeout: Int64?
+        var choice = TimeoutChoice()
         /// Lateness at which φ last reached the threshold, in scales after the centre. The next search starts there.
-        fileprivate(set) var lateness: Float = 4
-        fileprivate(set) var controller: BudgetController
-        fileprivate(set) var basis = TimeoutBasis.rule
+        var lateness: Float = 4
+        var controller: BudgetController
+        var basis = TimeoutBasis.rule
 
         fileprivate init(_ rule: TimeoutRule) { controller = BudgetController(initially: rule.initially != nil) }
     }
@@ -45,12 +45,6 @@ extension AdaptiveModel {
         }
     }
 
-    /// The shortest timeout between batches of heartbeats, in nanoseconds; 0 if they arrive one by one. A silence that is no longer
-    /// than the time between two batches says nothing.
-    @inline(__always) var batchTimeout: Int64 {
-        batchPeriod > 0 ? Int64(saturating: 1.25 * Double(batchPeriod)) : 0
-    }
-
     /// Whether the levels should choose again. With n gaps observed: after 4 + n/16 heartbeats, and after 128 from the
     /// 1,024th on. The choices of young nodes must not lag behind what they learn, and those of grown nodes cost time.
     /// Choosing only every 250 heartbeats saves little, and exceeds budgets on links that change.
@@ -66,11 +60,10 @@ extension AdaptiveModel {
     @inline(__always) func hasCandidates(_ group: borrowing GroupState) -> Bool {
         TimeoutCandidates.isKnown(tables, group.tables)
     }
-    @inline(__always) func candidates(_ group: borrowing GroupState, dropoutsFrom: Float? = nil) -> TimeoutCandidates {
+    @inline(__always) func candidates(_ group: borrowing GroupState) -> TimeoutCandidates {
         TimeoutCandidates(
             tables, group.tables, nextCentre: Float(drift.expectedGap) / unit, scale: scale / unit,
-            lendable: group.tables.lendable(toNodeWith: observed),
-            extra: exceptional.isCautious ? exceptional.buckets : nil, dropoutsFrom: dropoutsFrom)
+            lendable: group.tables.lendable(toNodeWith: observed))
     }
     /// How many of the gaps that count were about two intervals or longer.
     var longGaps: (count: Int, among: Int) {
@@ -82,8 +75,6 @@ extension AdaptiveModel {
         Float(observed) + group.tables.evidence(forNodeWith: observed)
     }
     var hasGap: Bool { observed > 0 }
-    /// Whether the node has so few heartbeats that its estimates still change quickly.
-    var isYoung: Bool { observed < BudgetController.searchedUntil }
     /// Whether a gap exceeds the maximum timeout of both `last` and the choice's family, so that no edge avoids the
     /// mistake.
     @inline(__always) func isOutage(_ gap: Int64, for choice: TimeoutChoice) -> Bool {
@@ -94,11 +85,6 @@ extension AdaptiveModel {
 
     @inline(__always) func centre(of family: Family) -> Double {
         family == .schedule ? drift.expectedGap : Double(unit)
-    }
-
-    /// The minimum timeout: the expected arrival plus the timestamp uncertainty. 0 where the uncertainty is not known.
-    @inline(__always) func earliestTimeout(of family: Family, timestampUncertainty: Int64) -> Int64 {
-        timestampUncertainty > 0 ? Int64(saturating: max(0, centre(of: family)) + Double(timestampUncertainty)) : 0
     }
 
     @inline(__always) package var latenessOfLast: Int64 { Int64(saturating: Double(max(0, drift.lateness))) }
@@ -118,7 +104,7 @@ extension AdaptiveModel {
         timestampUncertainty: Int64, hasBacklog: Bool, in group: inout GroupState
     ) {
         if arrival == nil { join(group.tables) }
-        guard isExpecting else { return Self.setTimeoutsWithoutInterval(thresholds, &levelStates) }
+        guard isExpecting else { return setTimeoutsWithoutInterval(thresholds, &levelStates) }
         guard !thresholds.isEmpty else { return }
         if takeNewStart() { Self.reset(&levelStates, under: thresholds) }
         if let arrival, Float(arrival.gap) >= 2 * unit { noteStall(arrival.gap, under: thresholds) }
@@ -133,40 +119,13 @@ extension AdaptiveModel {
         } else if lacksChoice {
             postponeChoice()
         }
-        let isPunctual = !flags.hasLongGap && !exceptional.isCautious && (isYoung || levelStates[0].controller.isYoung)
-        var before = LevelBefore(isFirstYoung: levelStates[0].controller.isYoung)
-        // From the least certain level to the most certain one.
-        for level in thresholds.indices {
-            setTimeout(thresholds[level], &levelStates[level], &before, timestampUncertainty, isPunctual: isPunctual)
-        }
+        setTimeouts(thresholds, &levelStates, timestampUncertainty: timestampUncertainty)
     }
 
     @inline(never) private static func reset(
         _ levelStates: inout MutableSpan<LevelState>, under thresholds: Span<Threshold>
     ) {
         for level in thresholds.indices { levelStates[level] = LevelState(thresholds[level]) }
-    }
-
-    /// Only a plain timeout needs no interval. The levels beside it keep their order.
-    @inline(never) private static func setTimeoutsWithoutInterval(
-        _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<LevelState>
-    ) {
-        guard thresholds.contains(where: { $0.timeoutWithoutInterval != nil }) else {
-            // A plain timeout may have been removed.
-            for level in thresholds.indices { levelStates[level].timeout = nil }
-            return
-        }
-        var (before, later) = (Int64(0), Int64.max)
-        for level in thresholds.indices.reversed() {
-            later =
-                thresholds[level].timeoutWithoutInterval
-                ?? min(later, Allowance.withoutInterval(atLevel: level))
-            levelStates[level].timeout = later
-        }
-        for level in thresholds.indices {
-            before = max(levelStates[level].timeout ?? 0, thresholds[level].isOrdered ? before : 0)
-            levelStates[level].timeout = before
-        }
     }
 
     /// Whether a level that needs a choice has none.
@@ -181,72 +140,6 @@ extension AdaptiveModel {
 
     // Mutating or inlined: otherwise each call would copy the model, and some the group state.
 
-    /// What the timeout of a level depends on in the levels before it.
-    private struct LevelBefore {
-        let isFirstYoung: Bool
-        var timeout: Int64 = 0  // ns
-        var maximum: Int64 = 0  // ns
-    }
-
-    /// Not inlined: before a loop over levels, the compiler would compute what any kind of level may need.
-    /// - Parameter isPunctual: Whether the node is young, and no gap that counts was two intervals or longer.
-    @inline(never) private mutating func setTimeout(
-        _ rule: borrowing Threshold, _ state: inout LevelState, _ before: inout LevelBefore,
-        _ timestampUncertainty: Int64, isPunctual: Bool
-    ) {
-        let isYoung = rule.isOrdered ? before.isFirstYoung : state.controller.isYoung
-        let maximum = maximumTimeout(under: rule, previous: before.maximum)
-        var minimum = rule.minimum(unit: interval, isYoung: isYoung, hasGap: hasGap)
-        if rule.coversBatches { minimum = max(minimum, batchTimeout) }
-        if rule.isOrdered {
-            let isDoubled = isYoung || batchPeriod > 0
-            minimum = max(minimum, isDoubled ? before.timeout.addingSaturated(before.timeout) : before.timeout)
-        }
-        var (chosen, family) = (Int64.max, Family.bursts)
-        if case .phi(let phi) = rule.rule {
-            chosen = timeout(until: phi, &state.lateness, upTo: maximum)
-        } else if case .timeout = rule.rule {
-            (state.timeout, state.basis, before.timeout, before.maximum) = (maximum, .rule, maximum, maximum)
-            return
-        } else {
-            family = state.choice.family
-            chosen = timeout(state.choice)
-            // Before the first gap, and before the first choice, a later level relies on its maximum alone.
-            if rule.isOrdered, !hasGap || flags.needsChoice && state.choice.isInitial, maximum < .max {
-                chosen = maximum
-            }
-        }
-        minimum = max(minimum, earliestTimeout(of: family, timestampUncertainty: timestampUncertainty))
-        var (timeout, basis) = minimum > chosen ? (minimum, TimeoutBasis.minimum) : (chosen, .rule)
-        // Heartbeats in time never lengthen the timeout of a young node beyond two intervals, which no gap has reached,
-        // although its budget becomes stricter.
-        if isPunctual, let last = state.timeout {
-            let longest = max(last, minimum, Int64(saturating: 2 * Double(interval)))
-            if longest < timeout { (timeout, basis) = (longest, .previous) }
-        }
-        if habits.coveringAll.value > Float(timeout) {
-            let covering = habits.timeout(under: rule, maximum: maximum)
-            if covering > timeout {
-                timeout = covering
-                basis = .habit
-            }
-        }
-        if timeout >= maximum { (timeout, basis) = (maximum, .maximum) }
-        (state.timeout, state.basis) = (timeout, basis)
-        (before.timeout, before.maximum) = (timeout, maximum)
-    }
-
-    /// When φ reaches a threshold, in nanoseconds after the last arrival; `maximum` if it does so later.
-    @inline(never) private mutating func timeout(until phi: Double, _ lateness: inout Float, upTo maximum: Int64)
-        -> Int64
-    {
-        let curve = suspicion
-        if maximum < .max, curve.phi(after: Double(maximum)) < phi { return maximum }
-        let timeout = curve.timeout(until: phi, near: curve.silence(ofLateness: Double(lateness)))
-        lateness = Float(curve.lateness(after: timeout))
-        return Int64(saturating: timeout.rounded(.up))
-    }
-
     @inline(__always) private mutating func account(
         _ arrival: Arrival, _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<LevelState>,
         in group: inout GroupState
@@ -257,7 +150,7 @@ extension AdaptiveModel {
             // These are two conditions because one condition with `&&` would be a closure, which copies the model.
             switch levelStates[level].basis {
             case .rule, .maximum: break
-            case .minimum, .previous, .habit: continue
+            case .minimum, .previous, .habit, .recentGaps, .start, .shortfall: continue
             }
             if isOutage(arrival.gap, for: levelStates[level].choice) { continue }
             levelStates[level].controller.account(
@@ -275,12 +168,6 @@ extension AdaptiveModel {
             maximum = maximumTimeout(under: thresholds[level], previous: maximum)
             switch thresholds[level].rule {
             case .phi, .timeout: break
-            case .price(let price, _) where habits.longest(.stall)?.shortest ?? 0 > Float(maximum):
-                // No timeout of this level spares the node its recurring stalls, so they are no reason to wait.
-                let reachable = self.candidates(group, dropoutsFrom: inIntervals(maximum))
-                levelStates[level].choice = choice(
-                    at: price, from: reachable, thresholds[level], maximum: maximum, &levelStates[level].controller,
-                    level, group)
             case .price(let price, _):
                 levelStates[level].choice = choice(
                     at: price, from: candidates, thresholds[level], maximum: maximum, &levelStates[level].controller,
@@ -307,14 +194,10 @@ extension AdaptiveModel {
         guard let budget, controller.staysYoung(under: budget) else {
             return candidates.minimumCost(at: Float(price), within: inIntervals(maximum))
         }
-        let choice = controller.choose(
+        return controller.choose(
             from: candidates, budget, heartbeats: heartbeatsSinceChoice, samples: UInt32(clamping: samples),
             group: group.mistakes[min(7, level)])
-        return candidates.shortened(choice, to: Self.longestOfYoung)
     }
-    /// The longest timeout that the budget of a young node gives beside a price, in intervals: the first edge beyond the default
-    /// maximum. Where that is longer, as for fast nodes, a budget would wait at any cost.
-    private static let longestOfYoung: Float = 18
 
     private func controlled(
         _ rate: MistakeBudget.Rate, _ rule: TimeoutRule, _ maximum: Int64, _ group: borrowing GroupState
@@ -323,7 +206,7 @@ extension AdaptiveModel {
             stated: Float(rate.perHeartbeat(interval: expectedInterval)),
             initially: rule.initially.map { Float($0.perHeartbeat(interval: expectedInterval)) },
             evidence: evidence(group), limit: maximum == .max ? .infinity : inIntervals(maximum),
-            isPromised: rule.isBudget, hasLongGaps: flags.hasLongGap && longGaps.count >= 2)
+            isPromised: rule.isBudget)
     }
 
     package func timeout(until threshold: Threshold, in levelState: LevelState) -> Int64? { levelState.timeout }
@@ -360,7 +243,7 @@ extension AdaptiveModel {
 }
 
 extension Span {
-    fileprivate func contains(where isWanted: (Element) -> Bool) -> Bool {
+    func contains(where isWanted: (Element) -> Bool) -> Bool {
         for index in indices where isWanted(self[index]) { return true }
         return false
     }

@@ -7,20 +7,17 @@ import BinaryCoding
 /// Each family has histograms of lateness. A level uses the family and the lateness with the lowest cost. φ always uses
 /// one family. `docs/internals/arithmetic.md` derives the formulas.
 ///
-/// When `PaceTest` or `CalmTest` finds that the model no longer fits, it starts anew. Only the node's `Habits` outlast that.
+/// `GapClassifier` says what each gap is. If it finds a new pace, the model starts anew, and only the node's `Habits` and its
+/// `Contract` outlast that.
 package struct AdaptiveModel: ArrivalModel {
     package static let usesPolicy = true
 
     // Times are in nanoseconds. The order leaves little padding.
     private(set) var tables = LatenessHistograms()
     private(set) var drift = SequenceDrift()
-    /// The interval that was assumed before the first gap, while it counts in the average; 0 if none does.
-    private var assumedInterval = ShortFloat.zero
+    private(set) var flags = ModelFlags()
+    private(set) var observed: UInt32 = 0
     private(set) var habits = Habits()
-    private var paceTest = PaceTest()
-    private(set) var heartbeatsSinceChoice: UInt8 = 0
-    /// The unit before the node last changed its pace without announcing it; 0 if it never did.
-    private(set) var formerUnit = ShortFloat.zero
     /// The interval in which lateness is counted. It is frozen after `unitGaps` gaps: a unit that moves blurs every
     /// bucket.
     private(set) var unit: Float = 0
@@ -29,69 +26,75 @@ package struct AdaptiveModel: ArrivalModel {
     private var deviation: Float = 0
     /// Moving mean of the time by which gaps exceed the unit. It is large during a burst of lateness.
     private var excess: Float = 0
-    private(set) var observed: UInt32 = 0
-    private(set) var exceptional = ExceptionalSilence()
-    private var calmTest = CalmTest()
-    private var runs = DeliveryRuns()
-    private(set) var flags = ModelFlags()
+    private(set) var peaks = RecentPeaks()
+    private var classifier = GapClassifier()
+    /// The unit before the node last changed its pace without announcing it; 0 if it never did.
+    private(set) var formerUnit = ShortFloat.zero
+    private(set) var contract = Contract()
+    private(set) var heartbeatsSinceChoice: UInt8 = 0
 
     /// Number of gaps after which the unit is frozen. A unit that follows the node all the time makes timeouts much longer.
     private static let unitGaps: UInt32 = 64
     /// Number of observed steps that an assumed interval counts as. More weight gains nothing on recordings, and a wrong
     /// announcement would last longer.
     private static let assumedSteps: UInt16 = 4
-    /// Number of heartbeats in a batch that are enough to overrule the unit.
-    private static let largeBatch: Float = 10
-    private static let outage: Float = 64  // in intervals
     /// Heartbeats that arrive within this time of the first one may have been delivered together, and say nothing about an
     /// interval that is not known.
     private static let shortestHistory: Float = 100_000_000  // ns
     private static let longestInterval: Float = 1e18  // ns
     private static let volatilityRate: Float = 0.05
+    /// The most that one gap counts for in a moving mean, in intervals. So no outage shows for more than a hundred heartbeats.
+    static let maxSurprise: Float = 8
 
     package init(_ parameters: Parameters) {}
 
     // MARK: Learning
 
+    package mutating func beginLife(interval: Int64) {
+        contract.beginLife(hasInterval: interval > 0)
+        classifier.beginLife()
+        begin(announcedInterval: interval)
+    }
+
     package mutating func begin(announcedInterval: Int64) {
         drift.begin()
         if observed == 0, announcedInterval > 0 { assume(Float(announcedInterval)) }
-        runs.begin()
+        classifier.beginSchedule()
     }
 
     package mutating func skip(_ arrival: Arrival) {
+        contract.noteStep(isMoment: Float(arrival.gap) < Self.shortestHistory)
         drift.begin()
-        if exceptional.isRecent, exceptional.pass(gap: Float(arrival.gap)) { flags.needsChoice = true }
-        if unit > 0, let batch = runs.skip(arrival, interval: unit), contradictsUnit(batch) { follow(batch) }
+        peaks.note(1)
+        if unit > 0, let batch = classifier.skip(arrival, unit: unit), contradictsUnit(batch) { follow(batch) }
     }
 
-    /// The histograms stay as they are, in the new unit.
-    package mutating func scaleInterval(by factor: Float) {
-        guard observed > 0, unit > 0 else { return }
-        let interval = min(Self.longestInterval, max(1, unit * factor))
-        let factor = interval / unit
-        deviation *= factor
-        excess *= factor
-        drift.rescale(to: Double(interval))
-        unit = interval
-        meanGap = interval
-        assumedInterval = ShortFloat(assumedInterval.value * factor)
-        paceTest = PaceTest()
+    /// The unit changes in proportion, unless the announcement was only corrected to the pace that the node already has. The
+    /// histograms stay as they are.
+    package mutating func announce(_ interval: Int64) {
+        let former = contract.announced
+        contract.announce(Float(interval))
+        let announced = contract.announced
+        guard observed > 0, unit > 0, former > 0, announced > 0 else { return }
+        if unit.isWithin(factor: max(unit / former, former / unit), of: announced) { return }
+        let scaled = min(Self.longestInterval, max(1, unit * (announced / former)))
+        deviation *= scaled / unit
+        excess *= scaled / unit
+        drift.rescale(to: Double(scaled))
+        unit = scaled
+        meanGap = scaled
+        classifier.forgetPace()
         formerUnit = .zero
         habits.forgetPhases()
         flags.needsChoice = true
     }
 
-    /// A new node assumes that its gaps vary as much as those of its group. Without an announced interval, it assumes
-    /// the one that most nodes of the group have.
+    /// A new node assumes that its gaps vary as much as those of its group.
     mutating func join(_ group: borrowing GroupHistograms) {
-        guard observed == 0 else { return }
-        if unit == 0, group.nodeCount > 0, let usual = group.usualInterval.value { assume(usual) }
-        deviation = group.deviation * unit
+        if observed == 0 { deviation = group.deviation * unit }
     }
 
     private mutating func assume(_ interval: Float) {
-        assumedInterval = ShortFloat(interval)
         setInterval(Double(interval), weight: Self.assumedSteps)
     }
 
@@ -101,41 +104,63 @@ package struct AdaptiveModel: ArrivalModel {
     }
 
     package mutating func observe(_ arrival: Arrival, in group: inout GroupState) {
-        let gap = Double(arrival.gap)
-        var isTogether = false
-        if unit == 0 {
-            meanGap += max(1, Float(gap))
-            guard meanGap >= Self.shortestHistory else { return }
-            setInterval(gap / Double(arrival.step), weight: 0)
-            runs.beginRun(afterFirstGap: arrival)
-            join(group.tables)
-        } else {
-            if exceptional.isRecent, exceptional.pass(gap: Float(arrival.gap)) { flags.needsChoice = true }
-            if !habits.isEmpty { habits.pass(arrival.gap) }
-            let delivery = runs.observe(arrival, interval: unit)
-            if runs.period > 0 { return observeInBatches(gap, delivery, in: &group.tables) }
-            isTogether = delivery == .together
-            if let pace = paceTest.observe(arrival, hasWaited: isTogether, assumption) {
-                return follow(pace: pace, announced: arrival.announcedInterval, in: &group.tables)
-            }
-            if flags.hasLongGap, observed.isMultiple(of: CalmTest.period), followCalm(arrival, in: &group.tables) {
-                return
-            }
-            flags.isWithheld = isTogether && runs.isIgnored
-            guard !flags.isWithheld else { return }
-            if !isTogether { exceptional.isDraining = false }
-            // However long the queue behind an exceptional silence is, it must not prolong the caution.
-            let felt = exceptional.isDraining ? meanGap : Float(gap)
-            let usualGap = meanGap
-            tally(gap, in: &group.tables)
-            learnVolatility(felt, keeping: isTogether ? min(meanGap, unit) : 0)
-            if exceptional.isDraining { meanGap = usualGap }
+        guard unit > 0, !contract.isStarting else { return observeFirstStep(arrival, in: &group.tables) }
+        let gap = Float(arrival.gap)
+        contract.noteDelivery(arrival)
+        if !habits.isEmpty { habits.pass(arrival.gap) }
+        let kind = classifier.classify(arrival, unit: unit, &tables)
+        peaks.note(isForeseen(gap) ? 1 : gap / unit)
+        flags.wasFirstStep = false
+        flags.isWithheld = false
+        switch kind {
+        case .ordinary: learn(arrival, isHurried: false, in: &group.tables)
+        case .hurried: learn(arrival, isHurried: true, in: &group.tables)
+        case .ofBatches(let ended): learnBatches(arrival, after: ended, in: &group.tables)
+        case .newPace(let pace): startAnew(at: pace, after: arrival, in: &group.tables)
+        case .outage:
+            group.tables.noteUnconfirmed(gap: gap / unit)
+            drift.begin()
+            flags.isWithheld = true
+        case .behindOutage: flags.isWithheld = true
         }
-        count()
-        drift.observe(
-            gap: gap, step: arrival.step, count: observed, unit: unit, isAssumed: assumedInterval != .zero,
-            isTogether: isTogether)
-        if observed <= Self.unitGaps { learnUnit(after: arrival, &group.tables) }
+    }
+
+    /// The first step of a life has the time to load. It gives an interval to a node that has none, and is no lateness otherwise.
+    @inline(never) private mutating func observeFirstStep(_ arrival: Arrival, in group: inout GroupHistograms) {
+        skip(arrival)
+        flags.wasFirstStep = true
+        flags.isWithheld = unit > 0
+        guard unit == 0 else { return }
+        meanGap += max(1, Float(arrival.gap))
+        guard meanGap >= Self.shortestHistory else { return }
+        setInterval(Double(arrival.gap) / Double(arrival.step), weight: 0)
+        classifier.noteFirstGap(arrival)
+        join(group)
+        learnInterval(arrival)
+    }
+
+    /// Whether a long gap recurs regularly, and so does not mean that another one is near.
+    @inline(always) private func isForeseen(_ gap: Float) -> Bool {
+        guard gap >= 2 * unit else { return false }
+        return gap <= Habits.margin * batchPeriod ? true : habits.foresee(gap)
+    }
+
+    /// An irregular sender often hurries, and its interval would come out too long without those gaps.
+    private var isRegular: Bool { contract.announced > 0 || deviation < unit / 2 && classifier.isUnitConfirmed }
+
+    private mutating func learn(_ arrival: Arrival, isHurried: Bool, in group: inout GroupHistograms) {
+        tally(Double(arrival.gap), in: &group)
+        if isHurried, observed < Self.unitGaps, isRegular {
+            drift.begin()
+            return count()
+        }
+        let gap = Float(arrival.gap)
+        // Heartbeats that have waited make up for a late one, and are no shorter interval.
+        let shortestMean = isHurried ? min(meanGap, unit) : 0
+        meanGap += max(0.001, 1 / (Float(observed) + 1)) * min(Self.maxSurprise * unit, gap - meanGap)
+        meanGap = max(meanGap, shortestMean)
+        learnVolatility(gap)
+        learnInterval(arrival)
     }
 
     @inline(__always) private mutating func count() {
@@ -144,61 +169,56 @@ package struct AdaptiveModel: ArrivalModel {
     }
 
     /// Between and within batches, no single gap says anything about the interval.
-    @inline(never) private mutating func observeInBatches(
-        _ gap: Double, _ delivery: DeliveryRuns.Delivery, in group: inout GroupHistograms
+    @inline(never) private mutating func learnBatches(
+        _ arrival: Arrival, after batch: DeliveryRuns.Batch?, in group: inout GroupHistograms
     ) {
-        if case .afterBatch(let batch) = delivery, contradictsUnit(batch) {
-            if !(0.5...2).contains(batch.interval / unit) { forgetCounts(in: &group) }
+        if let batch, contradictsUnit(batch) {
+            if !batch.interval.isWithin(factor: 2, of: unit) { forgetCounts(in: &group) }
             follow(batch)
         }
-        paceTest = PaceTest()
-        flags.isWithheld = runs.isIgnored
-        guard !flags.isWithheld else { return }
-        tally(gap, in: &group)
-        learnVolatility(Float(gap), keeping: 0)
+        tally(Double(arrival.gap), in: &group)
+        learnVolatility(Float(arrival.gap))
         meanGap = unit
         count()
     }
 
-    /// Whether the unit was learned from the gaps within batches. Few heartbeats can only lengthen that of a new node.
+    /// Whether the unit of a new node was learned from the gaps within batches, or a batch shows a much slower pace.
     private func contradictsUnit(_ batch: DeliveryRuns.Batch) -> Bool {
-        let (ratio, tolerance) = (batch.interval / unit, 1.1 + 1 / batch.heartbeats)
-        let isLarge = batch.heartbeats >= Self.largeBatch
         let isNew = Float(observed) <= Float(Self.unitGaps) + 3 * batch.heartbeats
-        return isNew ? ratio > tolerance || isLarge && 1 / ratio > tolerance : isLarge && ratio > 1.25 * tolerance
+        guard isNew else { return batch.interval > 2 * unit }
+        return !batch.interval.isWithin(factor: PaceTest.tolerance, of: unit)
     }
 
     private mutating func follow(_ batch: DeliveryRuns.Batch) {
-        setInterval(Double(min(Self.longestInterval, max(1, batch.interval))), weight: 16)
-        (assumedInterval, flags.needsChoice) = (.zero, true)
+        assume(min(Self.longestInterval, max(1, batch.interval)))
+        flags.needsChoice = true
     }
 
     /// What was counted so far was counted in a wrong unit.
     private mutating func forgetCounts(in group: inout GroupHistograms) {
         group.remove(tables)
         tables = LatenessHistograms()
-        exceptional = ExceptionalSilence()
+        peaks = RecentPeaks()
         drift = SequenceDrift()
     }
 
-    /// The unit follows the average interval until it is frozen. An assumed interval counts in it until then.
-    /// An announced interval that the average bears out is the unit itself.
-    private mutating func learnUnit(after arrival: Arrival, _ group: inout GroupHistograms) {
-        if observed == Self.unitGaps, assumedInterval != .zero {
-            drift.removeInterval(Double(assumedInterval.value), weight: Self.assumedSteps)
-            assumedInterval = .zero
-        }
+    /// The unit follows the average interval until it is frozen. An announced interval that the average bears out is the unit itself.
+    @inline(__always) private mutating func learnInterval(_ arrival: Arrival) {
+        count()
+        let isFrozen = observed > Self.unitGaps
+        drift.observe(
+            gap: Double(arrival.gap), step: arrival.step, count: observed, unit: unit,
+            givesUnit: !isFrozen)
+        guard !isFrozen else { return }
         unit = max(1, Float(drift.interval))
         if isAnnouncementRight(arrival) { unit = arrival.announcedInterval }
-        if observed == Self.unitGaps { group.noteInterval(unit) }
     }
 
     /// Whether the announced interval is a better unit than the average. A few retransmissions move the average by a fifth, and the
     /// bounds of all timeouts would move with it. Without long gaps or send times, there is no reason to doubt the average.
     private func isAnnouncementRight(_ arrival: Arrival) -> Bool {
-        let ratio = arrival.announcedInterval / unit
-        if arrival.isSentOnSchedule { return (0.5...2).contains(ratio) }
-        return (0.8...1).contains(ratio) && (flags.hasLongGap || exceptional.buckets != nil)
+        if arrival.isSentOnSchedule { return unit.isWithin(factor: 2, of: arrival.announcedInterval) }
+        return unit.isWithin(factor: PaceTest.tolerance, of: arrival.announcedInterval) ? flags.hasLongGap : false
     }
 
     // `always` is binding. With `__always`, the compiler kept the call here and in `timeout`, and copied the model for the latter.
@@ -213,77 +233,44 @@ package struct AdaptiveModel: ArrivalModel {
             Family.schedule.bucket(of: Float(gap - centre) / scale, inState: states[1]),
             Family.bursts.bucket(of: late / scale, inState: states[2]),
         ]
-        guard late < unit else { return tallyLongGap(Float(gap), buckets, states: states, in: &group) }
-        tables.tally(buckets, centre: Float(centre) / unit, scale: scale / unit)
-        group.tally(buckets, states: states, deviation: min(8, deviation / unit))
-    }
-
-    @inline(never) private mutating func tallyLongGap(
-        _ length: Float, _ buckets: InlineArray<3, Int>, states: InlineArray<3, Int>, in group: inout GroupHistograms
-    ) {
-        let gap = LongGap(
-            length: length, unit: unit, buckets: buckets, states: states, centre: Float(drift.expectedGap) / unit,
-            scale: scale / unit, deviation: min(8, deviation / unit))
-        calmTest.noteLongGap(units: length / unit)
-        if gap.tally(in: &tables, &exceptional, &group) {
-            flags.hasLongGap = true
-        } else {
-            flags.isWithheld = true
-            flags.needsChoice = true
+        if late >= unit { flags.hasLongGap = true }
+        if late < unit ? true : group.admit(longGap: Float(gap) / unit, ofNodeWith: &tables) {
+            group.tally(buckets, states: states, deviation: min(Self.maxSurprise, deviation / unit))
         }
+        tables.tally(buckets, centre: Float(centre) / unit, scale: scale / unit)
     }
 
-    /// - Parameter least: The mean gap does not fall below it: heartbeats that waited together are no shorter interval.
-    @inline(__always) private mutating func learnVolatility(_ gap: Float, keeping least: Float) {
-        let weight = 1 / (Float(observed) + 1)
-        // An outage is not volatility: a single outage must not widen the next thousand deadlines.
-        if observed >= 20, gap > Self.outage * unit { return }
-        let most = 8 * unit
-        meanGap += max(0.001, weight) * min(most, gap - meanGap)
-        let surprise = min(abs(gap - meanGap), most, observed < 20 ? most : 8 * deviation + 2 * unit)
-        deviation += Self.volatilityRate * (surprise - deviation)
-        excess += Self.volatilityRate * (min(max(0, gap - unit), most) - excess)
-        meanGap = max(meanGap, least)
+    @inline(__always) private mutating func learnVolatility(_ gap: Float) {
+        let limit = Self.maxSurprise * unit
+        deviation += Self.volatilityRate * (min(abs(gap - meanGap), limit) - deviation)
+        excess += Self.volatilityRate * (min(max(0, gap - unit), limit) - excess)
     }
 
     // MARK: A node that changes
 
-    @inline(__always) private var assumption: PaceTest.Assumption {
-        let pace = assumedInterval == .zero ? unit : assumedInterval.value
-        return PaceTest.Assumption(unit: pace, deviation: deviation, gaps: observed)
-    }
-
     package mutating func noteSharedSilence(_ arrival: Arrival, in group: inout GroupState) {
-        guard unit > 0, runs.period == 0, arrival.announcedInterval == 0 else { return }
-        if let pace = paceTest.observeShared(arrival, assumption) {
-            follow(pace: pace, announced: 0, in: &group.tables)
+        // A network that fails does not make a sender miss its own times.
+        if !arrival.isSentOnSchedule { contract.noteDelivery(arrival) }
+        guard unit > 0, !contract.isStarting, arrival.announcedInterval == 0 else { return }
+        if let pace = classifier.noteShared(arrival, unit: unit) {
+            startAnew(at: pace, after: arrival, in: &group.tables)
         }
     }
 
-    @inline(never) private mutating func follow(pace: Float, announced: Float, in group: inout GroupHistograms) {
-        let former = unit
-        startAnew(at: min(Self.longestInterval, max(1, pace)), in: &group)
-        habits.notePace(unit, after: former, announced: announced)
-        formerUnit = ShortFloat(former)
-    }
-
-    /// Returns whether the node has become calmer, so that the model started anew.
-    @inline(never) private mutating func followCalm(_ arrival: Arrival, in group: inout GroupHistograms) -> Bool {
-        let expectedGap = max(Float(arrival.gap), habits.longest(.stall)?.length ?? 0)
-        guard calmTest.check(against: tables, expectedGap: expectedGap / unit) else { return false }
-        let next = calmTest.morePatient
-        startAnew(at: unit, in: &group)
-        calmTest = next
-        return true
-    }
-
-    /// The model no longer fits. It becomes that of a new node that is assumed to have this pace, and keeps only the habits.
-    private mutating func startAnew(at pace: Float, in group: inout GroupHistograms) {
+    /// The model no longer fits. It becomes that of a new node that is assumed to have this pace.
+    @inline(never) private mutating func startAnew(
+        at pace: Float, after arrival: Arrival, in group: inout GroupHistograms
+    ) {
         var fresh = AdaptiveModel(Parameters())
+        fresh.assume(min(Self.longestInterval, max(1, pace)))
+        fresh.formerUnit = ShortFloat(unit)
+        fresh.contract = contract
         fresh.habits = habits
-        fresh.runs = runs.withoutRun
+        fresh.habits.notePace(fresh.unit, after: unit, announced: arrival.announcedInterval)
+        fresh.classifier = classifier
+        fresh.classifier.forgetPace()
+        fresh.classifier.noteStep(arrival)
         fresh.flags.hasStartedAnew = true
-        fresh.assume(pace)
         group.remove(tables)
         fresh.join(group)
         fresh.count()
@@ -299,8 +286,10 @@ package struct AdaptiveModel: ArrivalModel {
 
     /// Remembers a gap that is longer than the first level's minimum timeout.
     @inline(never) mutating func noteStall(_ gap: Int64, under rules: Span<TimeoutRule>) {
-        guard gap > rules[0].minimum(unit: interval, isYoung: true, hasGap: true) else { return }
-        habits.noteStall(of: Float(gap))
+        let minimum = rules[0].minimum(unit: interval(under: rules[0]), isYoung: true, hasGap: true)
+        guard gap > minimum, !flags.wasFirstStep, !contract.fallsShort else { return }
+        let price = Float(rules[0].price ?? TimeoutRule.defaultPrice)
+        habits.noteStall(of: Float(gap), minimum: Float(minimum), unit: unit, price: price)
     }
 
     // MARK: What levels build on
@@ -320,8 +309,8 @@ package struct AdaptiveModel: ArrivalModel {
     mutating func choiceIsMade() { (heartbeatsSinceChoice, flags.needsChoice) = (0, false) }
 
     /// The time between batches of heartbeats, in nanoseconds; 0 if they arrive one by one.
-    var batchPeriod: Float { runs.period }
-    /// The interval in nanoseconds, in which bounds are counted. For a node with phases, it is that of the slow ones.
+    var batchPeriod: Float { classifier.batchPeriod }
+    /// The learned interval in nanoseconds. For a node with phases, it is that of the slow ones.
     @inline(__always) var interval: Float { habits.slowPace.value > unit ? habits.slowPace.value : unit }
 
     /// The state of a family that applies to the next heartbeat.
@@ -371,24 +360,34 @@ extension AdaptiveModel {
     package func write(to writer: inout BinaryWriter) {
         writer.write(tables)
         writer.write(drift)
-        writer.write(paceTest)
+        writer.write(classifier)
         for number in [unit, meanGap, deviation, excess] { writer.write(number) }
         writer.write(observed)
         writer.write(heartbeatsSinceChoice)
-        writer.write(flags.needsChoice)
-        writer.write(flags.isWithheld)
-        writer.write(assumedInterval.value)
-        writer.write(flags.hasLongGap)
-        runs.write(to: &writer)
-        writer.write(exceptional)
-        writer.write(calmTest)
+        for flag in [flags.needsChoice, flags.hasLongGap] { writer.write(flag) }
         writer.write(formerUnit)
         writer.write(habits)
+        writer.write(peaks)
+        writer.write(contract)
     }
+
     package init(_ parameters: Parameters, from reader: inout BinaryReader) throws(CorruptData) {
         tables = try reader.state()
         drift = try reader.state()
-        paceTest = try reader.state()
+        guard reader.layout >= StateLayout.contract else {
+            try readRest(ofEarlierLayout: &reader)
+            return
+        }
+        classifier = try reader.state()
+        try readAverages(from: &reader)
+        flags.hasLongGap = try reader.bool()
+        formerUnit = try reader.state()
+        habits = try reader.state()
+        peaks = try reader.state()
+        contract = try reader.state()
+    }
+
+    private mutating func readAverages(from reader: inout BinaryReader) throws(CorruptData) {
         unit = try reader.magnitude()
         meanGap = try reader.magnitude()
         deviation = try reader.magnitude()
@@ -398,21 +397,16 @@ extension AdaptiveModel {
         observed = try reader.integer()
         heartbeatsSinceChoice = try reader.integer()
         flags.needsChoice = try reader.bool()
-        flags.isWithheld = try reader.bool()
-        // Layouts 1 and 2 have no assumed interval.
-        guard reader.layout >= StateLayout.initialBudgets else {
-            flags.hasLongGap = true
-            return
-        }
-        assumedInterval = ShortFloat(try reader.magnitude())
-        flags.hasLongGap = try reader.bool()
-        if reader.layout >= StateLayout.lives {
-            runs = try DeliveryRuns(from: &reader, interval: unit, heartbeats: observed)
-        }
-        if reader.layout >= StateLayout.outages { exceptional = try reader.state() }
-        guard reader.layout >= StateLayout.paces else { return }
-        calmTest = try reader.state()
-        formerUnit = try reader.state()
-        habits = try reader.state()
+    }
+
+    private mutating func readRest(ofEarlierLayout reader: inout BinaryReader) throws(CorruptData) {
+        let paceTest = try PaceTest(from: &reader)
+        try readAverages(from: &reader)
+        let former = try FormerModel(from: &reader, unit: unit, observed: observed)
+        classifier = GapClassifier(former.runs, paceTest, lastOutage: former.lastOutage)
+        flags.hasLongGap = former.hasLongGap
+        formerUnit = former.formerUnit
+        habits = former.habits
+        peaks = .unknown
     }
 }

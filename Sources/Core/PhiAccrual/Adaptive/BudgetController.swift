@@ -66,8 +66,6 @@ struct BudgetController: Sendable {
     /// Factor by which a young node aims below its budget. With little evidence the choice that looks best flatters
     /// more, and there are no mistakes yet that could correct the prediction.
     private static let cautionOfYoung: Float = 1.25
-    /// The same for a node that has had several long gaps. Its predictions flatter more, since they leave out what only happened once.
-    private static let cautionAfterLongGaps: Float = 2.5
     /// How much of its evidence a young node's budget claims: with n heartbeats it allows one mistake in 10 n.
     static let heartbeatsPerEvidence: Float = 10
 
@@ -94,8 +92,6 @@ struct BudgetController: Sendable {
         var isPromised: Bool
         /// Whether silences beyond the longest timeout of the model are mistakes.
         var countsDropouts = true
-        /// Whether several gaps of the node were two intervals or longer.
-        var hasLongGaps = false
     }
 
     /// The budget in force, in mistakes per heartbeat: the looser of the stated one and that of a young node.
@@ -125,8 +121,7 @@ struct BudgetController: Sendable {
         let target = update(budget)
         // The first choice counts all earlier heartbeats: a node with much data needs no further evidence.
         let heartbeatsHeard = logPrice == nil ? UInt16(clamping: samples) : UInt16(heartbeats)
-        let caution = budget.hasLongGaps ? Self.cautionAfterLongGaps : Self.cautionOfYoung
-        let correction = record.correction(prior: group.correction(prior: 1)) * (isYoung ? caution : 1)
+        let correction = record.correction(prior: group.correction(prior: 1)) * (isYoung ? Self.cautionOfYoung : 1)
         balance = isYoung ? 0 : balance + Float(heartbeats) * (target - predicted * correction)
         // At most half a mistake, saved or overspent, is to be made good within the time of one mistake.
         balance = min(0.5, max(-0.5, balance))

@@ -25,7 +25,6 @@ enum Family: Int, CaseIterable, Sendable {
     /// users the node is then down, and a budget that counts such silences as mistakes is reported as infeasible. Not
     /// stored: each access would check whether it is initialised.
     static var maxTimeout: Float { 1 + lastScale * LatenessBuckets.edge(last.edgeCount - 1, early: last.early) }
-    static let stateCount = 10
 
     /// Index of this family's first state among the states of all families.
     var firstState: Int {
@@ -54,6 +53,9 @@ enum Family: Int, CaseIterable, Sendable {
     @inline(__always) func bucket(of lateness: Float, inState state: Int) -> Int {
         firstBucket(ofState: state) + LatenessBuckets.bucket(of: lateness, early: early)
     }
+
+    /// The first bucket of `last` that is similar to a gap of so many intervals: that of half its lateness.
+    static func firstBucket(similarTo gap: Float) -> Int { last.bucket(of: (gap - 1) / 2 / lastScale, inState: 0) }
 
     /// Index of the state's first bucket among the buckets of all families.
     @inline(__always) func firstBucket(ofState state: Int) -> Int {

@@ -8,6 +8,8 @@ package struct LongTimeout: Hashable, Sendable {
         case batches(period: Int64)
         /// A recurring stall, or a slow phase.
         case habit
+        /// The node is in its first step, and announces no interval.
+        case start
         /// The detector itself is late in reading heartbeats.
         case slowDetector
         /// The policy allows so few false suspicions that the node's heartbeats do not yet justify a shorter timeout.
@@ -30,28 +32,31 @@ extension AdaptiveModel {
     ) -> LongTimeout? {
         guard hasGap, let timeout = levelStates.first?.timeout else { return nil }
         if case .timeout = thresholds[0].rule { return nil }
-        let minimum = thresholds[0].minimum(unit: interval, isYoung: levelStates[0].controller.isYoung, hasGap: true)
+        let rule = thresholds[0]
+        var minimum = rule.minimum(
+            unit: interval(under: rule), isYoung: levelStates[0].controller.isYoung, hasGap: true)
+        if rule.isUnderContract { minimum = max(minimum, Int64(saturating: Double(contract.shortestTimeout))) }
         let nearMinimum = minimum.addingSaturated(minimum / 4)
         guard minimum > 0, timeout > nearMinimum else { return nil }
-        var long = LongTimeout(timeout: timeout, minimum: minimum, cause: cause(levelStates[0].basis))
-        if timeout > batchTimeout, habits.timeout(under: thresholds[0], maximum: timeout) >= timeout {
-            long.cause = .habit
-        }
+        var long = LongTimeout(
+            timeout: timeout, minimum: minimum, cause: cause(of: timeout, levelStates[0].basis, under: rule))
         switch long.cause {
-        case .batches, .habit, .slowDetector: break
+        case .batches, .habit, .start, .slowDetector: break
         case .silence, .longGaps, .fewHeartbeats:
             long.heartbeatsLeft = punctualHeartbeats(untilAtMost: nearMinimum, thresholds, levelStates, group)
         }
         return long
     }
 
-    private func cause(_ basis: TimeoutBasis) -> LongTimeout.Cause {
+    private func cause(of timeout: Int64, _ basis: TimeoutBasis, under rule: Threshold) -> LongTimeout.Cause {
+        if isStarting(under: rule) { return .start }
+        if timeout > batchTimeout, habits.timeout(under: rule, maximum: timeout) >= timeout { return .habit }
         if batchPeriod > 0 { return .batches(period: Int64(saturating: Double(batchPeriod))) }
-        if basis == .minimum { return .slowDetector }
-        if exceptional.isRecent {
-            return .silence(
-                length: Int64(saturating: Double(exceptional.length.value)),
-                before: Int64(saturating: Double(exceptional.timeSince)))
+        if basis == .minimum || basis == .shortfall { return .slowDetector }
+        if basis != .rule, let stall = habits.lastStall, peaks.floor * unit >= Float(timeout),
+            peaks.floorFollows(stall.length / unit, heartbeatsAgo: Float(stall.age) / unit)
+        {
+            return .silence(length: Int64(saturating: Double(stall.length)), before: stall.age)
         }
         let gaps = longGaps
         return gaps.count > 0 ? .longGaps(count: gaps.count, among: gaps.among) : .fewHeartbeats(samples)

@@ -7,12 +7,12 @@ struct ModelFlags: Sendable {
         get { self[0] }
         set { self[0] = newValue }
     }
-    /// Whether the model did not learn from the last gap, because it was exceptional or had queued up behind an outage.
+    /// Whether the model did not learn from the last gap, such as an outage. It is not stored.
     var isWithheld: Bool {
         get { self[1] }
         set { self[1] = newValue }
     }
-    /// Whether any gap so far was two intervals or longer, apart from an exceptional silence.
+    /// Whether any gap so far was two intervals or longer, apart from an outage.
     var hasLongGap: Bool {
         get { self[2] }
         set { self[2] = newValue }
@@ -21,6 +21,11 @@ struct ModelFlags: Sendable {
     var hasStartedAnew: Bool {
         get { self[3] }
         set { self[3] = newValue }
+    }
+    /// Whether the last gap was the first step of a life, which is no stall. It is not stored.
+    var wasFirstStep: Bool {
+        get { self[4] }
+        set { self[4] = newValue }
     }
 
     @inline(__always) private subscript(place: UInt8) -> Bool {

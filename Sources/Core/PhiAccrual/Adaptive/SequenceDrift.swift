@@ -18,16 +18,13 @@ struct SequenceDrift: Sendable {
     private var steps: UInt16 = 0
     /// Number of consecutive heartbeats that were too far off the schedule.
     private var strays: UInt8 = 0
-    /// By how much a late heartbeat lengthened the interval. Heartbeats that were delivered together with it shorten an assumed
-    /// interval by no more.
-    private var lengthened = ShortFloat.zero
 
     /// Maximum number of steps averaged over: enough to average out lateness, few enough to follow a drifting clock.
     private static let maxSteps: Int64 = 512
     /// Multiple of `surprise` beyond which lateness gives little information about the schedule.
     private static let farOff: Float = 20
-    /// Number of intervals that a long gap counts as at most, while an assumed interval counts in the average.
-    private static let outageOfAssumed: Float = 2
+    /// Number of intervals that a long gap counts as at most, while the model takes its unit from the average.
+    private static let maxErrorOfUnit: Float = 2
     /// About thirty years; its square still fits a float.
     private static let maxLateness: Float = 1e18
     /// Number of consecutive strays after which the schedule has moved for good.
@@ -56,30 +53,18 @@ struct SequenceDrift: Sendable {
         surprise *= Float(interval / self.interval)
         setInterval(interval, weight: 16)
     }
-    /// Removes an interval that was set with a weight from the average, which later steps have joined.
-    mutating func removeInterval(_ interval: Double, weight: UInt16) {
-        guard steps > weight else { return }
-        let sum = self.interval * Double(steps) - interval * Double(weight)
-        steps -= weight
-        // Clipped errors make the average inexact. What is left may then be no interval at all.
-        if sum > 0 { self.interval = max(1, sum / Double(steps)) }
-    }
 
     /// - Parameters:
     ///   - count: Number of this gap, from 1.
-    ///   - isAssumed: Whether the interval was assumed before the first gap, so that a long gap is rather an outage.
-    ///   - isTogether: Whether the heartbeat was stored, and delivered together with the one before.
+    ///   - givesUnit: Whether the model still takes its unit from the average, which one long gap must not move far.
     mutating func observe(
-        gap: Double, step: Int64, count: UInt32, unit: Float, isAssumed: Bool, isTogether: Bool = false
+        gap: Double, step: Int64, count: UInt32, unit: Float, givesUnit: Bool
     ) {
         let limit = count < 8 ? Self.maxLateness : min(Self.maxLateness, Self.farOff * surprise)
         let late = Float(gap - interval * Double(step))
         steps = UInt16(min(Int64(steps).addingSaturated(step), Self.maxSteps))
-        let error = late.clamped(to: isAssumed ? min(limit, Self.outageOfAssumed * unit) : limit)
-        var change = error / Float(steps)
-        if isTogether, isAssumed { change = max(change, -lengthened.value) }
-        lengthened = ShortFloat(max(0, isTogether ? lengthened.value + change : change))
-        interval = max(1, interval + Double(change))
+        let error = late.clamped(to: givesUnit ? min(limit, Self.maxErrorOfUnit * unit) : limit)
+        interval = max(1, interval + Double(error / Float(steps)))
 
         let raw = lateness + Float(gap - interval * Double(step))
         let unexplained = abs(raw - carry * lateness)
@@ -110,7 +95,6 @@ extension SequenceDrift: BinaryCodable {
         for number in [lateness, variance, covariance, surprise] { writer.write(number) }
         writer.write(steps)
         writer.write(strays)
-        writer.write(lengthened)
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         interval = try reader.double(in: 0 ... .greatestFiniteMagnitude)
@@ -120,6 +104,7 @@ extension SequenceDrift: BinaryCodable {
         surprise = try reader.magnitude()
         steps = try reader.integer(in: 0...UInt16(Self.maxSteps))
         strays = try reader.integer(in: 0...Self.strayLimit - 1)
-        if reader.layout >= StateLayout.lives { lengthened = try reader.state() }
+        // These layouts also say by how much the last late heartbeat lengthened the interval.
+        if (StateLayout.lives..<StateLayout.contract).contains(reader.layout) { _ = try ShortFloat(from: &reader) }
     }
 }

@@ -48,22 +48,14 @@ struct TimeoutCandidates: ~Copyable {
     ///   - centre: When the schedule expects the next heartbeat, in intervals.
     ///   - scale: The scale of that heartbeat's lateness, in intervals.
     ///   - lendable: Maximum number of the group's heartbeats that the node borrows for each state.
-    ///   - extra: The buckets of one more heartbeat of the node, which its histograms do not have.
-    ///   - dropoutsFrom: Gaps of this many intervals or more count as beyond the last edge, so that they do not shape the tail.
     init(
         _ own: borrowing LatenessHistograms, _ group: borrowing GroupHistograms, nextCentre centre: Float, scale: Float,
-        lendable: Float, extra: InlineArray<3, Int>? = nil, dropoutsFrom: Float? = nil
+        lendable: Float
     ) {
-        var counts = own.counts.values()
-        var others = Self.hasOthers(own, group) ? group.others(than: counts.span) : .init(repeating: 0)
-        if let extra { for family in extra.indices { counts[extra[family]] += 1 } }
+        let counts = own.counts.values()
+        let others = Self.hasOthers(own, group) ? group.others(than: counts.span) : .init(repeating: 0)
         for family in Family.allCases {
             let meanTimeout = own.meanTimeout(family, nextCentre: centre, scale: scale)
-            if let dropoutsFrom {
-                let lateness = (dropoutsFrom - meanTimeout.intercept) / meanTimeout.slope
-                counts.moveBeyondLastEdge(from: lateness, of: family)
-                others.moveBeyondLastEdge(from: lateness, of: family)
-            }
             let pool = PooledHistogram(family, counts.span, others.span, upTo: lendable)
             known = pool.known
             // `last` comes first and has the longest timeout. Heartbeats that are borrowed from nodes with another scale
@@ -336,7 +328,7 @@ struct TimeoutCandidates: ~Copyable {
     func bounded(_ choice: TimeoutChoice) -> TimeoutChoice { shortened(choice, to: 1 + max(1, 2 * greatestLateness)) }
 
     /// - Parameter longest: Maximum timeout, in intervals.
-    func shortened(_ choice: TimeoutChoice, to longest: Float) -> TimeoutChoice {
+    private func shortened(_ choice: TimeoutChoice, to longest: Float) -> TimeoutChoice {
         let timeouts = timeouts.span
         var shortened = choice
         for state in choice.family.states {

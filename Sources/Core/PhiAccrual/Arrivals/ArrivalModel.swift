@@ -12,6 +12,9 @@ package struct Arrival: Hashable, Sendable {
     package var isCatchingUp: Bool
     /// Whether the sender's clock shows that it kept the announced interval.
     package var isSentOnSchedule: Bool
+    /// Whether skipped sequence numbers may have been lost on their way. A sender that was frozen has skipped them itself, and its
+    /// clock shows that it woke up between two of its usual times.
+    package var mayFollowLoss: Bool
 
     /// - Parameter sentGap: The gap by the sender's clock, in nanoseconds; nil if it states no times.
     package init(gap: Int64, step: Int64, sentGap: Int64? = nil, announcedInterval: Int64 = 0) {
@@ -21,13 +24,14 @@ package struct Arrival: Hashable, Sendable {
         isCatchingUp = self.gap < (sentGap ?? 0) / 4 * 3
         let deviation = Float(sentGap ?? 0) - Float(self.step) * self.announcedInterval
         isSentOnSchedule = abs(deviation) < self.announcedInterval / 20
+        mayFollowLoss = isSentOnSchedule || sentGap == nil || announcedInterval == 0
     }
 }
 
 /// Learns how one node's heartbeats arrive, and computes the timeout for the next one.
 ///
 /// All times are nanoseconds since the last arrival, so a model never sees a clock. `Detector` owns one model per node.
-/// It calls `begin` at the first heartbeat of every incarnation and `observe` at every later fresh one.
+/// It calls `beginLife` at the first heartbeat of every incarnation and `observe` at every later fresh one.
 ///
 /// The learned state can be written and read back. The model then continues exactly as before, bit for bit.
 package protocol ArrivalModel: Sendable {
@@ -57,7 +61,10 @@ package protocol ArrivalModel: Sendable {
     /// The initial state of a group, before any of its nodes is heard.
     static func makeGroupState(_ parameters: Parameters) -> GroupState
 
-    /// Starts a schedule: at the first heartbeat of a node, or of a new incarnation of it. What was learned stays.
+    /// The first heartbeat of a node, or of a new incarnation of it, has arrived. It also starts a schedule.
+    /// - Parameter interval: The interval that the sender announces or the configuration states, in nanoseconds; 0 if none.
+    mutating func beginLife(interval: Int64)
+    /// Starts a schedule at the last arrival. What was learned stays.
     /// - Parameter announcedInterval: The interval that the sender announces, in nanoseconds; 0 if none.
     mutating func begin(announcedInterval: Int64)
     mutating func observe(_ arrival: Arrival, in group: inout GroupState)
@@ -65,8 +72,8 @@ package protocol ArrivalModel: Sendable {
     mutating func skip(_ arrival: Arrival)
     /// The silence that is skipped next was shared with other nodes. Only many such gaps in a row may show a new pace.
     mutating func noteSharedSilence(_ arrival: Arrival, in group: inout GroupState)
-    /// The sender announced another interval, this many times as long, with the heartbeat that was observed last.
-    mutating func scaleInterval(by factor: Float)
+    /// The sender announces another interval from its last heartbeat on, in nanoseconds; 0 if none.
+    mutating func announce(_ interval: Int64)
     /// Updates all levels of the node at once, so that work they share is done once. Call it after each `begin`, after
     /// each `observe`, and when a policy was changed.
     /// - Parameters:
@@ -95,8 +102,8 @@ package protocol ArrivalModel: Sendable {
     func longTimeout(_ thresholds: Span<Threshold>, _ levelStates: [LevelState], in group: borrowing GroupState)
         -> LongTimeout?
     /// The changes of pace, the phases, and the recurring stalls that the model has learned.
-    /// - Parameter timeout: That of the first level, in nanoseconds.
-    func lessons(underTimeout timeout: Int64) -> [Lesson]
+    /// The threshold and the timeout, in nanoseconds, are those of the first level.
+    func lessons(under threshold: Threshold, timeout: Int64) -> [Lesson]
     /// The maximum timeout of a level, in nanoseconds; nil without one.
     /// - Parameter thresholds: Those of all levels of the node.
     func maximumTimeout(atLevel level: Int, under thresholds: Span<Threshold>) -> Int64?
@@ -134,11 +141,16 @@ package enum TimeoutBasis: UInt8, Hashable, Sendable {
     case minimum = 1
     /// The maximum.
     case maximum = 2
-    /// The timeout before the last heartbeat, which arrived in time: such heartbeats never lengthen the timeout of a
-    /// young node.
+    /// The previous heartbeats, which were too punctual for the longer timeout that the rule gives.
     case previous = 3
     /// A stall or a slow phase that the node has had several times.
     case habit = 4
+    /// A long gap among the last heartbeats, after which another one is likely.
+    case recentGaps = 5
+    /// The allowance for the first step of a node that announces no interval.
+    case start = 6
+    /// The minimum alone, because the node delivers only a small part of the heartbeats that it announces.
+    case shortfall = 7
 }
 
 /// Why a budget of mistakes cannot be met, in numbers.
@@ -200,9 +212,10 @@ extension BaselineModel {
     package static func levelState(of threshold: Threshold) -> NoLevelState { NoLevelState() }
     package static func makeGroupState(_ parameters: Parameters) -> NoGroupState { NoGroupState() }
     package mutating func observe(_ arrival: Arrival, in group: inout NoGroupState) { observe(arrival) }
-    package mutating func scaleInterval(by factor: Float) {}
+    package mutating func beginLife(interval: Int64) { begin(announcedInterval: interval) }
+    package mutating func announce(_ interval: Int64) {}
     package mutating func noteSharedSilence(_ arrival: Arrival, in group: inout NoGroupState) {}
-    package func lessons(underTimeout timeout: Int64) -> [Lesson] { [] }
+    package func lessons(under threshold: Threshold, timeout: Int64) -> [Lesson] { [] }
     package func isPhiSurelyBelowOne(after silence: Int64) -> Bool { false }
     package mutating func skip(_ arrival: Arrival) { begin(announcedInterval: 0) }
     package mutating func updateLevels(

@@ -104,7 +104,8 @@ package struct ThresholdSweep<Model: ArrivalModel>: Sendable {
                 }
                 models[node].observe(arrival, in: &group)
             } else {
-                models[node].begin(announcedInterval: announcedInterval)
+                models[node].beginLife(interval: announcedInterval)
+                models[node].announce(announcedInterval)
             }
             var all = levelStates.mutableSpan
             var own = all._mutatingExtracting(levels)

@@ -99,7 +99,9 @@ struct Restoration<Model: ArrivalModel> {
         let newest = saved.silence.restart == nil ? record.newest : saved.coldState.senders.former
         nodes.coldStates[slot].senders = SenderArbiter(former: newest, discarded: saved.coldState.senders.discarded)
         // Earlier layouts have timeouts without the present bounds.
-        let isOutdated = !saved.restoreLevels(slot, in: &nodes) || layout < StateLayout.initialBudgets
+        let isOutdated =
+            !saved.restoreLevels(slot, in: &nodes) || layout < StateLayout.initialBudgets
+            || layout < StateLayout.contract && saved.timesOutBeforeAnnouncedInterval(slot, in: nodes)
         if isOutdated, record.state.phase != .new { learner.updateLevels(slot, in: &nodes, after: nil) }
         return Persisted(countdown: countdown, node: saved)
     }

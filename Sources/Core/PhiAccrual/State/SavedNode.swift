@@ -34,10 +34,19 @@ struct SavedNode<Model: ArrivalModel> {
         record.isJob = coldState.job != nil
         if reader.layout >= StateLayout.silences { clock = try StoredClock(from: &reader) }
         model = try Model(parameters, from: &reader)
+        // In earlier layouts, only the record has the announced interval.
+        if reader.layout < StateLayout.contract {
+            model.announce(Int64(saturating: Double(record.announcedInterval.value)))
+        }
         while levels.count < levelCount, !reader.isAtEnd {
             if clock == nil { former.deadlines.append(try reader.instant()) }
             levels.append((try reader.state(), try reader.state()))
         }
+    }
+
+    /// Whether the restored first level would suspect the node although it keeps its word.
+    func timesOutBeforeAnnouncedInterval(_ slot: Int, in nodes: NodeTable<Model>) -> Bool {
+        Float(nodes.timeoutOfPolicy(slot, 0) ?? .max) < PaceTest.tolerance * record.announcedInterval.value
     }
 
     /// Gives a node the saved state of each level whose policy has stayed, and the initial state of the others.

@@ -25,9 +25,11 @@ package enum StateLayout {
     static let paces: UInt32 = 8
     /// Version 9: the facts of a silence in place of its deadlines, and the causes of suspicions.
     package static let silences: UInt32 = 9
-    /// Version 10: several open runs of a job, with their identifiers.
-    static let runs: UInt32 = 10
-    package static let current = runs
+    /// Version 10, of program version 0.5.0: several open runs of a job, with their identifiers.
+    package static let runs: UInt32 = 10
+    /// Version 11: what a node has announced and delivered, its recent peaks of lateness, and the regularity of its habits.
+    static let contract: UInt32 = 11
+    package static let current = contract
 
     /// What a version says after the version of the model.
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }

@@ -37,7 +37,8 @@ public struct Level: Hashable, Sendable {
     package static func standard(for model: DetectorSpec) -> [Level] {
         guard model.isAdaptive else { return [.suspect(.phi(model.nativeThreshold ?? 8))] }
         return [
-            .suspect(Policy(.price(15_000, initially: TimeoutRule.initialBudget), after: .intervals(3.2))),
+            .suspect(
+                Policy(.price(TimeoutRule.defaultPrice, initially: TimeoutRule.initialBudget), after: .intervals(3.2))),
             Level(plain: "evict", Policy(.price(1e6), after: .intervals(20))),
         ]
     }

@@ -15,14 +15,20 @@ package struct TimeoutRule: Hashable, Sendable {
     /// The budget of a young node; nil if the stated budget is in force from the first heartbeat on.
     let initially: MistakeBudget.Rate?
     /// Whether the timeout is at least that of the level before.
-    let isOrdered: Bool
+    @inline(__always) var isOrdered: Bool { level > 0 }
+    /// The place of its level among the node's levels.
+    let level: Int
+    /// Whether the node's `Contract` bounds the timeout, and whether the timeout covers recurring stalls. That is so for a price with
+    /// a minimum, which is the form of the default policies. All other policies state how rare a mistake must be, or a plain timeout.
+    let isUnderContract: Bool
 
     /// The rule of a policy alone, without any default: no maximum, and no budget for young nodes, unless stated.
-    init(_ policy: Policy) { self.init(policy, initially: nil, isOrdered: false) }
+    init(_ policy: Policy) { self.init(policy, initially: nil, level: 0) }
 
-    private init(_ policy: Policy, initially standard: MistakeBudget.Rate?, isOrdered: Bool) {
+    private init(_ policy: Policy, initially standard: MistakeBudget.Rate?, level: Int) {
         rule = policy.rule
-        self.isOrdered = isOrdered
+        self.level = level
+        isUnderContract = if case .price = policy.rule { policy.bounds.after != nil } else { false }
         if let after = policy.bounds.after { minimum = Limit(after) }
         if let within = policy.bounds.within { maximum = Limit(within) }
         switch policy.rule {
@@ -34,6 +40,8 @@ package struct TimeoutRule: Hashable, Sendable {
 
     // MARK: Defaults
 
+    /// Default price of a mistake at the first level, in intervals.
+    static let defaultPrice = 15_000.0
     /// Default budget of a young node at the first level, in mistakes per heartbeat.
     static let initialBudget = MistakeBudget.Rate.perHeartbeat(1e-3)
     /// Default maximum timeout of the last level, in intervals. Each earlier level has half the maximum of the next.
@@ -49,7 +57,7 @@ package struct TimeoutRule: Hashable, Sendable {
     /// The rules of all levels of a node, from the least certain level to the most certain one.
     static func rules(of policies: [Policy]) -> [TimeoutRule] {
         var rules = policies.enumerated().map { level, policy in
-            TimeoutRule(policy, initially: level == 0 ? initialBudget : nil, isOrdered: level > 0)
+            TimeoutRule(policy, initially: level == 0 ? initialBudget : nil, level: level)
         }
         // From the last level to the first, since a default maximum derives from the next level's.
         var next = Limit(.intervals(2 * lastMaximum))
@@ -99,22 +107,26 @@ package struct TimeoutRule: Hashable, Sendable {
     /// Whether the timeout covers the time between two batches. A price without a minimum decides that by itself.
     @inline(__always) var coversBatches: Bool { if case .price = rule { minimum != .none } else { true } }
 
-    /// Whether the timeout covers a recurring stall, as that of the default policy does. A budget, φ, and a price without a minimum
-    /// state how rare a mistake must be, and decide that by themselves.
-    @inline(__always) var coversStalls: Bool { if case .price = rule { minimum != .none } else { false } }
+    @inline(__always) var isPlain: Bool { if case .timeout = rule { true } else { false } }
+    @inline(__always) var price: Double? { if case .price(let price, _) = rule { price } else { nil } }
 
     /// The timeout of a node whose interval is not known, in nanoseconds; nil if it depends on the interval.
-    var timeoutWithoutInterval: Int64? { if case .timeout(.time(let time)) = rule { time } else { nil } }
+    /// - Parameter isStarting: Whether the node is in its first step, whose allowance a stated maximum limits.
+    func timeoutWithoutInterval(isStarting: Bool) -> Int64? {
+        if case .timeout(.time(let time)) = rule { return time }
+        guard isStarting, shortestMaximum == 0, case .time(let time) = maximum.notation else { return nil }
+        return time < Allowance.withoutInterval(atLevel: level) ? time : nil
+    }
 
     /// The maximum timeout in nanoseconds.
     /// - Parameters:
     ///   - unit: The node's interval, in nanoseconds.
     ///   - previous: The maximum of the level before; 0 without one.
-    ///   - batch: A default maximum is at least this long, in nanoseconds.
-    @inline(__always) func maximum(unit: Float, previous: Int64, hasGap: Bool, batch: Int64 = 0) -> Int64 {
+    ///   - needed: A default maximum is at least this long, in nanoseconds.
+    @inline(always) func maximum(unit: Float, previous: Int64, hasGap: Bool, needed: Int64 = 0) -> Int64 {
         var longest = maximum.time(unit: unit)
         if shortestMaximum > 0 {
-            longest = max(longest, shortestMaximum, batch)
+            longest = max(longest, shortestMaximum, needed)
             // A stated minimum applies always.
             if minimum != .none { longest = max(longest, minimum.time(unit: unit)) }
             longest = min(longest, laterMaximum.time(unit: unit))
@@ -126,7 +138,7 @@ package struct TimeoutRule: Hashable, Sendable {
 
     /// The minimum timeout in nanoseconds, apart from that of the level before.
     /// - Parameter isYoung: Whether the budget of a young node is in force.
-    @inline(__always) func minimum(unit: Float, isYoung: Bool, hasGap: Bool) -> Int64 {
+    @inline(always) func minimum(unit: Float, isYoung: Bool, hasGap: Bool) -> Int64 {
         var shortest: Int64 = 0
         if minimum != .none {
             shortest = minimum.time(unit: unit)
@@ -165,6 +177,8 @@ private struct Limit: Hashable, Sendable {
     }
 
     @inline(__always) func time(unit: Float) -> Int64 {
-        intervals < .infinity ? min(time, Int64(saturating: Double(intervals) * Double(unit))) : time
+        // Each heartbeat does this several times. The product is not negative, so rounding it is simple.
+        let rounded = Double(intervals) * Double(unit) + 0.5
+        return rounded < 0x1p63 ? min(time, Int64(rounded)) : time
     }
 }

@@ -55,7 +55,7 @@ extension SharedRecord {
                 Value(until: until, request: String(decoding: request, as: UTF8.self))
             case .tuning(_, _, let policy): Value(policy: policy.description)
             case .job(let node, let job):
-                Value(labels: node.labels, layout: StateLayout.current, job: Data(job.bytes).base64EncodedString())
+                Value(labels: node.labels, layout: SharedJob.layout, job: Data(job.bytes).base64EncodedString())
             case .invitation(_, let line): Value(line: line)
             case .forgotten(_, let time): Value(at: time)
             }

@@ -10,6 +10,8 @@ struct LifeStep {
     var lost: UInt32 = 0
     /// The interval that the heartbeat announces, in seconds; 0 for none.
     var announced = 0.0
+    /// For how many seconds the heartbeat was on its way; nil if the node states no send times.
+    var delay: Double?
     var restartsNode = false
     var restartsDetector = false
 }

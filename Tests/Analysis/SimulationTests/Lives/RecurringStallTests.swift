@@ -20,7 +20,7 @@ private struct StallingLife {
         let spread = draw.pick([Spread.punctual, .punctual, .jittery])
         let fate = draw.pick(["never sent", "lost", "queued"])
         for _ in 0..<count {
-            steps += draw.steps(draw.count(0.5 * distance...1.5 * distance), at: interval, spread)
+            steps += draw.steps(draw.count(0.8 * distance...1.3 * distance), at: interval, spread)
             stalls.append(steps.count)
             let intervals = length * draw.number(0.9...1.1)
             steps.append(LifeStep(gap: intervals * interval, lost: fate == "lost" ? UInt32(intervals - 1) : 0))
@@ -35,7 +35,7 @@ private struct StallingLife {
 }
 
 @Suite struct `A mistake is not repeated for ever` {
-    @Test(arguments: seeds(36, quickly: 6)) func `the fourth stall is covered, until some time after the last`(
+    @Test(arguments: seeds(36, quickly: 6)) func `the fifth stall is covered, until some time after the last`(
         seed: UInt64
     ) throws {
         var draw = LifeGenerator(seed: seed)
@@ -44,8 +44,15 @@ private struct StallingLife {
         let neighbours = seed % 3 == 0 ? [draw.steps(life.steps.count, at: life.interval)] : []
         life.goOn(for: 10_000 + Int(13 * life.distance), &draw)
         let watched = try WatchedLife(life.steps, beside: neighbours)
-        #expect(watched.mistakes(in: life.stalls.dropFirst(3)) == 0)
+        #expect(watched.mistakes(in: life.stalls.dropFirst(4)) == 0)
         #expect(watched.meanTimeout(in: watched.last(100)) < 5 * life.interval)
+    }
+
+    @Test func `if its stalls have two distances that take turns`() throws {
+        var draw = LifeGenerator(seed: 1)
+        let day = [240, 2640].flatMap { draw.steps($0, at: 30) + [LifeStep(gap: 400)] }
+        let life = (0..<6).flatMap { _ in day }
+        #expect(try WatchedLife(life.announcing(30)).mistakes(in: life.indices) == 5)
     }
 
     enum Between: CaseIterable { case anotherPace, batches }
@@ -130,7 +137,10 @@ private struct StallingLife {
         let uptime = draw.pick([0, 1, 3, 50])
         var life = draw.steps(200, at: 1)
         for _ in 0..<100 { life += [crash] + draw.steps(uptime, at: 1) }
-        expectShortTimeout(try WatchedLife(life.announcing(draw.pick([0, 1]))), 1)
+        life += draw.steps(2, at: 1)
+        let watched = try WatchedLife(life.announcing(draw.pick([0, 1])))
+        #expect(watched.meanTimeout(in: watched.last(1)) < 4)
+        #expect(watched.lessons.isEmpty)
     }
 
     @Test(arguments: seeds(8, quickly: 2)) func `from a rack that fails again and again`(seed: UInt64) throws {

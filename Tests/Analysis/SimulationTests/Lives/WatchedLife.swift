@@ -38,6 +38,11 @@ struct WatchedLife {
     func mistakes(in steps: some Sequence<Int>) -> Int { steps.count { life[$0].gap > timeouts[$0] } }
     func meanTimeout(in steps: Range<Int>) -> Double { timeouts[steps].reduce(0, +) / Double(steps.count) }
     func last(_ count: Int) -> Range<Int> { life.count - count..<life.count }
+    /// When the first level suspected the node, in seconds. Unlike `mistakes`, this leaves out what holds have spared.
+    var suspicions: [Double] {
+        let own = watch.transitions.filter { $0.node.name == "0" && $0.level == 0 && $0.to == .suspected }
+        return own.map(\.at.nanoseconds.seconds)
+    }
     var lessons: [Lesson] { watch.detector.inspector.lessons(of: Self.key) }
 
     private mutating func restartDetector(at now: Instant) throws {
@@ -73,6 +78,7 @@ private struct Sender {
         }
         due += Int64(step.gap * 1e9)
         next.announcedInterval = Int64(step.announced * 1e9)
+        next.sent = step.delay.map { due - Int64($0 * 1e9) }
         next.sequence = step.restartsNode ? 0 : next.sequence + 1 + step.lost
         if step.restartsNode { next.incarnation += 1 }
         return heartbeat

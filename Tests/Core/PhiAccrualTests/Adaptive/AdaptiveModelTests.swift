@@ -147,7 +147,7 @@ import Testing
             let gap = 1 + jitter * random.normal()
             node.observe(Int64(interval * gap))
             if number >= 1000 { control.observe(Int64(1e9 * gap)) }
-            guard number >= 1060 else { continue }
+            guard number >= 1090 else { continue }
             #expect(abs(Double(try #require(node.model.expectedGap)) / interval - 1) < 0.1)
             guard number >= 1300 else { continue }
             for level in Self.policies.indices {

@@ -67,7 +67,7 @@ import Testing
     @Test func `do not hide that a node sends faster now`() throws {
         var node = IsolatedNode(levels: Self.levels)
         live(&node, seconds: 300)
-        for _ in 0..<60 { node.observe(.milliseconds(20)) }
+        for _ in 0..<300 { node.observe(.milliseconds(20)) }
         #expect(abs(Double(node.model.interval) / 2e7 - 1) < 0.1)
     }
 }

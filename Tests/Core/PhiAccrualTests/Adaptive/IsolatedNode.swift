@@ -34,7 +34,8 @@ struct IsolatedNode {
 
     mutating func begin(announcedInterval: Int64, timestampUncertainty: Int64 = 0) {
         self.announcedInterval = Float(announcedInterval)
-        model.begin(announcedInterval: announcedInterval)
+        model.beginLife(interval: announcedInterval)
+        model.announce(announcedInterval)
         updateLevels(after: nil, timestampUncertainty: timestampUncertainty)
     }
     mutating func observe(_ gap: Int64, step: Int64 = 1, timestampUncertainty: Int64 = 0, hasBacklog: Bool = false) {
@@ -54,7 +55,7 @@ struct IsolatedNode {
     /// The heartbeat that was observed last announces another interval.
     mutating func scaleInterval(by factor: Float) {
         announcedInterval *= factor
-        model.scaleInterval(by: factor)
+        model.announce(Int64(announcedInterval))
         updateLevels(after: Arrival(gap: 0, step: 1), timestampUncertainty: 0)
     }
     /// Records a gap, in nanoseconds, of another node in its group.

@@ -125,7 +125,9 @@ private struct RandomGaps {
             lateness = next
             // The interval is learned, too, and the bounds of a young node are multiples of it.
             for (now, before) in zip(node.timeouts, last) { #expect(Double(now) <= 1.2 * Double(before)) }
-            #expect(node.timeouts[0] <= max(last[0], Int64(3.21 * Double(node.model.interval))))
+            // The floor after a late heartbeat is twice its gap.
+            let intervals: Double = jitter > 0.6 ? 4 : 3.21
+            #expect(node.timeouts[0] <= max(last[0], Int64(intervals * Double(node.model.interval))))
             last = node.timeouts
         }
     }
@@ -168,13 +170,14 @@ private struct RandomGaps {
         }
     }
 
-    @Test(arguments: [0.001, 0.1, 10, 1000]) func `fit the node after ten gaps, whatever it announced`(factor: Double) {
+    @Test(arguments: [0.001, 0.1, 10, 1000])
+    func `fit the node after thirty gaps, and still allow for what it announced`(factor: Double) {
         var node = IsolatedNode(
             levels:
                 Level.standard(for: .adaptive()).map(\.policy), announcedInterval: Int64(1e9 * factor))
-        for _ in 0..<10 { node.observe(Arrival(gap: .seconds(1), step: 1)) }
+        for _ in 0..<30 { node.observe(Arrival(gap: .seconds(1), step: 1)) }
         #expect(abs(node.model.interval / 1e9 - 1) < 0.3)
-        #expect(node.timeouts[0] > .seconds(2) && node.timeouts[0] < .seconds(10))
+        #expect((2...10).contains(Double(node.timeouts[0]) / 1e9 / max(1, factor)))
     }
 
     @Test func `keep the announced interval if the first heartbeats arrive together`() {

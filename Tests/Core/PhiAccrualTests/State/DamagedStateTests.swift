@@ -25,12 +25,13 @@ import Testing
 
     @Test func `if a count would overflow`() throws {
         try expectRefusal(of: SequenceDrift(), with: [4], at: 26)  // strays
+        try expectRefusal(of: Contract(), with: [4], at: 17)  // standing
         try expectRefusal(of: SequenceDrift(), with: [1, 2], at: 24)  // steps
         var habits = Habits()
-        habits.noteStall(of: 8e9)
+        habits.noteStall(of: 8e9, minimum: 3e9, unit: 1e9, price: 1000)
         try expectRefusal(of: habits, with: [2], at: 1)  // kind
         try expectRefusal(of: habits, with: [0x80], at: 9)  // age
-        try expectRefusal(of: habits, with: [0x80], at: 17)  // lifetime
+        try expectRefusal(of: habits, with: [0x7F], at: 14)  // regularity
         try expectRefusal(of: LatenessHistograms(), with: [0, 0, 1, 0], at: 4 + 415)  // total
     }
     @Test func `if a search would never end`() throws {
@@ -113,7 +114,7 @@ import Testing
             var reader = BinaryReader(writer.bytes)
             _ = try Detector<NormalModel>(model: .init(), from: &reader)
         }
-        let readable = "\(NormalModel.stateVersion) without a node version, or with node/1 to node/10"
+        let readable = "\(NormalModel.stateVersion) without a node version, or with node/1 to node/11"
         #expect(error?.reason == "it has version normal/9 node/9, but this program reads \(readable)")
     }
     @Test func `if it claims more slots than there are bytes or capacity for`() {

@@ -8,7 +8,9 @@ import Testing
 /// The present golden files pin the same values as those of the release. So an old entry that is read and written
 /// again must give the present one.
 @Suite struct `The golden bytes of releases` {
-    private static let layouts = ["0.2.0": StateLayout.lives, "0.3.0": StateLayout.jobs, "0.4.0": StateLayout.outages]
+    private static let layouts = [
+        "0.2.0": StateLayout.lives, "0.3.0": StateLayout.jobs, "0.4.0": StateLayout.outages, "0.5.0": StateLayout.runs,
+    ]
 
     /// By the start of an entry's name. The first match counts.
     private var types: [(name: String, type: any BinaryCodable.Type)] {
@@ -21,7 +23,7 @@ import Testing
         ]
     }
 
-    @Test(arguments: ["node.txt", "policies.txt"], ["0.2.0", "0.3.0", "0.4.0"])
+    @Test(arguments: ["node.txt", "policies.txt"], ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
     func `give the same parts of a state`(file: String, release: String) throws {
         let layout = try #require(Self.layouts[release])
         let entries = try GoldenEntry.all(in: file, of: release)
@@ -29,6 +31,8 @@ import Testing
         try #require(!entries.isEmpty)
         // A job of 0.3.0 has become another value, which the next test reads.
         for entry in entries where entry.name != "job" || layout > StateLayout.jobs {
+            // This has become a part of the model, which `LearnedModelTests` reads.
+            if entry.name == "exceptional silence" { continue }
             let expected = try #require(present[entry.name], "\(entry.name)")
             guard let type = types.first(where: { entry.name.hasPrefix($0.name) })?.type else {
                 #expect(entry.bytes == expected, "\(entry.name) is a raw value, which is the same in every layout")
@@ -51,7 +55,7 @@ import Testing
         #expect(reader.isAtEnd && job.hasFailed && job.terms.every == 0x1000 && job.deadline == 0x11800)
     }
 
-    @Test(arguments: ["0.2.0", "0.3.0", "0.4.0"])
+    @Test(arguments: ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
     func `give the same nodes, groups, and checkpoint of every detector`(release: String) throws {
         let layout = try #require(Self.layouts[release])
         let entries = try GoldenEntry.all(in: "detectors.txt", of: release)
@@ -63,6 +67,16 @@ import Testing
             var reading = ReleasedDetector(spec: spec, layout: layout, released: released, present: present)
             try DetectorSpec(parsing: spec).open(&reading)
         }
+    }
+}
+
+extension AdaptiveModel {
+    fileprivate func writeStatistics(to writer: inout BinaryWriter) {
+        writer.write(tables)
+        writer.write(drift)
+        writer.write(observed)
+        for number in [unit, scale, Float(expectedInterval), batchPeriod] { writer.write(number) }
+        writer.write(ShortFloat(contract.announced))
     }
 }
 
@@ -104,12 +118,17 @@ private struct ReleasedDetector: ModelVisitor {
         let whole = try Detector<Model>(model: parameters, from: &checkpoint)
         #expect(checkpoint.isAtEnd, "\(spec)")
         if Model.self == AdaptiveModel.self {
-            // Layout 4 lacks how long a node's present run has lasted, which begins anew with its schedule.
+            // Earlier layouts lack the recent peaks, and what a node has proven. All that they have must agree.
             var reader = BinaryReader(try #require(present["\(spec): checkpoint"]))
             let both = [whole, try Detector<Model>(model: parameters, from: &reader)].map { detector in
                 var detector = detector
-                for slot in detector.nodes.slots { detector.nodes.models[slot].begin(announcedInterval: 0) }
-                return written { detector.write(to: &$0) }
+                return written { writer in
+                    for slot in detector.nodes.slots {
+                        (detector.nodes.models[slot] as? AdaptiveModel)?.writeStatistics(to: &writer)
+                        detector.nodes.models[slot] = Model(parameters)
+                    }
+                    detector.write(to: &writer)
+                }
             }
             #expect(both[0] == both[1])
         } else {

@@ -76,7 +76,12 @@ import Testing
         golden.add(
             "clock, every field",
             bytes(StoredClock(origin: 0x11, armedAt: .never, expiries: [.earliest], silence: eventfulSilence)))
-        golden.add("exceptional silence", bytes(ExceptionalSilence(length: 3e10, buckets: [40, 120, 200])))
+        var habits = Habits()
+        for _ in 0..<3 {
+            habits.pass(.seconds(100))
+            habits.noteStall(of: 8e9, minimum: 3e9, unit: 1e9, price: 15_000)
+        }
+        golden.add("habits", bytes(habits))
         var job = Job(at: 0x100)
         var details = PingDetails()
         details.terms.every = 0x1000

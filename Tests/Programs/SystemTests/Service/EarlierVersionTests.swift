@@ -61,7 +61,7 @@ extension SystemTests {
             }
         }
 
-        @Test(arguments: ["0.2.0", "0.3.0", "0.4.0"])
+        @Test(arguments: ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
         func `a recording of a release replays its heartbeats with the same verdicts`(version: String) async throws {
             try await TestBed.run { bed in
                 try Fixture.unpack("\(version)/recording", to: bed.path("recording"))

@@ -12,7 +12,6 @@ struct GroupHistograms: Sendable {
     private var unconfirmed = InlineArray<46, Float>(repeating: 0)
     /// Moving mean, over all nodes, of the difference between a gap and the mean gap, in intervals.
     private(set) var deviation: Float = 0.1
-    private(set) var usualInterval = UsualInterval()
     /// Number of nodes in the group. It is not stored: nodes join again.
     var nodeCount: Int32 = 0
 
@@ -50,26 +49,34 @@ struct GroupHistograms: Sendable {
         if total >= Self.halvedAt { fade(to: 0.5) }
     }
 
-    /// Whether the lateness of a heartbeat is the group's, and not only that of one odd member. The other nodes together must have
-    /// been similarly late, and at least a quarter as often as this node.
+    /// Returns whether a long gap counts for the group, and not only for one odd member. The other nodes together must have been
+    /// similarly late, and at least a quarter as often as this node. Otherwise the gap is only noted as unconfirmed.
     ///
     /// - Parameters:
-    ///   - first: The first bucket of `last` that is similar to the heartbeat's.
-    ///   - own: How many heartbeats the node has in that bucket and in later ones.
-    ///   - heartbeats: How many heartbeats the node has in all.
-    func confirms(latenessFrom first: Int, own: Float, among heartbeats: UInt32) -> Bool {
-        guard nodeCount > 1 else { return true }
-        let ownPart = own * rememberedShare(of: heartbeats)
+    ///   - gap: In intervals.
+    ///   - own: The node's histograms before this gap. Not changed: `inout` saves a copy.
+    @inline(never) mutating func admit(longGap gap: Float, ofNodeWith own: inout LatenessHistograms) -> Bool {
+        guard nodeCount > 1, gap >= Self.shortestOdd else { return true }
+        let first = Family.firstBucket(similarTo: gap)
+        let precedents = own.count(from: first)
+        // The node's first such gap may have been an outage, which only the group has noted.
+        let ownPart = (precedents + 1) * rememberedShare(of: own.total)
         var all: Float = 0
         for bucket in first..<Family.last.bucketCount { all += counts[bucket] + unconfirmed[bucket] }
-        let others = all - ownPart + Self.rounding
-        return others >= max(1, ownPart / 4)
+        if all - ownPart + Self.rounding >= max(1, ownPart / 4) { return true }
+        noteUnconfirmed(gap: gap)
+        return false
     }
+    /// The shortest gap that other nodes must confirm, in intervals. Shorter gaps hardly lengthen a default timeout, and young nodes
+    /// make more mistakes without them.
+    private static let shortestOdd: Float = 4
     /// Counts have fractions, so a whole heartbeat may come out as a little less than 1.
     private static let rounding: Float = 0.1
 
-    /// Notes a heartbeat that is not counted, by its bucket of `last`.
-    mutating func noteUnconfirmed(_ bucket: Int) { unconfirmed[bucket] += 1 }
+    /// Notes a gap of so many intervals that is not counted.
+    mutating func noteUnconfirmed(gap: Float) {
+        unconfirmed[Family.last.bucket(of: (gap - 1) / Family.lastScale, inState: 0)] += 1
+    }
 
     /// Removes a node's heartbeats, which were counted in a unit that no longer fits it.
     mutating func remove(_ own: borrowing LatenessHistograms) {
@@ -97,8 +104,6 @@ struct GroupHistograms: Sendable {
     private func rememberedShare(of heartbeats: UInt32) -> Float {
         min(1, Self.halvedAt / Float(max(1, nodeCount)) / Float(max(1, heartbeats)))
     }
-
-    mutating func noteInterval(_ interval: Float) { usualInterval.note(interval) }
 
     // MARK: Lending
 
@@ -148,7 +153,6 @@ extension GroupHistograms: BinaryCodable {
         for bucket in counts.indices { writer.write(counts[bucket]) }
         for state in totals.indices { writer.write(totals[state]) }
         writer.write(deviation)
-        writer.write(usualInterval)
         for bucket in unconfirmed.indices { writer.write(unconfirmed[bucket]) }
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
@@ -158,7 +162,11 @@ extension GroupHistograms: BinaryCodable {
         for bucket in counts.indices { counts[bucket] = try reader.float(in: 0...most) }
         for state in totals.indices { totals[state] = try reader.float(in: 0...most) }
         deviation = try reader.float(in: 0...8)
-        if reader.layout >= StateLayout.initialBudgets { usualInterval = try reader.state() }
+        if (StateLayout.initialBudgets..<StateLayout.contract).contains(reader.layout) {
+            // The interval that most nodes had, and its lead in their vote.
+            _ = try reader.magnitude()
+            _ = try reader.integer(UInt8.self)
+        }
         guard reader.layout >= StateLayout.outages else { return }
         for bucket in unconfirmed.indices { unconfirmed[bucket] = try reader.magnitude() }
     }

@@ -3,19 +3,6 @@ import BinaryCoding
 /// Number of heartbeats in each bucket of all families and states.
 typealias LatenessCounts = InlineArray<415, Float>
 
-extension LatenessCounts {
-    /// Moves the heartbeats in the bucket of this lateness, and in all later ones, to the last bucket of each of a family's states.
-    mutating func moveBeyondLastEdge(from lateness: Float, of family: Family) {
-        for state in family.states {
-            let last = family.firstBucket(ofState: state) + family.edgeCount
-            for bucket in family.bucket(of: lateness, inState: state)..<last {
-                self[last] += self[bucket]
-                self[bucket] = 0
-            }
-        }
-    }
-}
-
 /// Lateness of one node's heartbeats: a histogram for each family and state.
 ///
 /// A histogram of lateness counts the mistakes of every rule “suspect α scales after the centre”, for all α at once.

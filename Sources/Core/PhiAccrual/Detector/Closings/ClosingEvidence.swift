@@ -146,7 +146,7 @@ extension NodeTable {
     /// Nil if no connection of the node closed after its last heartbeat.
     func closing(of slot: Int) -> ClosingKind? { disconnectedAt(slot) == nil ? nil : coldStates[slot].closingKind }
 
-    /// The node's interval in nanoseconds; nil if it announces none and has had no gap. It may then have assumed that of its group.
+    /// The node's interval in nanoseconds; nil if it announces none and has had no gap.
     fileprivate func ownInterval(_ slot: Int) -> Int64? {
         guard models[slot].samples > 0 || coldStates[slot].announcesInterval else { return nil }
         return models[slot].expectedGap

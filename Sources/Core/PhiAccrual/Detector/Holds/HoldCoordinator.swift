@@ -55,7 +55,7 @@ struct HoldCoordinator: Sendable {
     ) -> Bool {
         let node = fleet.nodes[slot]
         guard let rule = fleet.nodes.rules(slot).hold, node.state.isWatched, fleet.hasHoldTimeLeft(slot, at: due),
-            !fleet.isClosingDecisive(slot), fleet.isComparable(slot, under: rule)
+            !fleet.isClosingDecisive(slot), !fleet.fallsShort(slot), fleet.isComparable(slot, under: rule)
         else { return false }
         let mayBeHeld = !fleet.isUnheld(slot, at: due)
         guard !node.state.isSuspectedAnywhere else {

@@ -47,6 +47,9 @@ struct SilentFleet<Model: ArrivalModel> {
     /// Whether the first level suspects the node because its connection closed, and not because of its timeout.
     func isClosingDecisive(_ slot: Int) -> Bool { clocks.deadline(slot, 0, in: nodes)?.cause == .connectionClosed }
 
+    /// Whether the node delivers only a small part of its heartbeats. Its silences are its own, even if its neighbours share them.
+    func fallsShort(_ slot: Int) -> Bool { nodes.models[slot].timeoutBasis(in: nodes[slot, 0]) == .shortfall }
+
     /// Whether the node's own closed connection explains its silence. Within the first second, other connections may
     /// still close for the same reason.
     @inline(__always) func isExplainedByClosing(_ slot: Int, at now: Int64) -> Bool {

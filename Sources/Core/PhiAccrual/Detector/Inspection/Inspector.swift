@@ -48,7 +48,7 @@ package struct Inspector<Model: ArrivalModel> {
         guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched, !nodes[slot].isJob,
             let timeout = nodes.timeout(slot, 0)
         else { return [] }
-        return nodes.models[slot].lessons(underTimeout: timeout)
+        return nodes.models[slot].lessons(under: nodes.threshold(slot, 0), timeout: timeout)
     }
 
     /// The node's present threshold at a level: the φ that a silence reaches when the timeout expires. Nil without a timeout or

@@ -47,7 +47,10 @@ extension SharedJob: BinaryCodable {
         isSuspected = try reader.bool()
     }
 
-    /// In the layout `StateLayout.current`.
+    /// The layout in which jobs changed last. With a later number, the older detectors of a cluster would refuse the same bytes.
+    package static let layout = StateLayout.runs
+
+    /// In the layout `SharedJob.layout`.
     package var bytes: [UInt8] {
         var writer = BinaryWriter()
         write(to: &writer)

@@ -2,7 +2,7 @@
 ///
 /// A silence with a known cause teaches nothing, because it is an outage and no lateness. The known causes are a restart or a goodbye of
 /// the node, a reported failure, a failed domain or parent, a pause, a hold, and a pause or downtime of the detector. All other gaps go
-/// to the model, which keeps a single long one apart as an `ExceptionalSilence`. A group that slows down as a whole looks like a failed
+/// to the model, whose `GapClassifier` keeps a single long one apart. A group that slows down as a whole looks like a failed
 /// network at each step, so the model also hears of the silences that nodes have shared.
 struct Learner: Sendable {
     /// Upper bound on how late the timestamps of arrivals are at present, in nanoseconds; 0 if unknown. `AdaptiveModel`
@@ -89,7 +89,7 @@ struct Learner: Sendable {
     func begin<Model>(_ heartbeat: Heartbeat, _ slot: Int, in nodes: inout NodeTable<Model>) {
         let interval = heartbeat.announcedInterval > 0 ? heartbeat.announcedInterval : nodes.rules(slot).interval ?? 0
         nodes.coldStates[slot].announcesInterval = interval > 0
-        nodes.models[slot].begin(announcedInterval: interval)
+        nodes.models[slot].beginLife(interval: interval)
         noteAnnouncement(heartbeat.announcedInterval, slot, in: &nodes)
         updateLevels(slot, in: &nodes, after: nil)
         nodes[slot].missing = 0
@@ -114,8 +114,7 @@ struct Learner: Sendable {
     ) {
         let announced = ShortFloat(Float(interval))
         let former = exchange(&nodes[slot].announcedInterval, with: announced)
-        guard announced != former, announced != .zero, former != .zero else { return }
-        nodes.models[slot].scaleInterval(by: announced.value / former.value)
+        if announced != former { nodes.models[slot].announce(interval) }
     }
 
     /// How much longer than expected the sender took for `step` heartbeats, by its own clock.
@@ -131,9 +130,6 @@ struct Learner: Sendable {
 
     /// - Parameter arrival: What the model has observed; nil after any other change.
     func updateLevels<Model>(_ slot: Int, in nodes: inout NodeTable<Model>, after arrival: Arrival?) {
-        if arrival == nil, nodes[slot].isJob, nodes.coldStates[slot].job?.period == nil {
-            return nodes.updateLevelsAlone(slot)
-        }
         nodes.updateLevels(slot, after: arrival, timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog)
     }
 
@@ -153,7 +149,7 @@ struct Learner: Sendable {
         events += budgets.remove(slot, atLevels: changed, in: &nodes, at: now)
         nodes[slot].plan = plan
         for level in changed { nodes.resetLevel(slot, level) }
-        // A node that was not heard yet has no timeout, even if its group has a usual interval.
+        // A node that was not heard yet has no timeout.
         if !changed.isEmpty, nodes[slot].state.phase != .new { updateLevels(slot, in: &nodes, after: nil) }
         return true
     }

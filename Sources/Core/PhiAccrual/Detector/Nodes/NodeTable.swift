@@ -234,14 +234,6 @@ struct NodeTable<Model: ArrivalModel>: Sendable {
             timestampUncertainty: timestampUncertainty, hasBacklog: hasBacklog, in: &groups[node.group])
     }
 
-    /// The same for a node that must not assume the interval of its group.
-    mutating func updateLevelsAlone(_ slot: Int) {
-        var group = Model.makeGroupState(parameters)
-        Self.update(
-            &models[slot], &levelStates, slot, under: &settings.thresholds, Int(records[slot].plan), after: nil,
-            timestampUncertainty: 0, hasBacklog: false, in: &group)
-    }
-
     /// The node learns anew.
     mutating func forgetModel(_ slot: Int) {
         models[slot] = Model(parameters)

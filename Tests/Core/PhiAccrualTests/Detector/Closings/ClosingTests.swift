@@ -153,9 +153,13 @@ import Testing
         }
         let now = Instant(nanoseconds: .seconds(101))
         detector.receive(Heartbeat(key: .named("new"), sequence: 0), at: now, into: &events)
-        let deadline = try #require(detector.deadline(of: .named("new")))
         detector.close(ClosedConnection(nodes: [.named("new")]), at: now)
-        #expect(detector.deadline(of: .named("new")) == min(deadline, now + .seconds(5)))
+        detector.advance(to: now + .seconds(60), into: &events)
+        let suspicions = events.compactMap { event -> Instant? in
+            guard case .transition(let change) = event, change.node.name == "new" else { return nil }
+            return change.to == .suspected ? change.at : nil
+        }
+        #expect(suspicions == [now + .seconds(5)])
     }
 
     // MARK: No evidence
