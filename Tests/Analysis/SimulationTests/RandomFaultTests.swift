@@ -135,6 +135,7 @@ import Testing
             detector: detector, levels: isDefault ? Level.standard(for: detector) : stated, hold: HoldRule(),
             onClose: .intervals(2))
         var bound = SilenceBound(timeouts: [.seconds(timeout), .seconds(2 * timeout)], scenario: scenario)
+        bound.allowsStarts = isDefault
         let outcome = try Simulation(scenario, seed: seed).run([settings], onStep: { bound.note($0, at: $1) })[0]
         let settled = scenario.learning + .seconds(Int64(settling))
         // Behind a gateway, a default timeout can be longer than the time in which all else has settled.

@@ -9,6 +9,8 @@ struct SilenceBound {
     /// The maximum timeout of each level.
     let timeouts: [Int64]
     let scenario: Scenario
+    /// Whether the policies state no maximum, so that a node without an announced interval has minutes for its first step.
+    var allowsStarts = false
 
     private static let interval = Int64.seconds(1)
     private static let rule = HoldRule()
@@ -111,15 +113,24 @@ struct SilenceBound {
         }.sorted()
     }
 
-    /// Nodes that need not be suspected from an instant on: they may be paused, or their last word was a goodbye that counts for good.
+    /// Nodes that need not be suspected from an instant on: they may be paused or starting, or their last word was a goodbye that counts for good.
     func spared(from instant: Int64) -> [NodeIdentity] {
         nodes.values.filter { node in
             let isGone = node.messages.last(where: \.isFresh)?.report == .leaving && fleet(of: node)?.joinWithin == nil
-            return isGone || pauses(of: node).contains { $0.upperBound > instant }
+            return isGone || isStarting(node, after: node.arrivals[...])
+                || pauses(of: node).contains { $0.upperBound > instant }
         }.map(\.identity)
     }
 
     private func fleet(of node: Node) -> Scenario.Fleet? { scenario.fleets.first { $0.group == node.identity.group } }
+
+    /// Whether the node's life has had only one heartbeat, or two within a tenth of a second, and has the allowance of a start.
+    private func isStarting(_ node: Node, after arrivals: ArraySlice<Message>) -> Bool {
+        let fresh = arrivals.filter(\.isFresh)
+        guard allowsStarts, fleet(of: node)?.announcesInterval == false, let last = fresh.last else { return false }
+        let life = Array(fresh.reversed().prefix { $0.incarnation == last.incarnation && $0.report == .alive })
+        return life.count == 1 || life.count == 2 && last.at - life[1].at < .milliseconds(100)
+    }
 
     private func lateSuspicions(of node: Node) -> [String] {
         let fleet = fleet(of: node)
@@ -137,7 +148,8 @@ struct SilenceBound {
                 index < 0 || fleet?.announcesInterval == true || heard > 10
             else { continue }
             for level in timeouts.indices {
-                let time = max(index < 0 ? 0 : timeouts[level], isAway ? fleet?.joinWithin ?? 0 : 0)
+                var time = max(index < 0 ? 0 : timeouts[level], isAway ? fleet?.joinWithin ?? 0 : 0)
+                if isStarting(node, after: arrivals.prefix(index + 1)) { time = Int64.seconds(300) << level }
                 let limit = limit(of: node, silentIn: start..<next, time, pauses)
                 guard limit < next, !node.isSuspected(atLevel: level, at: limit) else { continue }
                 found.append("silent since \(seconds(start)), and not suspected at level \(level) by \(seconds(limit))")
