@@ -126,7 +126,12 @@ struct SilenceBound {
 
     /// Whether the node's life has had only one heartbeat, or two within a tenth of a second, and has the allowance of a start.
     private func isStarting(_ node: Node, after arrivals: ArraySlice<Message>) -> Bool {
-        let fresh = arrivals.filter(\.isFresh)
+        var fresh: [Message] = []
+        for arrival in arrivals {
+            // A prober that is back at once uses the number of its goodbye again.
+            let isBack = arrival.report == .alive && fresh.last?.report == .leaving && arrival.incarnation == 0
+            if arrival.isFresh || isBack { fresh.append(arrival) }
+        }
         guard allowsStarts, fleet(of: node)?.announcesInterval == false, let last = fresh.last else { return false }
         let life = Array(fresh.reversed().prefix { $0.incarnation == last.incarnation && $0.report == .alive })
         return life.count == 1 || life.count == 2 && last.at - life[1].at < .milliseconds(100)
