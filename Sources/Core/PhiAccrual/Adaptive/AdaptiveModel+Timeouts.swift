@@ -47,17 +47,19 @@ extension AdaptiveModel {
         _ rule: borrowing Threshold, _ state: inout LevelState, _ before: inout LevelBefore,
         _ timestampUncertainty: Int64
     ) {
-        let maximum = maximumTimeout(under: rule, previous: before.maximum)
+        let interval = interval(under: rule)
+        let maximum = maximumTimeout(under: rule, interval: interval, previous: before.maximum)
         var timeout = Timeout(time: maximum)
         if !rule.isPlain {
-            let minimum = minimumTimeout(under: rule, state, before, timestampUncertainty)
+            let minimum = minimumTimeout(under: rule, interval: interval, state, before, timestampUncertainty)
             if rule.isUnderContract, contract.fallsShort {
                 timeout = Timeout(time: minimum, basis: .shortfall)
+                timeout.raise(to: contract.shortestTimeout, because: .shortfall)
             } else {
                 timeout = learnedTimeout(under: rule, &state, maximum: maximum, isFirstYoung: before.isFirstYoung)
                 timeout.raise(to: minimum, because: .minimum)
+                if rule.isUnderContract { timeout.raise(to: contract.shortestTimeout, because: .minimum) }
             }
-            if rule.isUnderContract { timeout.raise(to: contract.shortestTimeout, because: .minimum) }
             if isStarting(under: rule) {
                 timeout.raise(to: Allowance.withoutInterval(atLevel: rule.level), because: .start)
             }
@@ -134,11 +136,11 @@ extension AdaptiveModel {
     }
 
     @inline(always) private func minimumTimeout(
-        under rule: borrowing Threshold, _ state: borrowing LevelState, _ before: LevelBefore,
+        under rule: borrowing Threshold, interval: Float, _ state: borrowing LevelState, _ before: LevelBefore,
         _ timestampUncertainty: Int64
     ) -> Int64 {
         let isYoung = rule.isOrdered ? before.isFirstYoung : state.controller.isYoung
-        var minimum = rule.minimum(unit: interval(under: rule), isYoung: isYoung, hasGap: hasGap)
+        var minimum = rule.minimum(unit: interval, isYoung: isYoung, hasGap: hasGap)
         if rule.isOrdered {
             let isDoubled = batchPeriod > 0 || isYoung
             minimum = max(minimum, isDoubled ? before.timeout.addingSaturated(before.timeout) : before.timeout)
@@ -152,10 +154,16 @@ extension AdaptiveModel {
 
     /// - Parameter previous: The maximum of the level before; 0 without one.
     @inline(always) func maximumTimeout(under rule: borrowing TimeoutRule, previous: Int64) -> Int64 {
+        maximumTimeout(under: rule, interval: interval(under: rule), previous: previous)
+    }
+
+    @inline(always) private func maximumTimeout(under rule: borrowing TimeoutRule, interval: Float, previous: Int64)
+        -> Int64
+    {
         var needed = batchTimeout
         if needed > 0, rule.isOrdered { needed = needed.addingSaturated(needed) }
         if isStarting(under: rule) { needed = max(needed, Allowance.withoutInterval(atLevel: rule.level)) }
-        return rule.maximum(unit: interval(under: rule), previous: previous, hasGap: hasGap, needed: needed)
+        return rule.maximum(unit: interval, previous: previous, hasGap: hasGap, needed: needed)
     }
 
     package func maximumTimeout(atLevel level: Int, under thresholds: Span<TimeoutRule>) -> Int64? {

@@ -145,7 +145,7 @@ package struct AdaptiveModel: ArrivalModel {
         return gap <= Habits.margin * batchPeriod ? true : habits.foresee(gap)
     }
 
-    /// An irregular sender often hurries, and its interval would come out too long without those gaps.
+    /// Whether hurried gaps are exceptions. An irregular sender has many, and its interval would come out too long without them.
     private var isRegular: Bool { contract.announced > 0 || deviation < unit / 2 && classifier.isUnitConfirmed }
 
     private mutating func learn(_ arrival: Arrival, isHurried: Bool, in group: inout GroupHistograms) {

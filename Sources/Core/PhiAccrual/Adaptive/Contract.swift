@@ -86,7 +86,7 @@ struct Contract: Sendable {
         standing = standing == .starting && isMoment ? .startingAfterReport : .running
     }
 
-    /// A gap without a known cause has ended.
+    /// A gap has ended that may be the node's own doing: it had no pause, restart, or trouble of the detector.
     @inline(__always) mutating func noteDelivery(_ arrival: Arrival) {
         losses = losses << 1 | (arrival.step > 1 && arrival.mayFollowLoss ? 1 : 0)
         guard announced > 0 else { return }

@@ -31,8 +31,8 @@ extension AdaptiveModel {
         _ thresholds: Span<Threshold>, _ levelStates: [LevelState], in group: borrowing GroupState
     ) -> LongTimeout? {
         guard hasGap, let timeout = levelStates.first?.timeout else { return nil }
-        if case .timeout = thresholds[0].rule { return nil }
         let rule = thresholds[0]
+        if rule.isPlain { return nil }
         var minimum = rule.minimum(
             unit: interval(under: rule), isYoung: levelStates[0].controller.isYoung, hasGap: true)
         if rule.isUnderContract { minimum = max(minimum, Int64(saturating: Double(contract.shortestTimeout))) }

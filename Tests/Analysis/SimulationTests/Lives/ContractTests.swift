@@ -142,6 +142,13 @@ extension [LifeStep] {
         #expect(suspicions.count { $0 > lives[0].duration - 50 * slowness } >= 25, "to \(slowness) in \(sinking) steps")
     }
 
+    @Test func `is suspected with its whole group under a minimum that is shorter than its interval`() throws {
+        var draw = LifeGenerator(seed: 1)
+        let life = (draw.steps(100, at: 2) + draw.steps(100, at: 20)).announcing(2)
+        let watched = try WatchedLife(life, beside: Array(repeating: life, count: 5), policy: "price=15000,after=1s")
+        #expect(watched.suspicions.count { $0 > life.duration - 1000 } >= 25)
+    }
+
     @Test(arguments: seeds(100, quickly: 20)) func `is learned if its announcement was always wrong`(seed: UInt64)
         throws
     {
@@ -220,11 +227,7 @@ extension [LifeStep] {
         }
         let watched = try draw.watch(life)
         let late = life.indices.filter { watched.mistakes(in: [$0]) > 0 }
-        withKnownIssue("this life still loses its pace") {
-            #expect(late.isEmpty, "steps \(late)")
-        } when: {
-            seed == 298
-        }
+        #expect(late.isEmpty, "steps \(late)")
     }
 }
 
