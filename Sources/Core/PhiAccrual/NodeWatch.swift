@@ -119,10 +119,19 @@ public struct NodeWatch: Sendable {
 
     /// The verdict on a node at a level; nil for an unknown node or level.
     public func verdict(on node: String, level: String? = nil) -> Verdict? {
-        let index = level.map { name in detector.levels.firstIndex { $0.name == name } } ?? 0
-        guard let index, let key = nodes[node]?.key else { return nil }
-        return detector.status(of: key, at: now)?.levels[index].verdict
+        index(of: level).flatMap { status(of: node)?.levels[$0].verdict }
     }
+
+    /// After how much silence a level suspects the node; by default the first level.
+    ///
+    /// - Returns: Nil for an unknown node or level, and while the node's interval is unknown.
+    public func timeout(of node: String, level: String? = nil) -> Duration? {
+        let nanoseconds = index(of: level).flatMap { status(of: node)?.levels[$0].timeout }
+        return nanoseconds.map { .nanoseconds($0) }
+    }
+
+    /// The names of the nodes that are watched, sorted. Suspected nodes are among them until they are forgotten.
+    public var nodeNames: [String] { nodes.keys.sorted() }
 
     /// Watches a node no longer, because its silence is planned. If it is heard again, it is a new node.
     public mutating func forget(_ node: String) {
@@ -132,6 +141,13 @@ public struct NodeWatch: Sendable {
     }
 
     private static let group = "nodes"
+
+    private func index(of level: String?) -> Int? {
+        guard let level else { return 0 }
+        return detector.levels.firstIndex { $0.name == level }
+    }
+
+    private func status(of node: String) -> NodeStatus? { nodes[node].flatMap { detector.status(of: $0.key, at: now) } }
 
     private func checkTime(_ next: Instant) throws(TimeWentBack) {
         guard next >= now else { throw TimeWentBack(by: now - next) }

@@ -82,3 +82,16 @@ import Testing
         #expect(try week == Policy(parsing: "mistakes=1/7d,within=5s"))
     }
 }
+
+@Suite struct `The timeout that a watch tells` {
+    @Test func `is the silence after which it suspects the node`() throws {
+        var watch = try NodeWatch(interval: .seconds(1))
+        for name in ["b", "a"] { _ = try watch.heard(name, at: Instant(nanoseconds: 0)) }
+        #expect(watch.nodeNames == ["a", "b"])
+        #expect(watch.timeout(of: "c") == nil && watch.timeout(of: "a", level: "none") == nil)
+        watch.forget("b")
+        let timeouts = [watch.timeout(of: "a"), watch.timeout(of: "a", level: "evict")]
+        #expect(try watch.advance(to: Instant(nanoseconds: 0) + .seconds(3600)).map(\.silence) == timeouts)
+        #expect(watch.nodeNames == ["a"])
+    }
+}

@@ -108,6 +108,18 @@ struct WatchedNode: Sendable {
     func isRestarted(by heartbeat: Heartbeat) -> Bool {
         guard state.phase != .new else { return false }
         return heartbeat.incarnation != incarnation || sequence.distance(toNewer: heartbeat.sequence) < 0
+            || isRestartedAtOnce(by: heartbeat)
+    }
+
+    /// Whether this is the first heartbeat of a program that has started in the same second as its predecessor, and so has the same
+    /// incarnation. Its send time shows that it is no copy. Its later heartbeats would simply continue the predecessor's numbers.
+    func isRestartedAtOnce(by heartbeat: Heartbeat) -> Bool {
+        guard heartbeat.sequence == 0, heartbeat.incarnation == incarnation, !isProbed(by: heartbeat),
+            heartbeat.report == .alive, let sent = heartbeat.sent, let lastSent
+        else { return false }
+        let second: Int64 = 1_000_000_000
+        let age = Float(sequence) * announcedInterval.value
+        return age < Float(second) && (1...second).contains(sent.subtractingSaturated(lastSent))
     }
 
     /// A ping has no number of its own, so it gets the node's next one.

@@ -38,6 +38,7 @@ struct SenderArbiter: Hashable, Sendable {
         assert(!order.isNew, "a fresh heartbeat needs no arbiter")
         let isOld = wasAccepted(heartbeat, of: node, interval: interval)
         if isOld, order == .duplicate { return Decision(action: .repetition) }
+        if !isOld, node.isRestartedAtOnce(by: heartbeat) { return Decision(action: .takeOver) }
         let senderInterval = senderInterval(heartbeat, estimate: interval)
         let isCopy = node.newest.isRepeated(by: heartbeat, interval: senderInterval)
         discarded += 1
