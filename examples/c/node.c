@@ -133,7 +133,7 @@ int main(int count, char **arguments) {
     };
     for (size_t at = 0; at < sizeof options / sizeof *options; at++)
         zmq_setsockopt(socket, options[at].name, &options[at].value, sizeof options[at].value);
-    use_keys(socket);
+    use_keys(socket, arguments[1], true);
     void *monitor = zmq_socket(context, ZMQ_PAIR);
     zmq_socket_monitor(socket, "inproc://connections", ZMQ_EVENT_CONNECTED);
     zmq_connect(monitor, "inproc://connections");

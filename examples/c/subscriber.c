@@ -1,7 +1,7 @@
 /* Prints the events of a detector, one JSON object per line: each event once, in order, none missing.
  *
- *     apt-get install gcc libzmq3-dev libjansson-dev
- *     cc -std=c11 -Wall -Wextra -O2 examples/c/subscriber.c -o subscriber -lzmq -ljansson
+ *     apt-get install gcc libzmq3-dev libsodium-dev libjansson-dev
+ *     cc -std=c11 -Wall -Wextra -O2 examples/c/subscriber.c -o subscriber -lzmq -lsodium -ljansson
  *     ./subscriber tcp://127.0.0.1:7711 tcp://127.0.0.1:7712               # all events
  *     ./subscriber tcp://127.0.0.1:7711 tcp://127.0.0.1:7712 suspect edge  # only one level and group
  *
@@ -36,7 +36,7 @@ static void *connect_socket(void *context, int kind, const char *endpoint) {
     };
     for (size_t at = 0; at < sizeof options / sizeof *options; at++)
         zmq_setsockopt(socket, options[at][0], &options[at][1], sizeof(int));
-    use_keys(socket);
+    use_keys(socket, endpoint, false);
     if (zmq_connect(socket, endpoint) == 0) return socket;
     note("cannot connect to %s: %s", endpoint, zmq_strerror(zmq_errno()));
     exit(1);

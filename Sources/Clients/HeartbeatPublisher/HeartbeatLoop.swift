@@ -10,6 +10,8 @@ final class PublisherState: Sendable {
     /// The last message of the publisher; nil if it falls silent. The caller that stops it decides.
     let lastReport = Mutex<Heartbeat.Report?>(nil)
     let isSubscribed = Atomic<Bool>(false)
+    /// When a heartbeat first went to a detector that had subscribed, in nanoseconds; `.max` before that.
+    let firstDelivery = Atomic<Int64>(.max)
     private let lastPulse = Atomic<Int64>(MonotonicClock.now.nanoseconds)
     private let pulseTimeout: Int64?  // ns
 
@@ -85,7 +87,10 @@ struct HeartbeatLoop: ~Copyable {
             try beginSlot(sequence, at: now.nanoseconds)
         } else if sender.repetitions.admit(at: now), isSent, state.isWorking(at: now.nanoseconds) {
             try sender.send(beat, announcing: announcement)
+        } else {
+            return
         }
+        if isSent, sender.hasSubscribers(for: beat.key) { state.firstDelivery.min(now.nanoseconds, ordering: .relaxed) }
     }
 
     private mutating func beginSlot(_ sequence: UInt32, at now: Int64) throws {

@@ -1,6 +1,7 @@
 import Basics
 import EventLoop
 import HeartbeatFormat
+import Platform
 import ZeroMQ
 
 /// Publishes one node's heartbeats from its own thread, and never blocks the application.
@@ -87,6 +88,36 @@ public final class HeartbeatPublisher: Sendable {
 
     /// Whether a detector has subscribed to this node. False for long means that none runs at these endpoints, or none that owns its shard.
     public var isSubscribed: Bool { state.isSubscribed.load(ordering: .relaxed) }
+
+    /// Waits until a heartbeat has gone to a connected detector, so that a crash from now on is reported.
+    ///
+    /// It also lets the second of the start pass, so that a successor has another incarnation. Heartbeats go on in any case.
+    ///
+    /// - Returns: False if no detector has got a heartbeat within the time, or before the task was cancelled.
+    @discardableResult
+    public func waitUntilKnown(within time: Duration = .seconds(5)) async -> Bool {
+        let end = MonotonicClock.now + time
+        while shouldWaitToBeKnown(until: end), (try? await Task.sleep(for: .milliseconds(10))) != nil {}
+        return isKnown
+    }
+
+    /// Like the asynchronous `waitUntilKnown(within:)`, but it blocks the thread.
+    @discardableResult
+    public func waitUntilKnown(within time: Duration = .seconds(5)) -> Bool {
+        let end = MonotonicClock.now + time
+        while shouldWaitToBeKnown(until: end) { usleep(10_000) }
+        return isKnown
+    }
+
+    /// libzmq writes on its own thread, and does not say when it has. So a heartbeat gets some time to leave.
+    private var isKnown: Bool {
+        state.firstDelivery.load(ordering: .relaxed) <= (MonotonicClock.now - .milliseconds(50)).nanoseconds
+    }
+
+    private func shouldWaitToBeKnown(until end: Instant) -> Bool {
+        let isFirstSecond = UInt32(truncatingIfNeeded: WallClock.now / 1_000_000_000) == incarnation
+        return MonotonicClock.now < end && (isFirstSecond || !isKnown)
+    }
 
     /// Sends a goodbye and stops, so that the node's silence does not count as a failure. Returns when the goodbye has
     /// been sent, within half a second.

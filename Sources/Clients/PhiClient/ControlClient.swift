@@ -4,11 +4,15 @@ import PhiAccrual
 import ZeroMQ
 
 /// Sends a service one request at a time, and waits for the answer.
+///
+/// Of the detectors of a cluster, it stays with one until that cannot be reached, leaves a request unanswered, or refuses a change.
 package struct ControlClient: ~Copyable {
     private let socket: Socket
     private let connector: Connector
     private var poller = Poller()
-    private let endpoint: Endpoint
+    /// The one in use comes first.
+    private let detectors: [Endpoint]
+    package var endpoint: Endpoint { detectors[0] }
     private var lastID: Int64 = 0
     /// Whether the last request got no answer. Its connection may be dead, so the next request uses another one.
     private var needsConnection = false
@@ -18,7 +22,10 @@ package struct ControlClient: ~Copyable {
     static let maximumSize: Int64 = 64 << 20
 
     /// - Throws: If the endpoint cannot be used. Whether a service is there shows at the first request.
-    package init(endpoint: Endpoint) throws(ZeroMQError) {
+    package init(endpoint: Endpoint) throws(ZeroMQError) { try self.init(anyOf: [endpoint]) }
+
+    /// - Precondition: There is at least one detector.
+    package init(anyOf detectors: [Endpoint]) throws(ZeroMQError) {
         let context = try Context()
         let socket = try Socket(.dealer, in: context)
         try socket.set(.linger, to: 0)
@@ -26,12 +33,32 @@ package struct ControlClient: ~Copyable {
         try socket.set(.immediate, to: 1)
         try socket.apply(.client)
         try socket.setMaximumMessageSize(Self.maximumSize)
-        let connector = try Connector(of: socket, to: [endpoint], monitoring: .forNames, in: context)
+        let connector = try Connector(of: socket, to: [detectors[0]], monitoring: .forNames, in: context)
         _ = poller.add(socket)
         poller.add(connector)
         self.connector = connector
-        self.endpoint = endpoint
+        self.detectors = detectors
         self.socket = socket
+    }
+
+    /// A client of a single detector connects anew.
+    package mutating func turnToNextDetector() throws(ZeroMQError) {
+        needsConnection = false
+        guard detectors.count > 1 else { return try connector.reconnect(socket) }
+        var next = try ControlClient(anyOf: detectors.dropFirst() + [endpoint])
+        next.lastID = lastID
+        next.onDelay = onDelay
+        self = next
+    }
+
+    mutating func members(_ query: MembersQuery, within timeout: Duration) throws -> MembersPage {
+        let request = try send(ControlFrame(.members(query)), within: timeout)
+        var reply: EventsReply?
+        let header: MembersPage.Header = try receiveAnswer(to: request) { json in
+            reply = EventsReply(json)
+            return reply?.frameJSON ?? json
+        }.answer
+        return MembersPage(header, eventsOf: reply)
     }
 
     package mutating func status(within timeout: Duration) throws -> StatusAnswer {
@@ -67,7 +94,16 @@ package struct ControlClient: ~Copyable {
     package mutating func request<Answer: Codable & Sendable>(
         _ request: ControlFrame, within timeout: Duration
     ) throws -> Answer {
-        try receiveAnswer(to: try send(request, within: timeout)).answer
+        // A detector that cannot use etcd refuses these, and another one may accept them.
+        let isChange = [.pause, .resume, .forget, .tune].contains(ControlFrame.Action(rawValue: request.action))
+        for _ in detectors.dropFirst() where isChange {
+            do {
+                return try receiveAnswer(to: try send(request, within: timeout)).answer
+            } catch let error as ControlError where error.code == .refused {
+                try turnToNextDetector()
+            }
+        }
+        return try receiveAnswer(to: try send(request, within: timeout)).answer
     }
 
     /// A request that waits for its answer.
@@ -81,25 +117,40 @@ package struct ControlClient: ~Copyable {
     /// Sends a request as soon as there is a connection.
     /// - Returns: The request with its ID.
     private mutating func send(_ request: ControlFrame, within timeout: Duration) throws -> SentRequest {
-        if exchange(&needsConnection, with: false) { try connector.reconnect(socket) }
+        if needsConnection { try turnToNextDetector() }
         lastID += 1
         var request = request
         request.id = lastID
         let sent = SentRequest(frame: request, start: MonotonicClock.now, timeout: timeout)
         let json = try WireJSON.encode(request)
-        var nextTrial = sent.start + .milliseconds(500)
+        // Only the detector that gave a cursor can continue a list. `members` also sends the epoch, so any detector can answer it.
+        let mayTurn = detectors.count > 1 && (request.cursor ?? 0 == 0 || request.epoch != nil)
+        for attempt in 0... {
+            // Each round gives the detectors a second more, for a slow link.
+            let end = mayTurn ? MonotonicClock.now + .seconds(1 + attempt / detectors.count) : nil
+            if try send(json, of: sent, until: end) { break }
+            try turnToNextDetector()
+        }
+        return sent
+    }
+
+    /// - Returns: False if there is no connection by `end`.
+    private mutating func send(_ json: [UInt8], of request: SentRequest, until end: Instant?) throws -> Bool {
+        var nextTrial = MonotonicClock.now + .milliseconds(500)
         while try !socket.send([json]) {
-            try wait(for: sent, atMost: .milliseconds(1))
+            try wait(for: request, atMost: .milliseconds(1))
             let now = MonotonicClock.now
+            if let end, now >= end { return false }
             guard now >= nextTrial else { continue }
             nextTrial = now + .seconds(5)
-            let trial = TrialHandshake(as: .dealer, with: endpoint, within: min(.seconds(3), sent.end - now))
-            guard trial != .unknown, MonotonicClock.now < sent.end else { continue }
+            let endOfTrial = min(now + .seconds(3), request.end, end ?? request.end)
+            let trial = TrialHandshake(as: .dealer, with: endpoint, within: endOfTrial - now)
+            guard trial != .unknown, MonotonicClock.now < request.end else { continue }
             if try socket.send([json]) { break }
             try connector.reconnect(socket)  // libzmq gives up after some failed handshakes
             if case .failed(let failure) = trial { throw failure }
         }
-        return sent
+        return true
     }
 
     /// Waits for a message.
@@ -119,15 +170,16 @@ package struct ControlClient: ~Copyable {
         try connector.advance(socket)
     }
 
+    /// - Parameter part: Returns the part of a reply that is to be decoded.
     /// - Returns: The answer, and the JSON of the whole reply.
     private mutating func receiveAnswer<Answer: Codable & Sendable>(
-        to request: SentRequest
+        to request: SentRequest, decoding part: ([UInt8]) -> [UInt8] = { $0 }
     ) throws -> (answer: Answer, json: [UInt8]) {
         while true {
             while let frames = try socket.receiveMultipart(maximumFrames: 2) {
                 guard let json = frames.last else { continue }
                 let reply: ControlReply<Answer>
-                do { reply = try decode(json, to: request.frame, as: Answer.self) } catch {
+                do { reply = try decode(part(json), to: request.frame, as: Answer.self) } catch {
                     // A late answer to an earlier request may have any form.
                     let id = try? WireJSON.decode(Identified.self, from: json).id
                     if let id, id != request.frame.id { continue }

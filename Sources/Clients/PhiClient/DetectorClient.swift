@@ -21,6 +21,15 @@ public final class DetectorClient: Sendable {
             name: "phi-requests", owning: ControlClient(endpoint: endpoint), until: WakeUp())
     }
 
+    /// A client of a cluster. It turns to the next detector if one cannot be reached, and after a request that got no answer.
+    ///
+    /// - Parameter detectors: Where they answer requests, as from `Endpoint.ofAllDetectors(.control)`; at least one.
+    /// - Throws: `ZeroMQError` if the first endpoint cannot be used.
+    public init(anyOf detectors: [Endpoint]) throws(ZeroMQError) {
+        precondition(!detectors.isEmpty, "a client needs a detector")
+        thread = try ResourceThread(name: "phi-requests", owning: ControlClient(anyOf: detectors), until: WakeUp())
+    }
+
     /// What the detector does at present: its policies, its limits, and what it received.
     public func status() async throws -> StatusAnswer { try await request(.status) }
 

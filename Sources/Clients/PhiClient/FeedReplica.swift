@@ -47,6 +47,8 @@ package struct FeedReplica: Sendable {
     private let start: PhiEvents.Start
     /// Whether the whole state follows a gap, and not only what changed in it. A new log is then a gap, too.
     private let startsOver: Bool
+    /// Whether another log may be that of another detector. Its old events would repeat what was delivered, so its state follows instead.
+    package var mayChangeDetector = false
     private var phase = Phase.waiting
     private(set) var epoch: UInt64?
     /// Whether `epoch` is that of an earlier subscriber, and the service has not confirmed it yet.
@@ -162,9 +164,11 @@ package struct FeedReplica: Sendable {
         defer { isResuming = false }
         guard epoch != self.epoch else { return }
         let isFollowing = self.epoch != nil && !isResuming
-        let start = isFollowing ? .beginning : start
+        let hasMoved = self.epoch != nil && mayChangeDetector
+        var start = isFollowing ? .beginning : start
+        if hasMoved { start = .snapshot }
         // What the earlier log said about nodes that never come back would stay true for ever.
-        if isFollowing, startsOver { deliveries.append(.gap(after: delivered, epoch: epoch)) }
+        if hasMoved || isFollowing && startsOver { deliveries.append(.gap(after: delivered, epoch: epoch)) }
         self.epoch = epoch
         (buffer, known, lastBeacon) = ([:], 0, 0)
         (suspectedGap, fruitlessAnswers) = (nil, 0)

@@ -15,6 +15,9 @@ package struct FeedTopics: Hashable, Sendable {
     }
 }
 
+/// Where a detector publishes events, and where it answers requests.
+package typealias FeedEndpoints = (events: Endpoint, control: Endpoint)
+
 /// Subscribes to a service's events and misses none, across message loss and restarts of either side.
 ///
 /// It belongs to one thread, which calls `next` in a loop. A slow thread loses nothing either: libzmq drops what
@@ -42,6 +45,10 @@ package struct FeedSubscriber: ~Copyable {
     private let events: Socket
     private let control: Socket
     private let connectors: (events: Connector, control: Connector)
+    /// The detectors to turn to, in order, if the present one falls silent. The present one is the last.
+    private let rotation: [FeedEndpoints]
+    private var hasTurned = false
+    private let stop: WakeUp
     private var loop: EventLoop
     private var replica: FeedReplica
     private let topics: FeedTopics?
@@ -74,6 +81,7 @@ package struct FeedSubscriber: ~Copyable {
     private static let silenceTimeout: Duration = .seconds(5)
 
     /// - Parameters:
+    ///   - others: The other detectors of a cluster. After a change of the detector, a gap and the state follow.
     ///   - cursor: Where an earlier subscriber ended. If the detector has that log, `start` does not apply.
     ///   - topics: Nil for all events.
     ///   - states: What the detector is asked for. Other transitions may arrive too, such as from an older detector.
@@ -81,7 +89,8 @@ package struct FeedSubscriber: ~Copyable {
     ///   - wakeUp: A signal on it ends a waiting `next`.
     /// - Throws: If an endpoint cannot be used. The service need not be running yet.
     package init(
-        events eventsEndpoint: Endpoint, control controlEndpoint: Endpoint, from start: PhiEvents.Start = .snapshot,
+        events eventsEndpoint: Endpoint, control controlEndpoint: Endpoint, others: [FeedEndpoints] = [],
+        from start: PhiEvents.Start = .snapshot,
         after cursor: EventCursor? = nil, only topics: FeedTopics? = nil, states: WantedStates = .all,
         startingOverAfterGaps startsOver: Bool = false, wakeUp: WakeUp
     ) throws(ZeroMQError) {
@@ -109,6 +118,9 @@ package struct FeedSubscriber: ~Copyable {
         replica =
             cursor.map { FeedReplica(after: $0, otherwise: start) }
             ?? FeedReplica(from: start, startingOverAfterGaps: startsOver)
+        replica.mayChangeDetector = !others.isEmpty
+        rotation = others + [(eventsEndpoint, controlEndpoint)]
+        stop = wakeUp
         self.events = events
         self.control = control
         self.connectors = connectors
@@ -139,7 +151,10 @@ package struct FeedSubscriber: ~Copyable {
             }
             if replica.query == nil, let report = lag.reportWhenIdle(after: replica.lastKnown) { return .lag(report) }
             if let change = listening.dequeueChange() { return .listening(change) }
-            if let silence = try silence() { return silence }
+            if let silence = try silence() {
+                if rotation.count > 1 { try turnToNextDetector() }
+                return silence
+            }
             let now = MonotonicClock.now
             if let end, end <= now { return nil }
             let retry = now + Self.retryInterval
@@ -215,6 +230,16 @@ package struct FeedSubscriber: ~Copyable {
         return nil
     }
 
+    private mutating func turnToNextDetector() throws(ZeroMQError) {
+        var next = try FeedSubscriber(
+            events: rotation[0].events, control: rotation[0].control, others: Array(rotation.dropFirst()), only: topics,
+            states: states, wakeUp: stop)
+        next.replica = replica
+        next.listening = listening
+        next.hasTurned = true
+        self = next
+    }
+
     private func item(_ delivery: FeedReplica.Delivery) -> Item {
         switch delivery {
         case .live(let epoch, let sequence): return .live(epoch: epoch, sequence: sequence)
@@ -280,7 +305,8 @@ package struct FeedSubscriber: ~Copyable {
         request.since = since
         request.epoch = replica.epoch
         request.prefix = topics?.prefix
-        request.state = states.names
+        // Another detector may never have shared a suspicion of the former one. Only its whole state shows that.
+        request.state = hasTurned && action == "snapshot" ? nil : states.names
         // Without a connection nothing is sent, and the request is repeated later.
         if let json = try? WireJSON.encode(request) { try control.send([json]) }
     }

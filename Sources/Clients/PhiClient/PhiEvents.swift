@@ -41,7 +41,8 @@ public struct PhiEvents: AsyncSequence, Sendable {
         case now
     }
 
-    private let endpoints: (events: Endpoint, control: Endpoint)
+    private let endpoints: FeedEndpoints
+    private var others: [FeedEndpoints] = []
     private let start: Start
     private let level: String?
     private let group: String?
@@ -60,6 +61,13 @@ public struct PhiEvents: AsyncSequence, Sendable {
     ) {
         (endpoints, self.start) = ((events, control), start)
         (self.level, self.group) = (level, group)
+    }
+
+    /// Turns to these other detectors of a cluster, in order, whenever the present one is silent. `gap` and the state then follow.
+    public func failingOver(to detectors: [VantagePoint]) -> PhiEvents {
+        var events = self
+        events.others = detectors.map { ($0.events, $0.control) }
+        return events
     }
 
     /// Leaves out the transitions that neither begin nor end in one of these states.
@@ -125,7 +133,8 @@ public struct PhiEvents: AsyncSequence, Sendable {
         let stopping = try WakeUp()
         let topics = level.map { FeedTopics(level: $0, group: group) }
         let subscriber = try FeedSubscriber(
-            events: endpoints.events, control: endpoints.control, from: start, only: topics, states: states,
+            events: endpoints.events, control: endpoints.control, others: others, from: start, only: topics,
+            states: states,
             startingOverAfterGaps: true, wakeUp: stopping)
         return try ResourceThread(name: "phi-events", owning: subscriber, until: stopping)
     }

@@ -22,6 +22,7 @@ package final class FeedView: Sendable {
         var isConnected = false
         var isOver = false
         var isLive = false
+        var hasMoved = false
         /// The epoch of an earlier watcher, until the feed has shown its own.
         var earlierEpoch: UInt64?
         /// The epoch in which the feed was last up to date; nil if it was interrupted since.
@@ -57,6 +58,11 @@ package final class FeedView: Sendable {
         guard state.withLock({ !$0.isOver }) else { return false }
         switch item {
         case .interrupted, .gap, .rolledBack: state.withLock { $0.liveEpoch = nil }
+        case .moved:
+            state.withLock { state in
+                state.hasMoved = true
+                state.earlierEpoch = nil
+            }
         case .event(let message, _): noteEpoch(message.place.epoch)
         case .live(let epoch, _): noteEpoch(epoch)
         default: break
@@ -113,6 +119,10 @@ package final class FeedView: Sendable {
         case .trouble(let trouble):
             // Before the first connection, the watcher's own time limit applies.
             if isConnected { hooks?.alarm.note(canJudge: trouble == nil) }
+        case .moved:
+            Console.note(
+                "another detector has taken over; its verdicts follow, but notices and short suspicions may be missing")
+        case .repeated(let message): hooks?.recall(message)
         case .definition: break
         }
     }
@@ -120,11 +130,12 @@ package final class FeedView: Sendable {
     /// Why a watcher that must miss no event cannot go on.
     private func problem(with item: VerdictFeed.Item) -> CannotContinue? {
         guard let known else { return nil }
+        if case .gap(let sequence, _) = item { return .gone(after: sequence) }
+        guard !state.withLock(\.hasMoved) else { return nil }
         switch item {
         case .event(let message, _):
             return message.place.epoch == known.epoch ? nil : .otherEpoch(message.place.epoch, expected: known.epoch)
         case .live(let epoch, _): return epoch == known.epoch ? nil : .otherEpoch(epoch, expected: known.epoch)
-        case .gap(let sequence, _): return .gone(after: sequence)
         case .rolledBack(let sequence, let epoch, _):
             return epoch == known.epoch ? .lost(after: sequence) : .otherEpoch(epoch, expected: known.epoch)
         default: return nil

@@ -47,7 +47,7 @@ package final class SubscriberIncidentHost: IncidentHost {
             switch item {
             case .event(let message, _): return state.mirror.receive(message)
             case .live: return state.mirror.noteLive()
-            case .gap, .rolledBack:
+            case .gap, .rolledBack, .moved:
                 state.mirror.noteGap()
                 poller.requestState()
             case .trouble(let sentence): state.mirror.note(trouble: sentence)
@@ -55,7 +55,7 @@ package final class SubscriberIncidentHost: IncidentHost {
                 state.scope.note(clusterID: id)
                 return state.mirror.note(levels: levels)
             case .lag(let lag): Console.note("alerts: \(lag)")
-            case .unknown, .interrupted, .note: break
+            case .unknown, .interrupted, .note, .repeated: break
             }
             return []
         }

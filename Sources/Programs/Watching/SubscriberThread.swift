@@ -21,7 +21,8 @@ package final class SubscriberThread: Sendable {
     ///   - onState: If given, it receives the present state before the first item.
     ///   - onJudging: Learns at least once a second whether the detector can judge.
     package convenience init(
-        events: Endpoint, control: Endpoint, from start: PhiEvents.Start, after cursor: EventCursor? = nil,
+        events: Endpoint, control: Endpoint, others: [FeedEndpoints] = [], from start: PhiEvents.Start,
+        after cursor: EventCursor? = nil,
         states: WantedStates = .all, startingOverAfterGaps: Bool = false,
         onState: (@Sendable (EventMessage) -> Void)? = nil,
         onJudging: @escaping @Sendable (Bool) -> Void = { _ in },
@@ -37,12 +38,13 @@ package final class SubscriberThread: Sendable {
         }
         try self.init(
             FeedSubscriber(
-                events: events, control: control, from: start, after: cursor, states: states,
+                events: events, control: control, others: others, from: start, after: cursor, states: states,
                 startingOverAfterGaps: startingOverAfterGaps,
                 wakeUp: wakeUp), wakeUp
         ) { subscriber in
             if let onState {
-                var state = try FeedSubscriber(events: events, control: control, states: states, wakeUp: wakeUp)
+                var state = try FeedSubscriber(
+                    events: events, control: control, others: others, states: states, wakeUp: wakeUp)
                 reading: while true {
                     switch try next(of: &state) {
                     case nil: return

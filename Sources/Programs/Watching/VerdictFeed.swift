@@ -3,6 +3,7 @@ import HeartbeatProtocol
 import PhiAccrual
 import PhiClient
 import PhiConfiguration
+import Synchronization
 
 /// Where a subscriber gets its verdicts. All kinds of feed deliver the same items.
 package enum VerdictFeed: Sendable {
@@ -10,7 +11,7 @@ package enum VerdictFeed: Sendable {
     case quorum(Quorum)
     case cluster(String, EtcdAccess)
     /// A cluster, through any of these endpoints for requests.
-    case members(of: String, [Endpoint])
+    case journal(of: String, [Endpoint])
 
     package enum Item: Sendable {
         /// An event, and its bytes as they are printed.
@@ -23,6 +24,10 @@ package enum VerdictFeed: Sendable {
         case gap(after: UInt64, sentence: String)
         /// The source has lost the events after this sequence, which it had delivered. Its present state follows.
         case rolledBack(to: UInt64, epoch: UInt64, sentence: String)
+        /// Another detector of the cluster is the source now. Its present state follows.
+        case moved
+        /// A part of that state which the subscriber knows already.
+        case repeated(EventMessage)
         /// Nothing arrives at present, for this reason.
         case interrupted(String)
         /// A sentence for the user.
@@ -44,10 +49,12 @@ package enum VerdictFeed: Sendable {
         package var revision: Int64?
         /// Whether the subscriber keeps a copy of the state, and so needs all of it again after a gap.
         package var mirrorsState = false
-        /// If given, it gets the present state of a single detector before the first item.
+        /// If given, it gets the present state of a detector before the first item.
         package var onState: (@Sendable (EventMessage) -> Void)?
         /// The events that are printed; nil if none is. The source may leave out other transitions, or the votes on them.
         package var printed: EventFilter?
+        /// The detectors that can take the place of a single one, because they are in its cluster.
+        package var others: [FeedEndpoints] = []
 
         package init() {}
     }
@@ -60,13 +67,13 @@ package enum VerdictFeed: Sendable {
         switch self {
         case .detector(let detector): "the detector at \(detector.events.address)"
         case .quorum(let quorum): "the quorum of \(quorum.detectors.map(\.events.address).joined(separator: ", "))"
-        case .cluster(let name, _), .members(let name, _): "the cluster \(name)"
+        case .cluster(let name, _), .journal(let name, _): "the cluster \(name)"
         }
     }
 
     var clusterName: String? {
         switch self {
-        case .cluster(let name, _), .members(let name, _): name
+        case .cluster(let name, _), .journal(let name, _): name
         case .detector, .quorum: nil
         }
     }
@@ -76,21 +83,33 @@ package enum VerdictFeed: Sendable {
         switch self {
         case .detector(let detector): [detector]
         case .quorum(let quorum): quorum.detectors
-        case .cluster, .members: []
+        case .cluster, .journal: []
         }
     }
 
     /// - Parameter deliver: It is called on the thread that is returned.
     package func subscribe(from start: Start, deliver: @escaping @Sendable (Item) -> Void) throws -> SubscriberThread {
+        var canMove = !start.others.isEmpty
+        if case .journal(_, let detectors) = self { canMove = detectors.count > 1 }
+        guard canMove, !start.mirrorsState else { return try open(from: start, deliver: deliver) }
+        let handover = Mutex(Handover(states: start.printed?.wantedStates ?? .all))
+        var recalling = start
+        if start.cursor != nil || start.position == .now {
+            recalling.onState = { message in
+                start.onState?(message)
+                let isDone = start.cursor.map {
+                    $0.epoch == message.place.epoch && message.place.sequence <= $0.through
+                }
+                if isDone ?? true { handover.withLock { $0.recall(message) } }
+            }
+        }
+        return try open(from: recalling) { item in deliver(handover.withLock { $0.pass(item) }) }
+    }
+
+    private func open(from start: Start, deliver: @escaping @Sendable (Item) -> Void) throws -> SubscriberThread {
         let name = name
         switch self {
-        case .detector(let detector):
-            return try SubscriberThread(
-                events: detector.events, control: detector.control, from: start.position, after: start.cursor,
-                states: start.printed?.wantedStates ?? .all, startingOverAfterGaps: start.mirrorsState,
-                onState: start.onState,
-                onJudging: { deliver(.trouble($0 ? nil : "\(name) is unreachable, or cannot judge")) },
-                onItem: { deliver(Item($0)) })
+        case .detector(let detector): return try open(detector, from: start, deliver: deliver)
         case .quorum(var quorum):
             quorum.forgetsLostNodes = start.mirrorsState
             return try SubscriberThread(quorum, skipsState: start.position == .now) { element in
@@ -103,9 +122,9 @@ package enum VerdictFeed: Sendable {
                     }
                 }
             }
-        case .members(let cluster, let detectors):
+        case .journal(let cluster, let detectors):
             return try SubscriberThread { stop in
-                var feed = MemberFeed(cluster: cluster, at: detectors, from: start, stop: stop, deliver: deliver)
+                var feed = JournalFeed(cluster: cluster, at: detectors, from: start, stop: stop, deliver: deliver)
                 try feed.run()
             }
         case .cluster(let cluster, let etcd):
@@ -125,6 +144,27 @@ package enum VerdictFeed: Sendable {
                 }
             }
         }
+    }
+
+    private func open(_ detector: VantagePoint, from start: Start, deliver: @escaping @Sendable (Item) -> Void) throws
+        -> SubscriberThread
+    {
+        let lastEpoch = Mutex(start.cursor?.epoch)
+        return try SubscriberThread(
+            events: detector.events, control: detector.control, others: start.others, from: start.position,
+            after: start.cursor,
+            states: start.printed?.wantedStates ?? .all, startingOverAfterGaps: start.mirrorsState,
+            onState: start.onState,
+            onJudging: { [name] in deliver(.trouble($0 ? nil : "\(name) is unreachable, or cannot judge")) },
+            onItem: { item in
+                switch item {
+                case .live(let epoch, _): lastEpoch.withLock { $0 = epoch }
+                case .gap(_, let epoch) where !start.others.isEmpty:
+                    if lastEpoch.withLock({ exchange(&$0, with: epoch) }) != epoch { return deliver(.moved) }
+                default: break
+                }
+                deliver(Item(item))
+            })
     }
 }
 

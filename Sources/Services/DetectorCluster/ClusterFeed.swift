@@ -113,10 +113,12 @@ package struct ClusterFeed: ~Copyable {
         let revision = try reader.etcd.read(reader.keys.feed) { [needsVotes] page in
             for version in page where version.revision > newest?.revision ?? 0 { newest = version }
             events += page.compactMap { ClusterEvent($0, needsVotes: needsVotes) }.filter { event in
-                known.map { event.message.place.sequence > $0 } ?? event.isState(withAmendments: withAmendments)
+                known.map { event.message.place.sequence > $0 } ?? true
             }
         }
-        for event in events.inOrder(epoch: definition.epoch) { deliver(.event(event)) }
+        events = events.inOrder(epoch: definition.epoch)
+        if known == nil { events = events.presentState(withAmendments: withAmendments) }
+        for event in events { deliver(.event(event)) }
         (position, self.newest) = (ClusterEvent.lastSequence(of: revision), newest)
     }
 

@@ -69,7 +69,7 @@ package struct ServiceMonitor: Sendable {
         let needsLoop =
             switch request {
             case .incidents, .pastIncidents, .availability, .backup: false
-            case .events, .history, .detector: true
+            case .events, .members, .history, .detector: true
             }
         return await reply(within: Self.requestTimeout, needsLoop: needsLoop) {
             links.publisher.put(

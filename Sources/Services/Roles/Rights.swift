@@ -49,6 +49,7 @@ package struct Rights: Hashable, Sendable {
     /// The right that is lacking for a request; nil if the request is allowed.
     package func missingRight(for request: ControlRequest) -> Request? {
         if case .events = request, !topics.isEmpty { return nil }
+        if case .members = request, !topics.isEmpty { return nil }
         return requests.contains(request.right) ? nil : request.right
     }
 

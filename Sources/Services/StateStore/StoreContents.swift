@@ -27,6 +27,36 @@ package struct StoreContents: Hashable, Sendable {
     package var lastSequence: UInt64 { events.last?.sequence ?? 0 }
 }
 
+extension StoreContents {
+    /// Gives the last transitions of living nodes their present life and labels. The store keeps those transitions as they were published.
+    package mutating func updateStateWithPresentLives() {
+        // By the topics of the nodes' notices.
+        var laterLabels: [FeedTopic: [String: String]] = [:]
+        for index in state.indices.reversed() {
+            let event = state[index]
+            if let labels = event.labelsOfNotice { laterLabels[event.topic] = labels }
+            guard event.verdict?.isUp == true, !lives.isEmpty || !laterLabels.isEmpty,
+                case (_, let group?, let name?) = event.topic.names,
+                let node = try? NodeIdentity(group: group, name: name)
+            else { continue }
+            let stored = lives[NodeKey(of: node)]
+            var present = PresentLife()
+            present.incarnation = stored?.incarnation
+            present.life = stored?.life
+            present.labels = laterLabels[FeedTopic(level: nil, group: group, node: name)]
+            if stored != nil || present.labels != nil { state[index] = present.updating(event) }
+        }
+    }
+}
+
+extension StoredEvent {
+    /// Nil unless it is a notice with the labels of its node. Before version 0.6, some kinds of notices had none.
+    fileprivate var labelsOfNotice: [String: String]? {
+        guard verdict == nil, let message = try? EventMessage(self), message.node != nil else { return nil }
+        return message.labels.isEmpty ? PresentLife(message)?.labels : message.labels
+    }
+}
+
 /// Identifies the stored log, and records how the run that wrote it ended.
 struct LogHeader: Hashable, StoredRow {
     var epoch: UInt64

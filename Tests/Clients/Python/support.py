@@ -7,7 +7,9 @@ import time
 from pathlib import Path
 
 import phi_detector as phi
+import zmq
 from harness import SOCKETS, Detector, free_port
+from phi_detector._core.frames import Announcement, Heartbeat
 
 ROOT = Path(__file__).resolve().parents[3]
 BOUND = 60  # s
@@ -21,6 +23,35 @@ def read(feed, **fields):
         assert event and time.monotonic() < end, f"no event with {fields} after {events}"
         events.append(event)
     return events
+
+
+def changes(view, count):
+    """The next changes of members, each with its label `port` and its reason."""
+    found, end = [], time.monotonic() + BOUND
+    while len(found) < count:
+        change = view.get(timeout=max(0, end - time.monotonic()))
+        assert change and time.monotonic() < end, f"no change after {found}"
+        if change.member:
+            found.append(f"{change.kind} {change.member.labels.get('port')} {change.reason or ''}".strip())
+    return found
+
+
+class RawNode:
+    """Sends single heartbeats of any node, with any incarnation and labels."""
+
+    def __init__(self, bed, *detectors):
+        context = bed.stack.enter_context(zmq.Context())
+        self.sockets = [bed.stack.enter_context(context.socket(zmq.XPUB)) for _ in detectors]
+        self.sequence = 0
+        for socket, detector in zip(self.sockets, detectors, strict=True):
+            socket.linger = socket.sndhwm = 0
+            socket.connect(detector.heartbeats)
+            assert socket.poll(1000 * BOUND)
+
+    def beat(self, incarnation, node="w", **labels):
+        self.sequence += 1
+        for socket in self.sockets:
+            socket.send(Announcement("workers", node, labels).frame(Heartbeat(1, incarnation, self.sequence, time.monotonic_ns())))
 
 
 def verdicts(events, node):

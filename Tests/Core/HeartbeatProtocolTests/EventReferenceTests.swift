@@ -64,7 +64,7 @@ import Testing
                 .observed(.caughtUp(.zero)),
                 .observed(.machineSuspended(.zero)), .observed(.clockStepped(.zero)),
                 .pausedRepeatedly(count: 1, .zero),
-                .restarted(count: 1), .unnamed(count: 1), .limitReached(.nodes, refused: 1), .socketReset("events"),
+                .unnamed(count: 1), .limitReached(.nodes, refused: 1), .socketReset("events"),
                 .feedBehind(.zero), .feedCaughtUp(.zero), .stateStoreLost(""), .stateStoreRecovered(.zero),
                 .recordingStopped(""),
                 .tuned(level: "suspect", scope: .everyone, .phi(8), effectivePolicy: policy),
@@ -75,7 +75,7 @@ import Testing
             ] + AccessNotice.Code.allCases.map { .access(AccessNotice($0, "")) }
         for notice in notices {
             switch notice {  // A new case does not compile here: add it to the list above, too.
-            case .started, .stopped, .observed, .pausedRepeatedly, .restarted, .unnamed, .limitReached, .socketReset,
+            case .started, .stopped, .observed, .pausedRepeatedly, .unnamed, .limitReached, .socketReset,
                 .feedBehind, .access, .node, .clusterJoined, .clusterLost,
                 .feedCaughtUp, .stateStoreLost, .stateStoreRecovered, .recordingStopped, .tuned, .reloaded,
                 .duplicateAgent, .holdReleased:

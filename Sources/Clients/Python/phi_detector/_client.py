@@ -4,7 +4,7 @@ import functools
 import json
 import math
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import cast
 
 import zmq
@@ -13,12 +13,14 @@ from . import _own_pauses
 from ._answers import Change, Explanation, Incidents, NodeStatus, Policies, Status
 from ._connection import Connection, wait_in_program
 from ._core.messages import MAX_SIZE, JSONObject, as_object, parse_object
-from ._endpoints import one_address, secured
+from ._endpoints import Endpoint, addresses, secured
 from ._errors import NoAnswer, Refused
 from ._keys import KeyPath
 
 _MAX_REQUEST = 65_536  # bytes; a longer one closes the connection
 _RESUME_TIME = 3.0  # s for which a node that fails tries to end its own pause
+_HEAD_START = 0.5  # s in which a detector can connect before the next one is tried too
+_CHANGES = ("pause", "resume", "forget", "tune")
 _TUNE_TIME = 60.0  # s; all nodes get their new timeouts before the answer
 
 
@@ -30,16 +32,18 @@ class Client:
     there is nothing to close. In a coroutine, use `asyncio.to_thread`.
 
     `control` is by default PHI_CONTROL, or tcp://127.0.0.1:7712. The keys are as for `heartbeat`.
+    Of the detectors of a cluster, it asks one that is up. If that one refuses a change, as it does without etcd, it asks the others.
     """
 
     def __init__(
-        self, control: str | None = None, *, timeout: float = 3.0,
+        self, control: str | Sequence[str] | None = None, *, timeout: float = 3.0,
         key: KeyPath | None = None, server_key: KeyPath | None = None, insecure: bool | None = None,
     ) -> None:
         if not 0 < timeout <= math.inf:
             raise ValueError(f"timeout must be above 0 seconds, found {timeout!r}")
         self._timeout = timeout
-        self._endpoint = secured([one_address(control, "PHI_CONTROL")], key, server_key, insecure, for_nodes=False)[0]
+        #: The one that has answered last comes first. The list is replaced, and never changed, because threads share it.
+        self._endpoints = secured(addresses(control, "PHI_CONTROL"), key, server_key, insecure, for_nodes=False)
 
     def status(self) -> Status:
         """The detector's levels, its limits, and what it has received."""
@@ -47,10 +51,13 @@ class Client:
 
     def nodes(self, *, group: str | None = None, state: str | None = None) -> list[NodeStatus]:
         """The nodes that the detector knows, with their verdicts."""
-        page = self.request("nodes", group=group, state=state)
+        client = copy.copy(self)
+        page = client.request("nodes", group=group, state=state)
+        self._endpoints = client._endpoints
+        client._endpoints = client._endpoints[:1]  # a cursor is valid only at its own detector
         nodes = list(page.get("nodes", []))
         while page.get("cursor") is not None:
-            page = self.request("nodes", group=group, state=state, cursor=page["cursor"])
+            page = client.request("nodes", group=group, state=state, cursor=page["cursor"])
             nodes += page.get("nodes", [])
         return nodes
 
@@ -110,32 +117,72 @@ class Client:
         request = json.dumps({name: value for name, value in fields.items() if value is not None}, allow_nan=False).encode()
         if len(request) > _MAX_REQUEST:
             raise ValueError(f"the request has {len(request)} bytes, and the maximum is {_MAX_REQUEST}")
-        connection = Connection(self._endpoint, zmq.DEALER, [(zmq.MAXMSGSIZE, MAX_SIZE)])
-        try:
-            reply = parse_object(self._reply(connection, request, min_answer_time))
-        finally:
-            connection.close()
-        if isinstance(answer := reply.get("ok"), dict):
-            return answer
-        error = as_object(reply.get("error"))
-        invalid = f"invalid reply from {self._endpoint.address}: it has neither an answer nor an error"
-        raise Refused(str(error.get("code", "malformed")), str(error.get("message", invalid)))
+        candidates = list(self._endpoints)
+        refusal: Refused | None = None
+        while True:
+            start = time.monotonic()
+            try:
+                connection = self._connect(candidates, start)
+            except NoAnswer as silence:
+                raise refusal or silence from None
+            try:
+                return self._ask(connection, request, start, max(self._timeout, min_answer_time))
+            except Refused as error:
+                candidates.remove(connection.endpoint)
+                if not candidates or error.code != "refused" or fields["do"] not in _CHANGES:
+                    raise
+                refusal = error
+            finally:
+                connection.close()
 
-    def _reply(self, connection: Connection, request: bytes, min_answer_time: float) -> bytes:
+    def _connect(self, endpoints: Sequence[Endpoint], start: float) -> Connection:
+        """The first connection that stands."""
+        untried = list(endpoints)
+        connections: list[Connection] = []
+        next_attempt = start
+        try:
+            while True:
+                now = time.monotonic()
+                for connection in connections:
+                    connection.advance(now)
+                    if connection.is_connected:
+                        connections.remove(connection)
+                        return connection
+                if untried and (now >= next_attempt or connections[-1].has_failed):
+                    connections.append(Connection(untried.pop(0), zmq.DEALER, [(zmq.MAXMSGSIZE, MAX_SIZE)]))
+                    next_attempt = now + min(_HEAD_START, self._timeout / len(endpoints)) if untried else math.inf
+                elif now >= start + self._timeout:
+                    raise NoAnswer("; ".join(connection.describe_silence(self._timeout) for connection in connections))
+                wake_up = min(next_attempt, start + self._timeout, *(connection.wake_up for connection in connections))
+                wait_in_program([source for connection in connections for source in connection.sources], wake_up - now)
+        finally:
+            for connection in connections:
+                connection.close()
+
+    def _ask(self, connection: Connection, request: bytes, start: float, timeout: float) -> JSONObject:
         """The request is sent once, and only through a connection that stands: none is carried out twice, or waits for a later detector."""
-        start, timeout, is_sent = time.monotonic(), self._timeout, False
+        others = [endpoint for endpoint in self._endpoints if endpoint != connection.endpoint]
+        connection.send(request)
         while True:
             now = time.monotonic()
             connection.advance(now)
             for frames in connection.receive():
-                return frames[-1]
+                self._endpoints = [connection.endpoint, *others]
+                return answer_in(frames[-1], connection.endpoint)
             if now >= start + timeout:
-                problem = connection.problem or "it is connected, and may be stopped or overloaded"
-                raise NoAnswer(f"no answer from {self._endpoint.address} within {timeout:g} s: {problem}")
-            if connection.is_connected and not is_sent:
-                connection.send(request)
-                timeout, is_sent = max(timeout, min_answer_time), True
+                self._endpoints = [*others, connection.endpoint]
+                raise NoAnswer(connection.describe_silence(timeout))
             wait_in_program(connection.sources, min(connection.wake_up, start + timeout) - now)
+
+
+def answer_in(data: bytes, sender: Endpoint) -> JSONObject:
+    """Raises Refused if the reply has no answer."""
+    reply = parse_object(data)
+    if isinstance(answer := reply.get("ok"), dict):
+        return answer
+    error = as_object(reply.get("error"))
+    invalid = f"invalid reply from {sender.address}: it has neither an answer nor an error"
+    raise Refused(str(error.get("code", "malformed")), str(error.get("message", invalid)))
 
 
 def _selection(node: str | None, nodes: str | None, group: str | None, labels: Mapping[str, str] | None) -> JSONObject:

@@ -101,6 +101,10 @@ class Connection:
     def has_failed(self) -> bool:
         return self._attempts.has_failed
 
+    def describe_silence(self, seconds: float) -> str:
+        problem = self.problem or "it is connected, and may be stopped or overloaded"
+        return f"no answer from {self.endpoint.address} within {seconds:g} s: {problem}"
+
     def advance(self, now: float) -> None:
         """Never waits."""
         if self._process != os.getpid():

@@ -21,6 +21,7 @@ _OPTIONS: Options = [
 ]
 LINGER = 500  # ms for the last frames to leave
 STARTING_TIME = 2.0  # s in which a node's first connections may still be under way
+_TIME_OF_OTHERS = 1.0  # s that further detectors may take after the first
 _WARNING_DELAY = 3.0  # s without a subscriber; a quick restart of the detector is not logged
 
 
@@ -87,7 +88,7 @@ def deliver(
     frames: Iterable[bytes], announcement: Announcement, endpoints: Sequence[Endpoint], log: Log, *, patience: float = 0,
     wait: Callable[[Sequence[Socket], float], object] = wait_in_program,
 ) -> None:
-    """Sends the frames once to each detector, on the caller's thread. A detector that is away is tried again for `patience` seconds.
+    """Sends the frames once to each detector, on the caller's thread. Until one has them, all are tried again for `patience` seconds.
 
     The frames are read anew for each detector, just before they are sent.
     """
@@ -104,7 +105,11 @@ def deliver(
                     for frame in frames:
                         detector.connection.send(frame)
                     waiting.remove(detector)
-                elif now >= end or not detector.is_starting and now >= start + patience:
+            if any(detector.prefixes for detector in detectors):
+                patience = 0
+                end = min(end, now + _TIME_OF_OTHERS)
+            for detector in list(waiting):
+                if now >= end or not detector.is_starting and now >= start + patience:
                     detector.warn()
                     waiting.remove(detector)
             if waiting:

@@ -2,7 +2,6 @@
 import ipaddress
 import os
 import re
-import socket
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
@@ -77,12 +76,17 @@ def addresses(given: str | Sequence[str] | None, variable: str, beside: str | No
     return found
 
 
-def one_address(given: str | None, variable: str, beside: str | None = None) -> str:
-    """A variable may list several endpoints of one detector."""
-    found = addresses(given, variable, beside)
-    if given is not None and len(found) > 1:
-        raise ValueError(f"{given!r} is not one endpoint: each detector has its own events and answers, so use one call for each")
-    return found[0]
+def feed_addresses(events: str | None, control: str | None) -> list[tuple[str, str]]:
+    """The addresses for events and for requests of each detector to which a subscriber may turn."""
+    for given, variable in ((events, "PHI_EVENTS"), (control, "PHI_CONTROL")):
+        if given is not None and len(addresses(given, variable)) > 1:
+            raise ValueError(f"{given!r} is not one endpoint: each detector has its own events and answers, so use one call for each")
+    found = addresses(events, "PHI_EVENTS", beside=control), addresses(control, "PHI_CONTROL", beside=events)
+    # An endpoint of another transport leads to the same detector.
+    feeds, controls = ([address for address in side if address.startswith("tcp://")] for side in found)
+    if len(feeds) == len(controls) > 1:
+        return list(zip(feeds, controls, strict=True))
+    return [(found[0][0], found[1][0])]
 
 
 def secured(names: Sequence[str], key: KeyPath | None, server_key: ServerKeys | None, insecure: bool | None, for_nodes: bool = True) -> list[Endpoint]:
@@ -139,18 +143,7 @@ def _fallback(variable: str, beside: str | None) -> str:
         return _neighbour(other, variable) or "127.0.0.1"
     invited = invitation.find(for_nodes=variable == "PHI_HEARTBEATS")
     hosts = invited.addresses if invited else []
-    if len(hosts) > 1 and variable != "PHI_HEARTBEATS":
-        hosts = [next(filter(_is_up, hosts), hosts[0])]
     return ",".join(_completed(host, "PHI_HEARTBEATS", variable) or host for host in hosts) or "127.0.0.1"
-
-
-def _is_up(detector: str) -> bool:
-    control = Endpoint(_completed(detector, "PHI_HEARTBEATS", "PHI_CONTROL") or "")
-    try:
-        socket.create_connection((control.host, int(control.address.rpartition(":")[2])), timeout=1).close()
-    except (OSError, ValueError):
-        return False
-    return True
 
 
 def _with_invitation(endpoint: Endpoint, insecure: bool, for_nodes: bool) -> Endpoint:

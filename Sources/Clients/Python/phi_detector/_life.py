@@ -14,6 +14,7 @@ from ._own_pauses import end_pause, is_paused
 from ._runner import Runner, log_about
 from ._sender import Ending, Plan
 
+_TIME_TO_LEAVE = 0.05  # s; libzmq writes on its own thread, and does not say when it has
 _END_TIMEOUT = 10.0  # s; a sender needs at most 2 s for its connections, and 0.5 s for each that is stuck
 #: For how many seconds after a goodbye a failure of the process is still the node's. The exception that ends a program often
 #: cancels the task of the node first, and a server may fail after its shutdown hooks.
@@ -77,6 +78,20 @@ class Life:
     @property
     def is_subscribed(self) -> bool:
         return self._runner.is_subscribed
+
+    @property
+    def incarnation(self) -> int:
+        return self._runner.plan.incarnation
+
+    def wait_until_known(self, seconds: float) -> bool:
+        end = time.monotonic() + seconds
+        while True:
+            now = time.monotonic()
+            is_known = now >= self._runner.known_since + _TIME_TO_LEAVE
+            is_first_second = time.time() < self.incarnation + 1
+            if now >= end or not self.is_running or is_known and not is_first_second:
+                return is_known
+            time.sleep(0.01)
 
     def command(self, line: bytes) -> None:
         self._runner.command(line)

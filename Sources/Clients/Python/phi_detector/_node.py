@@ -52,6 +52,21 @@ class Publisher:
         """Whether a detector receives the heartbeats at present."""
         return self._life.is_subscribed
 
+    @property
+    def incarnation(self) -> int:
+        """The number of this start, as `Member.incarnation` has it."""
+        return self._life.incarnation
+
+    def wait_until_known(self, timeout: float = 5.0) -> bool:
+        """Waits until a heartbeat has gone to a connected detector, so that a crash from now on is reported.
+
+        It also lets the second of the start pass, so that a successor has another incarnation. It returns False if no detector has got
+        a heartbeat within `timeout` seconds. Heartbeats go on in any case. In a coroutine, use `asyncio.to_thread`.
+        """
+        if not timeout >= 0:
+            raise ValueError(f"timeout must be at least 0 seconds, found {timeout!r}")
+        return self._life.wait_until_known(timeout)
+
     def pulse(self) -> None:
         """Says that the work is alive, for `pulse_timeout`. It never blocks. Any thread, and any process forked from this one, may call it.
 

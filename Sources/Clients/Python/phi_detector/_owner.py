@@ -24,6 +24,10 @@ class Owner:
     def note_subscribed(self, is_subscribed: bool) -> None:
         self._write(subscribed=is_subscribed)
 
+    def note_known(self) -> None:
+        """A heartbeat has gone to a detector that has subscribed."""
+        self._write(known=True)
+
     def log(self, level: int, text: str) -> None:
         self._write(level=level, text=text)
 

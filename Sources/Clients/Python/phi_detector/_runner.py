@@ -8,6 +8,7 @@ import contextlib
 import dataclasses
 import json
 import logging
+import math
 import os
 import socket
 import subprocess
@@ -52,6 +53,8 @@ class Runner:
         #: A child that replaces another one has a new incarnation.
         self.plan = plan
         self.is_subscribed = False
+        #: When the first heartbeat went to a detector.
+        self.known_since = math.inf
         self._process = os.getpid()
         self._is_ending = False
         self._is_following = True
@@ -180,6 +183,8 @@ class Runner:
                 for fields in map(parse_object, lines):
                     if "subscribed" in fields:
                         self.is_subscribed = fields["subscribed"]
+                    elif "known" in fields:
+                        self.known_since = time.monotonic()
                     elif fields:
                         self.log(fields["level"], fields["text"])
         self.is_subscribed = False

@@ -86,6 +86,7 @@ class Sender:
         self._was_stalled = plan.is_resumed
         self._detectors = [Detector(endpoint, announcement, plan.interval, owner.log, self._start) for endpoint in plan.endpoints]
         self._is_subscribed = False
+        self._is_known = False
         self._unread = b""
         self._is_ending = False
         self._report: Report | None = None
@@ -126,6 +127,9 @@ class Sender:
         now = time.monotonic()
         if (frame := self._pacing.frame(now)) and not self._owner.is_stopped() and not self._is_stalled(now):
             self._send(frame)
+            if not self._is_known and any(detector.prefixes for detector in self._detectors):
+                self._is_known = True
+                self._owner.note_known()
         if self._is_subscribed != any(detector.prefixes for detector in self._detectors):
             self._is_subscribed = not self._is_subscribed
             self._owner.note_subscribed(self._is_subscribed)

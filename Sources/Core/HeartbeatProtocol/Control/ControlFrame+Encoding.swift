@@ -5,6 +5,7 @@ extension ControlFrame {
     package init(id: Int64 = 0, _ request: ControlRequest) {
         switch request {
         case .events(let query): self.init(id: id, query)
+        case .members(let query): self.init(id: id, query)
         case .history(let request): self.init(id: id, request)
         case .incidents: self.init(id: id, do: .incidents)
         case .pastIncidents(let cursor, let limit):

@@ -7,6 +7,7 @@ package struct ControlFrame: Codable, Hashable, Sendable {
         case status, nodes, events, snapshot, explain, tune
         case whatIf = "what-if"
         case pause, resume, forget, record, history, overview, groups, incidents, availability, backup, wait, suggest
+        case members
     }
     /// An integer that is returned with the reply; 0 if the request has none.
     package var id: Int64

@@ -4,6 +4,7 @@ import PhiAccrual
 /// a request that the other answers.
 package enum ControlRequest: Hashable, Sendable {
     case events(EventQuery)
+    case members(MembersQuery)
     case history(HistoryRequest)
     case incidents
     /// The open incidents, and one page of those that ended.
@@ -197,6 +198,7 @@ extension ControlFrame.Action {
         case .groups: ["cursor", "limit"]
         case .events, .snapshot: ["since", "epoch", "prefix", "state", "limit"]
         case .wait: ["since", "epoch", "prefix", "state"]
+        case .members: ["level", "group", "epoch", "since", "cursor", "limit"]
         case .history: ["from", "to", "nodes", "group", "level", "cursor"]
         case .explain: ["node"]
         case .tune: ["level", "policy", "unset", "group", "node"]
@@ -238,6 +240,7 @@ extension ControlFrame {
         case .events: return .events(try query(.all))
         case .snapshot: return .events(try query(.snapshot))
         case .wait: return .events(try query(.news))
+        case .members: return .members(MembersQuery(self, limit: boundedLimit))
         case .history: return .history(try historyRequest())
         case .incidents:
             guard cursor != nil || limit != nil else { return .incidents }

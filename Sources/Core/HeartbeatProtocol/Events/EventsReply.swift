@@ -1,9 +1,11 @@
-/// A reply to `events` or `snapshot`, in which each event keeps the bytes with which it was published.
+/// A reply to `events`, `snapshot`, or `members`, in which each event keeps the bytes with which it was published.
 ///
 /// A general decoder has no access to those bytes. So the events are cut out first, and it reads only the rest.
 package struct EventsReply {
     /// The reply with a zero in place of each event.
     package let frame: ControlReply<EventsAnswer<Int>>
+    /// The JSON of `frame`, for an answer with further fields.
+    package let frameJSON: [UInt8]
     package let events: [(sequence: UInt64, json: [UInt8])]
 
     /// Nil if it is no such reply.
@@ -19,6 +21,7 @@ package struct EventsReply {
         rest += json[end...]
         guard let frame = try? WireJSON.decode(ControlReply<EventsAnswer<Int>>.self, from: rest) else { return nil }
         self.frame = frame
+        frameJSON = rest
         events = places.compactMap { sequence, range in sequence.map { ($0, Array(json[range])) } }
     }
 

@@ -3,7 +3,7 @@ import PhiAccrual
 /// A notice about a node that the service has for incidents, and that changes no verdict.
 package struct NodeNotice: Hashable, Sendable {
     package enum Change: Hashable, Sendable {
-        /// A suspected node has announced other labels.
+        /// A node has announced other labels.
         case relabelled
         /// An operator has forgotten a node that the detector does not watch. A subscriber may still count it as down.
         case forgotten
@@ -40,7 +40,7 @@ extension NoticeMessage {
         switch notice.change {
         case .relabelled:
             code = NodeNotice.relabelledCode
-            explanation = "The node has other labels now. It is still suspected."
+            explanation = "The node has other labels now."
         case .forgotten:
             code = NodeNotice.forgottenCode
             explanation = "An operator has forgotten the node, so it no longer counts as down."

@@ -10,8 +10,6 @@ package enum ServiceNotice: Hashable, Sendable {
     case observed(SelfObservation.Finding)
     /// The detector was paused this often, and this long in all, since the last such notice.
     case pausedRepeatedly(count: Int, Duration)
-    /// So many more nodes were started again within a second that they have no notices of their own.
-    case restarted(count: Int)
     /// Heartbeats arrive with so many more keys whose names were not announced.
     case unnamed(count: Int)
     /// A limit refused so much since the last such notice.
@@ -92,10 +90,6 @@ extension NoticeMessage {
             explanation =
                 "The detector was paused \(counted(count, "more time")), for \(Explanation.formatted(time.nanoseconds)) in all; "
                 + "node timeouts are extended."
-        case .restarted(let count):
-            code = Notice.Code.restarted.rawValue
-            numbers["count"] = Double(count)
-            explanation = "\(counted(count, "more node")) restarted within the same second."
         case .unnamed(let count):
             code = Notice.Code.unnamed.rawValue
             numbers["count"] = Double(count)

@@ -3,7 +3,7 @@ import Platform
 
 /// An event with its number: what the event log keeps, the state store stores and restores, and subscribers receive.
 ///
-/// The JSON is the event. Its bytes never change after the event got its number; `EventMessage.init(_:)` parses them.
+/// The JSON is the event. `EventMessage.init(_:)` parses it. Its bytes never change, except that `PresentLife` updates the state.
 /// Incarnation, verdict, and time are copied from it, so that neither storing events nor restoring the verdicts of all
 /// nodes parses JSON.
 package struct StoredEvent: Hashable, Sendable {
@@ -57,9 +57,11 @@ extension StoredEvent {
     }
     /// The `cause` of a transition; nil without one.
     package var cause: String? { text(after: #""cause":"#) }
+    /// The `code` of a notice; nil for a transition.
+    package var code: String? { verdict == nil ? text(after: #""code":"#) : nil }
     /// Whether it is the last event that the state keeps of its topic: a node was forgotten.
     package var endsTopic: Bool {
-        verdict.map { $0 == .forgotten } ?? (text(after: #""code":"#) == NodeNotice.forgottenCode)
+        verdict.map { $0 == .forgotten } ?? (code == NodeNotice.forgottenCode)
     }
     /// The `threshold.seconds` of a transition; nil without them.
     package var timeoutSeconds: Double? { json(after: #""threshold":{"#)?.number(after: #""seconds":"#) }

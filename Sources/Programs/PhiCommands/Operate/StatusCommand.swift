@@ -86,7 +86,7 @@ struct StatusCommand: AsyncParsableCommand {
         if detectors.from.count == 1 { detectors.quorum = 1 }  // or else --from would have no effect
         let quorum = try detectors.detectors(with: keys)
         if detectors.isVoting { return try await compare(quorum) }
-        var client = try ControlClient(endpoint: quorum.detectors[0].control)
+        var client = try ControlClient(anyOf: detectors.controls(with: keys))
         while watch {
             do {
                 let lines = lines(try report(from: &client, in: state))

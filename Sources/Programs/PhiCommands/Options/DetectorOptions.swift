@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandSupport
+import HeartbeatProtocol
 import PhiClient
 
 /// Options of the commands that read from one detector, or from several that watch the same nodes.
@@ -25,12 +26,31 @@ struct DetectorOptions: ParsableArguments {
     var isVoting: Bool { from.count > 1 || quorum != nil }
 
     func validate() throws {
+        if !from.isEmpty { try requireControlForEach() }
+        if isVoting { _ = try detectors(with: nil) }
+    }
+
+    private func requireControlForEach() throws {
         guard control.isEmpty || control.count == max(1, from.count) else {
             throw ValidationError(
                 "found \(control.count) --control for \(from.count) --from: give one for each detector, in the same order"
             )
         }
-        if isVoting { _ = try detectors(with: nil) }
+    }
+
+    /// The endpoints for requests of all detectors that are named, or that the invitation has.
+    func controls(with keys: KeyOptions) throws -> [Endpoint] {
+        if from.count > 1 { return try detectors(with: keys).detectors.map(\.control) }
+        return try keys.endpoints(of: .control, given: control, beside: from.first)
+    }
+
+    /// The detectors of the invitation or the variables, if there are several. Empty if an option names a detector.
+    func alternatives(with keys: KeyOptions) throws -> [FeedEndpoints] {
+        guard from.isEmpty, control.isEmpty, !isVoting else { return [] }
+        // An endpoint of another transport leads to the same detector.
+        let events = try keys.endpoints(of: .events, given: []).filter { $0.port != nil }
+        let controls = try keys.endpoints(of: .control, given: []).filter { $0.port != nil }
+        return events.count > 1 && events.count == controls.count ? zip(events, controls).map { ($0, $1) } : []
     }
 
     /// - Parameter keys: Nil if the endpoints will not be used.
@@ -42,6 +62,7 @@ struct DetectorOptions: ParsableArguments {
             // A variable lists several endpoints of one detector.
             return given.isEmpty ? [found[0]] : found
         }
+        try requireControlForEach()
         let events = try find(.events, from, beside: control)
         let controls = control.isEmpty && isVoting ? [] : try find(.control, control, beside: from)
         return try Parsing.explained {
@@ -49,5 +70,21 @@ struct DetectorOptions: ParsableArguments {
                 quorum,
                 of: events.enumerated().map { try VantagePoint(events: $1, control: controls.dropFirst($0).first) })
         }
+    }
+}
+
+extension Array {
+    /// Puts the detector first that has the log of a cursor, because no other one can continue exactly there.
+    ///
+    /// - Parameter prefix: Selects the log, as in `EventQuery`.
+    func preferringLog(of cursor: EventCursor?, prefix: String = "", control: (Element) -> Endpoint) -> [Element] {
+        guard let cursor, count > 1 else { return self }
+        let query = EventQuery(.snapshot, since: UInt64(Int64.max), epoch: cursor.epoch, prefix: prefix)
+        func ask(_ detector: Element) throws -> EventsAnswer<Int> {
+            var client = try ControlClient(endpoint: control(detector))
+            return try client.request(ControlFrame(.events(query)), within: .seconds(2))
+        }
+        let first = firstIndex { (try? ask($0)) != nil } ?? 0
+        return Array(self[first...] + self[..<first])
     }
 }

@@ -25,9 +25,11 @@ struct RequestOptions: ParsableArguments {
 
     func validate() { Console.warnIfRepeated("--control") }
 
-    var endpoint: Endpoint { get throws { try keys.endpoints(of: .control, given: control.map { [$0] } ?? [])[0] } }
+    /// An invitation to a cluster has several.
+    var endpoints: [Endpoint] { get throws { try keys.endpoints(of: .control, given: control.map { [$0] } ?? []) } }
+    var endpoint: Endpoint { get throws { try endpoints[0] } }
 
-    func makeClient() throws -> ControlClient { try ControlClient(endpoint: endpoint) }
+    func makeClient() throws -> ControlClient { try ControlClient(anyOf: endpoints) }
 
     /// Sends a request and prints the answer: as JSON or as text.
     /// - Parameter defaultTimeout: Timeout of the request unless the user set `--timeout`.

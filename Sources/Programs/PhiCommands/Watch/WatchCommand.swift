@@ -20,6 +20,9 @@ struct WatchCommand: AsyncParsableCommand {
             Prints the current state of all nodes, and then every change as it happens: text on a terminal, one JSON \
             object per line in a pipe. It fetches events that it missed, as long as the detector keeps them.
 
+            With --members, it prints which nodes join and which are lost, also if they restart at once. Use this in a program \
+            that keeps a list of living nodes. docs/how-to/subscribe.md has the promise and the format.
+
             With --exec, it also runs a shell command for each event. The command gets the event as JSON on its standard \
             input, and its parts in the variables PHI_EVENT_KIND, PHI_EVENT_GROUP, PHI_EVENT_NODE, PHI_EVENT_LEVEL, \
             PHI_EVENT_FROM, PHI_EVENT_TO, PHI_EVENT_CODE, PHI_EVENT_AT, PHI_EVENT_EPOCH, PHI_EVENT_SEQUENCE, and \
@@ -34,7 +37,7 @@ struct WatchCommand: AsyncParsableCommand {
             With --cursor, the next 'phi watch' continues where this one ended, so the command runs at least once for each \
             event. It runs again only for events whose command was interrupted: PHI_EVENT_ATTEMPT is then above 1, and \
             PHI_EVENT_ID is the same. If the detector no longer has the next event, 'phi watch' exits with status 2, and the \
-            next one continues from the current state. With --start, it continues at once.
+            next one continues from the current state. With --start, or at another detector of a cluster, it continues at once.
 
             With several --from, it prints only the verdicts on which a quorum of those detectors agrees, with their votes. \
             docs/reference/quorum.md shows the steps. If commands are slow, a suspicion that has already ended \
@@ -57,6 +60,8 @@ struct WatchCommand: AsyncParsableCommand {
             """)
 
     @OptionGroup var detectors: DetectorOptions
+    @Flag(help: "Print the living members, and then who joins and who is lost, instead of events.")
+    var members = false
     @Option(
         help: ArgumentHelp(
             "Publish a notice if a node has had too few votes for this time (default 60s).", valueName: "duration"),
@@ -83,13 +88,7 @@ struct WatchCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Only changes to this verdict, such as trusted (repeatable).", valueName: "state"))
     var to: [Verdict] = []
     @OptionGroup var kinds: KindOption
-    @Option(
-        help: ArgumentHelp(
-            "Format: 'text', or 'json' with one object per line (default: text on a terminal, JSON in a pipe).",
-            valueName: "format"))
-    var output: Output?
-    @Flag(help: "Short for '--output json'.")
-    var json = false
+    @OptionGroup var format: Format
     @OptionGroup var times: TimeOptions
     @Option(
         name: .customLong("exec"), help: ArgumentHelp("Run this shell command for each event.", valueName: "command"))
@@ -137,8 +136,20 @@ struct WatchCommand: AsyncParsableCommand {
 
     enum RequiredCause: String, ExpressibleByArgument, CaseIterable { case timeout }
     enum Output: String, ExpressibleByArgument, CaseIterable { case text, json }
+    struct Format: ParsableArguments {
+        @Option(
+            help: ArgumentHelp(
+                "Format: 'text', or 'json' with one object per line (default: text on a terminal, JSON in a pipe).",
+                valueName: "format"))
+        var output: Output?
+        @Flag(help: "Short for '--output json'.")
+        var json = false
+
+        var isJSON: Bool { output == .json || output == nil && (json || !Console.isTerminal) }
+    }
 
     func validate() throws {
+        if members { try validateForMembers() }
         guard (1...1000).contains(jobs) else {
             throw ValidationError("--jobs must be from 1 to 1000, found \(jobs)")
         }
@@ -173,6 +184,20 @@ struct WatchCommand: AsyncParsableCommand {
         }
     }
 
+    private func validateForMembers() throws {
+        let aboutEvents = [
+            ("--exec", command != nil), ("--start", start != nil), ("--from-state", !fromState.isEmpty),
+            ("--to", !to.isEmpty),
+            ("--kind", !kinds.selected.isEmpty), ("--notify", notify.file != nil),
+            ("--quorum", detectors.quorum != nil),
+            ("--undecided-after", undecidedAfter != nil), ("--require-cause", requireCause != nil),
+            ("--etcd", !cluster.etcd.isEmpty), ("a second --level", level.count > 1),
+        ]
+        guard let option = aboutEvents.first(where: \.1)?.0 else { return }
+        throw ValidationError(
+            "--members cannot be used with \(option): it selects by --group, --node, --label, and one --level")
+    }
+
     private var etcd: (cluster: String, etcd: EtcdAccess)? {
         get throws { cluster.withoutEtcd == nil ? try cluster.access(isInsecure: keys.isInsecure) : nil }
     }
@@ -194,6 +219,15 @@ struct WatchCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        guard members else { return try await watchEvents() }
+        let watch = MemberWatch(
+            membership: Membership(of: try nodes.selection, level: level.first),
+            detectors: try detectors.controls(with: keys),
+            times: format.isJSON ? nil : times.text(), timeout: timeout)
+        try await watch.run(for: time)
+    }
+
+    private func watchEvents() async throws {
         if notify.testNotify, let file = try InvalidConfiguration.reported(notify.read) {
             return try file.receivers.sendTests(scope: file.incidents.scope, page: file.page)
         }
@@ -205,8 +239,7 @@ struct WatchCommand: AsyncParsableCommand {
         let file = try cursor.map { try CursorFile(path: $0) }
         let known = try file?.read()
         let (first, (problems, report)) = (FirstProblem(), AsyncStream<Void>.makeStream())
-        let asJSON = output == .json || output == nil && (json || !Console.isTerminal)
-        let (filter, text) = (try filter, asJSON ? nil : EventText(times: times.text()))
+        let (filter, text) = (try filter, format.isJSON ? nil : EventText(times: times.text()))
         let hooks = try command.map { line in
             try WatchHooks(
                 plan(for: line), filter: filter, text: text, record: known, in: file,
@@ -222,11 +255,11 @@ struct WatchCommand: AsyncParsableCommand {
         }
         let feed =
             try cluster.withoutEtcd.map {
-                .members(
+                .journal(
                     of: $0,
-                    try detectors.from.count > 1
-                        ? quorum.detectors.map(\.control)
-                        : keys.endpoints(of: .control, given: detectors.control, beside: detectors.from.first))
+                    try detectors.controls(with: keys).preferringLog(
+                        of: known?.cursor, prefix: EventQuery.clusterPrefix
+                    ) { $0 })
             } ?? VerdictFeed(quorum, isVoting: detectors.isVoting, cluster: etcd)
         let notifier = try await WatchNotifier(notify, reading: feed) { report.finish() }
         let subscriber = try subscribe(view, to: feed, after: known, hooks: hooks)
@@ -283,6 +316,13 @@ struct WatchCommand: AsyncParsableCommand {
         start.revision = afterRevision
         start.printed = view.filter
         if record?.cursor != nil, hooks?.followsPauses == true { start.onState = { view.recall($0) } }
+        var feed = feed
+        let alternatives = cluster.cluster == nil ? try detectors.alternatives(with: keys) : []
+        let ordered = alternatives.preferringLog(of: start.cursor) { $0.control }
+        if let first = ordered.first {
+            feed = .detector(try VantagePoint(events: first.events, control: first.control))
+            start.others = Array(ordered.dropFirst())
+        }
         let subscriber = try feed.subscribe(from: start) { view.show($0) }
         try feed.detectors.map(\.events).reportSecurityProblems(as: .subscribe, unless: { view.isReceiving })
         return subscriber

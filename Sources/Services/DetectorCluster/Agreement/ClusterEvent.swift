@@ -63,6 +63,24 @@ extension ClusterEvent {
     }
 }
 
+extension [ClusterEvent] {
+    /// The state that follows from the last events of all keys, which are in order. Living nodes have their present life and labels.
+    func presentState(withAmendments: Bool) -> [ClusterEvent] {
+        // What the later notices say, for each node that has a later event.
+        var later: [NodeIdentity: [PresentLife]] = [:]
+        var state: [ClusterEvent] = []
+        for var event in reversed() {
+            guard let node = event.message.node else { continue }
+            let isOutdated = event.message.amendment == .relabelled && later[node] != nil
+            for life in (later[node] ?? []).reversed() { event.message = life.updating(event.message) }
+            if let life = PresentLife(event.message) { later[node, default: []].append(life) }
+            if event.message.kind == .transition, later[node] == nil { later[node] = [] }
+            if !isOutdated, event.isState(withAmendments: withAmendments) { state.append(event) }
+        }
+        return state.reversed()
+    }
+}
+
 /// Writes the events of one transaction, and numbers them within it.
 struct EventWriter {
     private var place: EventPosition

@@ -91,7 +91,12 @@ struct ClusterIncidents: Sendable {
         case .event(let event) where event.isAboutPause: output.events.append(event)
         // While it runs, it has such notices of its own.
         case .event(let event) where event.isForOtherHistories: break
-        case .event(let event): verdicts.receive(common: event)
+        case .event(let event):
+            if verdicts.isConfirmed(by: event) {
+                nodes.apply(event)
+                output.events.append(event)
+            }
+            verdicts.receive(common: event)
         case .gap: verdicts.noteGap(at: now)
         case .live: verdicts.noteLive(time: time)
         }

@@ -82,8 +82,9 @@ struct ClusterJournal {
         case .past(let event): add(past: event, to: availability)
         case .incompletePast: isPastComplete = false
         case .events(let events):
-            for event in events where held == nil || event.kind == .transition || event.isAboutPause {
-                append(event, to: availability)
+            for event in events
+            where held == nil || event.kind == .transition || event.isAboutPause || PresentLife(event) != nil {
+                append(missedNotice(before: event, at: time) ?? event, to: availability)
             }
         case .stateComplete:
             for case (let level?, let group?, let name?) in log.state.filter({ !$0.isDropped }).map(
@@ -103,6 +104,14 @@ struct ClusterJournal {
                 append(.notice(common), to: availability)
             }
         }
+    }
+
+    /// A verdict that the log has already may be on a later life of the node, or come with other labels.
+    private func missedNotice(before event: EventMessage, at time: Timestamp) -> EventMessage? {
+        guard case .transition(let present) = event, let last = log.lastTransition(on: event.topic),
+            last.verdict == present.to, case .transition(let known)? = try? EventMessage(last.unpacked)
+        else { return nil }
+        return NoticeMessage(from: known, to: present, at: time).map(EventMessage.notice)
     }
 
     /// Whether the log lacks an event from etcd. The stored position lags by some seconds, so the first events may be in the log already.
@@ -169,6 +178,8 @@ struct ClusterJournal {
 
     private mutating func append(_ event: EventMessage, to availability: AvailabilityLink) {
         guard pauses.admits(event) else { return }
+        // Each detector of the node passes its new labels on.
+        if event.amendment == .relabelled, !event.labels.isEmpty, event.node.map(log.labels) == event.labels { return }
         var event = event
         if case .transition(var change) = event {
             let last = log.lastTransition(on: event.topic)?.verdict
@@ -194,11 +205,15 @@ struct ClusterJournal {
         if isTimeUp, store?.loss != nil { _ = store?.resume(with: log) }
     }
 
-    /// - Precondition: The query has the prefix of the cluster.
-    mutating func answer(_ query: EventQuery, _ received: ReceivedRequest) throws(ControlError) {
+    func requireVerdicts() throws(ControlError) {
         guard held == nil else {
             throw ControlError(.busy, "the detector has not read the verdicts of its cluster yet")
         }
+    }
+
+    /// - Precondition: The query has the prefix of the cluster.
+    mutating func answer(_ query: EventQuery, _ received: ReceivedRequest) throws(ControlError) {
+        try requireVerdicts()
         var query = query
         query.prefix = String(query.prefix.trimmingPrefix(EventQuery.clusterPrefix))
         guard query.selection != .news else {

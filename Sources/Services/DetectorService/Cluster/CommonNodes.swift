@@ -39,7 +39,10 @@ final class CommonNodes: Sendable {
         let key = NodeKey(of: identity)
         nodes.withLock { nodes in
             guard case .transition(let change) = event, let level = levels.firstIndex(of: change.level) else {
-                if event.amendment == .relabelled { nodes[key]?.labels = event.labels }
+                guard let present = PresentLife(event) else { return }
+                nodes[key]?.labels = event.labels
+                if let incarnation = present.incarnation { nodes[key]?.incarnation = incarnation }
+                if let life = present.life { nodes[key]?.life = life }
                 return
             }
             guard change.to != .forgotten else {

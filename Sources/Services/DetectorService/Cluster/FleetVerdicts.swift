@@ -25,6 +25,8 @@ struct FleetVerdicts: Sendable {
     /// The own verdicts that may have to overrule, and since when.
     private var candidates: [Subject: Instant] = [:]
     private var overruled: Set<Subject> = []
+    /// The nodes that this detector has lost while it was learning them, and since when. The others may never have heard them.
+    private var lostWhileLearning: [Subject: Instant] = [:]
     /// False while the feed delivers its state.
     private var isLive = false
     private var isAlone = false
@@ -76,6 +78,12 @@ struct FleetVerdicts: Sendable {
         if !overruled.contains(subject) { show(change, of: subject) }
     }
 
+    /// Whether this is a part of the cluster's state that repeats a shown verdict. The node may have restarted meanwhile.
+    func isConfirmed(by event: EventMessage) -> Bool {
+        guard !isLive, case .transition(let change) = event, let node = event.node else { return false }
+        return change.to.isUp && shown[Subject(node: node, level: change.level)] == change.to
+    }
+
     // MARK: This detector
 
     mutating func receive(own event: EventMessage, at now: Instant) {
@@ -89,6 +97,7 @@ struct FleetVerdicts: Sendable {
         // A cluster has no verdict on a node that is being learned, but a group counts such nodes.
         let isUnknown = isLive && common[subject] == nil && shown[subject] ?? .learning == .learning
         if isUnknown, change.to == .learning || change.to == .forgotten { show(change, of: subject) }
+        lostWhileLearning[subject] = shown[subject] == .learning && !change.to.isUp ? now : nil
     }
 
     /// Call it about once a second.
@@ -104,6 +113,11 @@ struct FleetVerdicts: Sendable {
         isCutOff = isAlone && !candidates.isEmpty && missesMostNodes
         for subject in Self.ordered(candidates.keys) { consider(subject, at: now) }
         guard !isAlone, isLive else { return }
+        for subject in Self.ordered(lostWhileLearning.filter { now - $0.value > Self.timeToAgree }.keys) {
+            lostWhileLearning[subject] = nil
+            let isUnknown = common[Subject(node: subject.node, level: levels[0])] == nil
+            if isUnknown, shown[subject] == .learning { forget(subject, cause: .retention, time: time) }
+        }
         for subject in Self.ordered(overruled) {
             let timeout = Duration.seconds(min(max(0, own[subject]?.threshold.seconds ?? 0), 600))
             guard now - lastAlone > Self.timeToAgree + timeout else { continue }

@@ -1,4 +1,5 @@
 import DequeModule
+import HeartbeatProtocol
 import PhiAccrual
 
 /// What waits for the event publisher. Verdicts go first, since people and programs act on them, and a reply goes after everything
@@ -32,9 +33,9 @@ struct EventLanes {
         let previous: Int?
         var hasMoved = false
     }
-    private enum Other {
+    private enum Entry {
         case event(Place)
-        case input(EventPublisherInput.Numbered)
+        indirect case input(EventPublisherInput.Numbered)
     }
     private struct Lane<Element> {
         private var elements = Deque<Element>()
@@ -67,11 +68,11 @@ struct EventLanes {
     /// First verdicts keep their place while fewer verdicts wait: these take some hundredths of a second.
     static let maxInOrder = 1000
 
-    private var verdicts = Lane<Place>()
+    private var verdicts = Lane<Entry>()
     private var firstVerdicts = Lane<FirstVerdict>()
     /// Position of each node's last one in `firstVerdicts`.
     private var lastFirstVerdicts: [NodeIdentity: Int] = [:]
-    private var others = Lane<Other>()
+    private var others = Lane<Entry>()
     private var replies = Lane<(verdicts: Int, firstVerdicts: Int, others: Int, reply: EventPublisherInput.Answered)>()
 
     var count: Int { verdicts.count + firstVerdicts.count + others.count + replies.count }
@@ -89,7 +90,7 @@ struct EventLanes {
             } else if !firstVerdicts.isEmpty || verdicts.count >= Self.maxInOrder, let node = event.subject {
                 append(place, of: node, isFirst: event.isFirstVerdict)
             } else {
-                verdicts.append(place)
+                verdicts.append(.event(place))
             }
         }
     }
@@ -100,7 +101,7 @@ struct EventLanes {
             firstVerdicts.append(FirstVerdict(place: place, previous: previous))
         } else {
             moveToVerdicts(upTo: lastFirstVerdicts.removeValue(forKey: node))
-            verdicts.append(place)
+            verdicts.append(.event(place))
         }
     }
 
@@ -109,18 +110,25 @@ struct EventLanes {
         guard let position, position >= firstVerdicts.removed else { return }
         moveToVerdicts(upTo: firstVerdicts[position].previous)
         firstVerdicts[position].hasMoved = true
-        verdicts.append(firstVerdicts[position].place)
+        verdicts.append(.event(firstVerdicts[position].place))
     }
 
-    mutating func append(_ input: EventPublisherInput.Numbered) { others.append(.input(input)) }
+    mutating func append(_ input: EventPublisherInput.Numbered) {
+        guard case .notice(.node(let notice), _) = input, notice.change == .relabelled else {
+            return others.append(.input(input))
+        }
+        // If later verdicts of the node overtook this notice, subscribers would end with its older labels.
+        moveToVerdicts(upTo: lastFirstVerdicts.removeValue(forKey: notice.node))
+        verdicts.append(.input(input))
+    }
+
     mutating func append(_ input: EventPublisherInput.Answered) {
         replies.append((verdicts.added, firstVerdicts.added, others.added, input))
     }
 
     /// The next verdict; without one, the next other element.
     mutating func next() -> Element? {
-        if let place = verdicts.popFirst() ?? nextFirstVerdict() { return element(at: place) }
-        return switch others.popFirst() {
+        switch verdicts.popFirst() ?? nextFirstVerdict().map(Entry.event) ?? others.popFirst() {
         case .event(let place): element(at: place)
         case .input(let input): .other(input)
         case nil: nil
@@ -158,6 +166,18 @@ struct EventLanes {
             first.firstVerdicts <= firstVerdicts.removed, first.others <= others.removed
         else { return nil }
         return replies.popFirst()?.reply
+    }
+}
+
+extension EventLanes.PendingEvent {
+    func message(nextIn log: EventLog, levels: [Level], publishedLate: Duration) -> EventMessage {
+        var message = EventMessage(event, levels: levels, publishedLate: publishedLate) { topic, instant in
+            log.nextPlace(on: topic, at: Timestamp(unixNanoseconds: instant.nanoseconds.addingSaturated(wallOffset)))
+        }
+        if event.subject != nil { message.labels = labels }
+        guard let failure, case .transition(var change) = message, change.to == .suspected else { return message }
+        change.quote(failure: failure)
+        return .transition(change)
     }
 }
 

@@ -82,6 +82,7 @@ struct EventLog: Sendable {
         latest[topic] = lastSequence
         guard case .transition(let transition) = message else {
             if case .notice(let notice) = message, notice.code == NodeNotice.forgottenCode { latest[topic] = nil }
+            if let life = PresentLife(message), let node = message.node { updateState(of: node, with: life) }
             return
         }
         lastOfLevel[transition.level] = lastSequence
@@ -101,6 +102,28 @@ struct EventLog: Sendable {
         }
         // Superseded events are removed once they are the majority, so an event costs constant time on average.
         if state.count > 64, 2 * superseded > state.count { removeSuperseded() }
+    }
+
+    private mutating func updateState(of node: NodeIdentity, with life: PresentLife) {
+        for place in placesInState(of: node) {
+            let updated = packer.pack(life.updating(state[place].unpacked))
+            storedBytes += updated.memory - state[place].memory
+            state[place] = updated
+            latest[updated.topic] = nil
+            latest[updated.topic] = updated.sequence
+        }
+    }
+
+    private func placesInState(of node: NodeIdentity) -> [Int] {
+        counts.keys.compactMap { level in
+            latest[PackedTopic(FeedTopic(level: level, group: node.group, node: node.name))].flatMap(state.place)
+        }
+    }
+
+    /// The labels of a node that is up at some level; empty for any other node.
+    func labels(of node: NodeIdentity) -> [String: String] {
+        let place = placesInState(of: node).filter { state[$0].verdict?.isUp == true }.max()
+        return place.flatMap { try? EventMessage(state[$0].unpacked) }?.labels ?? [:]
     }
 
     /// Gives the memory of superseded events back, if they are many. After many nodes began, they are half of the state.

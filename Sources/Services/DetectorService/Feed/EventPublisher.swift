@@ -27,6 +27,13 @@ struct EventPublisher: ~Copyable {
     /// Time for storing learned state when the service stops.
     private static let timeToClose: Duration = .seconds(3)
 
+    /// What is to be persisted and then published.
+    private struct Batch {
+        var events: [StoredEvent] = []
+        var changes: [StoreChange] = []
+        /// Logged once they are published, because a line takes longer than an event.
+        var unlogged: [EventMessage] = []
+    }
     private var sockets: EventSockets
     private let levels: [Level]
     private let endpoints: ServiceEndpoints
@@ -38,8 +45,6 @@ struct EventPublisher: ~Copyable {
     private var cluster: ClusterOutbox?
     private var incidents: IncidentOutbox
     private var operatorLog: OperatorLog
-    /// Logged once they are published, because a line takes longer than an event.
-    private var unlogged: [EventMessage] = []
     private var nextBeacon: Instant
     private let store: StoreWriter?
     private let backups: BackupSource
@@ -48,13 +53,12 @@ struct EventPublisher: ~Copyable {
     private var counter: FeedCounter
     private var lateness = FeedLateness()
     private var bursts = EventBursts()
-    /// To be persisted and then published.
-    private var pendingEvents: [StoredEvent] = []
-    private var changes: [StoreChange] = []
+    private var batch = Batch()
     /// What was last published about the loss of the state store; nil while that works.
     private var storeLoss: (reason: StoreError, since: Instant)?
     private var folded = FoldedNotices()
     private var eventChanges = EventChanges()
+    private var members: MemberRequests
 
     init(
         sockets: consuming EventSockets, log: EventLog, store: StoreWriter?, levels: [Level],
@@ -68,6 +72,7 @@ struct EventPublisher: ~Copyable {
         (self.log, self.levels, self.endpoints) = (log, levels, endpoints)
         started = links.now
         nextBeacon = started
+        members = MemberRequests(levels: levels.map(\.name))
         backups = BackupSource(clock: links.clocks.monotonic)
         counter = FeedCounter(feed, at: started)
         operatorLog = OperatorLog(logger: links.logger)
@@ -166,7 +171,7 @@ struct EventPublisher: ~Copyable {
             let worst = incidents.link.report.worst
             read(
                 FeedState(
-                    log: log, verdicts: cluster?.journal.log ?? log, levels: levels, mistakes: counter.recentMistakes,
+                    log: log, verdicts: verdicts, levels: levels, mistakes: counter.recentMistakes,
                     incidents: worst, sources: sources))
         case .request(let request): answer(request)
         case .reply(let reply): reply.deliver()
@@ -180,15 +185,15 @@ struct EventPublisher: ~Copyable {
         switch input {
         case .notice(let notice, let now): try number(notice, at: now)
         case .tuned(let level, let scope, let policy, let effectivePolicy, let now):
-            changes.append(.tuning(level: level, scope, policy))
+            batch.changes.append(.tuning(level: level, scope, policy))
             try number(.tuned(level: level, scope: scope, policy, effectivePolicy: effectivePolicy), at: now)
         case .incident(let change, let now):
             var message = EventMessage(change) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
             cluster?.add(&message)
-            unlogged.append(message)
+            batch.unlogged.append(message)
             try number(message)
         case .reset(let port): try reset(port)
-        case .changed(let changes): self.changes += changes
+        case .changed(let changes): batch.changes += changes
         }
     }
 
@@ -202,24 +207,13 @@ struct EventPublisher: ~Copyable {
         case .caughtUp(let time): try number(.feedCaughtUp(time), at: now)
         case nil: break
         }
-        changes += eventChanges.changes(after: event, in: links.clocks)
+        batch.changes += eventChanges.changes(after: event, in: links.clocks)
         counter.count(event)
-        let isFolded = if case .notice(let notice) = event { !folded.admits(notice) } else { false }
-        // Incidents and a cluster need each restart.
-        if isFolded, case .notice(let notice) = event, notice.code != .restarted { return }
-        var message = EventMessage(event, levels: levels, publishedLate: publishedLate) { topic, instant in
-            let civil = instant.nanoseconds.addingSaturated(pending.wallOffset)
-            return log.nextPlace(on: topic, at: Timestamp(unixNanoseconds: civil))
-        }
-        if event.subject != nil { message.labels = pending.labels }
-        if let failure = pending.failure, case .transition(var change) = message, change.to == .suspected {
-            change.quote(failure: failure)
-            message = .transition(change)
-        }
+        if case .notice(let notice) = event, !folded.admits(notice) { return }
+        var message = pending.message(nextIn: log, levels: levels, publishedLate: publishedLate)
         cluster?.add(&message)
         incidents.add(message)
-        if isFolded { return }
-        unlogged.append(message)
+        batch.unlogged.append(message)
         try number(message)
     }
 
@@ -227,9 +221,13 @@ struct EventPublisher: ~Copyable {
         counter.count(notice)
         guard folded.admits(notice, at: now) else { return }
         var message = EventMessage(notice) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
+        // The state store keeps only the last notice about a node, so each one must have the present labels.
+        if message.labels.isEmpty, message.amendment != .relabelled, let node = message.node {
+            message.labels = log.labels(of: node)
+        }
         if message.amendsVerdicts || message.isAboutPause { cluster?.add(&message) }
         // The other notices have their own lines in the log.
-        if case .node = notice { unlogged.append(message) }
+        if case .node = notice { batch.unlogged.append(message) }
         incidents.add(message)
         try number(message)
     }
@@ -237,25 +235,25 @@ struct EventPublisher: ~Copyable {
     private mutating func number(_ message: EventMessage) throws(ZeroMQError) {
         let event = StoredEvent(message)
         log.append(event, of: message)
-        pendingEvents.append(event)
+        batch.events.append(event)
         if cluster == nil { incidents.link.availability.add(AvailabilityEvent(message, json: event.json)) }
         cluster?.journal.add(own: message, to: incidents.link.availability)
-        if pendingEvents.count >= Self.eventsPerCommit { try publishPending() }
+        if batch.events.count >= Self.eventsPerCommit { try publishPending() }
     }
 
     private mutating func publishPending() throws(ZeroMQError) {
         defer { incidents.flush() }
         cluster?.journal.persist()
-        guard !pendingEvents.isEmpty || !changes.isEmpty else { return }
+        guard !batch.events.isEmpty || !batch.changes.isEmpty else { return }
         links.limits.note(kept: log.storedBytes, by: .eventLog)
-        store?.append(pendingEvents, changes)
-        changes.removeAll(keepingCapacity: true)
-        for event in pendingEvents { try sockets.publish(event, epoch: log.epoch) }
-        pendingEvents.removeAll(keepingCapacity: true)
+        store?.append(batch.events, batch.changes)
+        batch.changes.removeAll(keepingCapacity: true)
+        for event in batch.events { try sockets.publish(event, epoch: log.epoch) }
+        batch.events.removeAll(keepingCapacity: true)
         let now = links.now
         counter.published(at: now)
-        for message in unlogged { operatorLog.log(message, at: now) }
-        unlogged.removeAll(keepingCapacity: true)
+        for message in batch.unlogged { operatorLog.log(message, at: now) }
+        batch.unlogged.removeAll(keepingCapacity: true)
     }
 
     private mutating func reset(_ port: ServicePort) throws(ZeroMQError) {
@@ -313,6 +311,7 @@ struct EventPublisher: ~Copyable {
         incidents.link.put(beacon, at: now)
         sockets.subscribers.answer(from: log, isTimeUp: true)
         cluster?.journal.answerSubscribers(isTimeUp: true)
+        members.answerAll(from: verdicts, after: beacon)
         sendReplies()
     }
 
@@ -328,6 +327,7 @@ struct EventPublisher: ~Copyable {
         }
         sockets.subscribers.answer(from: log, isTimeUp: false)
         cluster?.journal.answerSubscribers(isTimeUp: false)
+        members.answer(from: verdicts)
         sendReplies()
     }
 
@@ -340,6 +340,10 @@ struct EventPublisher: ~Copyable {
                 try sockets.subscribers.add(query, rights: received.sender?.rights, sink: received.sink)
             case .events(let query):
                 received.sink.put(.success(try log.answer(query, for: received.sender?.rights)))
+            case .members(let query):
+                try cluster?.journal.requireVerdicts()
+                members.scope = cluster?.link.status.scope
+                try members.add(query, rights: received.sender?.rights, sink: received.sink, log: verdicts)
             case .history(let request): answer(request, to: received.sink)
             case .incidents: try incidents.link.request(to: received.sink, through: links.publisher)
             case .pastIncidents(let cursor, let limit):
@@ -374,6 +378,8 @@ struct EventPublisher: ~Copyable {
                 })
         } catch { sink.put(.success(page().json)) }
     }
+
+    private var verdicts: EventLog { cluster?.journal.log ?? log }
 
     private var sources: ProblemSources {
         ProblemSources(links: links, store: store, incidents: incidents.link, cluster: cluster?.link)

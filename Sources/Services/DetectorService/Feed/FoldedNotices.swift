@@ -3,18 +3,12 @@ import PhiAccrual
 
 /// The kinds of notices that could flood the feed.
 struct FoldedNotices {
-    private var restarts = NoticeFolding(period: .seconds(1), limit: 20)
     private var unnamed = NoticeFolding(period: .seconds(60), limit: 1)
     private var pauses = NoticeFolding(period: .seconds(60), limit: 1)
 
     /// Returns whether to publish a notice as it is. Otherwise it counts in a sum.
     mutating func admits(_ notice: Notice) -> Bool {
-        switch notice.code {
-        // A restart that ends a held silence is the only event of that outage.
-        case .restarted: notice.restart?.held != nil || restarts.admits(at: notice.at)
-        case .unnamed: unnamed.admits(at: notice.at)
-        default: true
-        }
+        notice.code != .unnamed || unnamed.admits(at: notice.at)
     }
 
     mutating func admits(_ notice: ServiceNotice, at now: Instant) -> Bool {
@@ -29,7 +23,7 @@ struct FoldedNotices {
             if let now { folding.takeSum(at: now) } else { folding.takeSum() }
         }
         let sums: [ServiceNotice?] = [
-            sum(of: &restarts).map { .restarted(count: $0.count) }, sum(of: &unnamed).map { .unnamed(count: $0.count) },
+            sum(of: &unnamed).map { .unnamed(count: $0.count) },
             sum(of: &pauses).map { .pausedRepeatedly(count: $0.count, $0.time) },
         ]
         return sums.compactMap(\.self)

@@ -19,6 +19,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     private var expected = ExpectedNodes()
     private var events: [Event] = []
     private var notices: [NodeNotice] = []
+    /// The nodes whose new labels subscribers do not know yet.
+    private var relabelled: Set<NodeIdentity> = []
     /// Offset from instants to civil time, in nanoseconds. It changes rarely, and each change is recorded, so that
     /// replays report the same times.
     private(set) var wallOffset: Int64
@@ -53,11 +55,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     mutating func announce(_ announcement: NodeAnnouncement, at now: Instant) -> Bool {
         let (identity, key) = (announcement.identity, announcement.key)
         let wasNamed = pauses.isEmpty && expected.isEmpty || detector.hasName(key)
-        guard recorded.announce(identity, key: key, at: now, into: &events) else { return false }
         let isRelabelled = announcement.labels != labels[identity]
-        if isRelabelled, isSuspected(key, at: now) {
-            notices.append(NodeNotice(.relabelled, identity, labels: announcement.labels))
-        }
+        if isRelabelled, isPublished(key, at: now) { relabelled.insert(identity) }
+        guard recorded.announce(identity, key: key, at: now, into: &events) else { return false }
         labels.apply(announcement)
         // It was forgotten on request, and is back.
         if !wasNamed, expected.contains(identity) { expect(identity, at: now) }
@@ -96,8 +96,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         apply(.forgetting(key, at: now))
     }
 
-    private func isSuspected(_ key: NodeKey, at now: Instant) -> Bool {
-        detector.status(of: key, at: now)?.levels.contains { $0.verdict == .suspected } ?? false
+    private func isPublished(_ key: NodeKey, at now: Instant) -> Bool {
+        detector.hasName(key) && detector.status(of: key, at: now)?.levels[0].verdict != .new
     }
 
     /// Reports what an operator does with a node that the detector does not watch.
@@ -106,15 +106,24 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         notices.append(NodeNotice(change, node, labels: labels))
     }
 
-    /// The notices since the last call. A node that came back with its new labels needs none, because its transition has them.
+    /// The notices since the last call. Call it after `dequeueEvents`.
     mutating func dequeueNotices(at now: @autoclosure () -> Instant) -> [NodeNotice] {
-        guard !notices.isEmpty else { return [] }
-        var kept: [NodeNotice] = []
-        for notice in exchange(&notices, with: [])
-        where notice.change != .relabelled || isSuspected(NodeKey(of: notice.node), at: now()) {
-            kept.append(notice)
+        guard !notices.isEmpty || !relabelled.isEmpty else { return [] }
+        var ofLabels: [NodeNotice] = []
+        let nodes = exchange(&relabelled, with: []).sorted { ($0.group, $0.name) < ($1.group, $1.name) }
+        for node in nodes where isPublished(NodeKey(of: node), at: now()) {
+            ofLabels.append(NodeNotice(.relabelled, node, labels: labels[node]))
         }
-        return kept
+        return ofLabels + exchange(&notices, with: [])
+    }
+
+    /// The notice of a restart has the new labels. But incidents take those of a node that stays suspected only from `relabelled`.
+    private mutating func omitRelabellingOfRestartedNodes(at now: Instant) {
+        for case .notice(let notice) in events where notice.code == .restarted {
+            guard let node = notice.node, detector.status(of: notice.key, at: now)?.levels[0].verdict != .suspected
+            else { continue }
+            relabelled.remove(node)
+        }
     }
 
     mutating func note(_ reason: FailureReason, at now: Instant) {
@@ -127,6 +136,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     mutating func dequeueEvents(at now: @autoclosure () -> Instant) -> DetectorEvents? {
         guard !events.isEmpty else { return nil }
         if sharing != nil { shareJobs(after: events) }
+        if !relabelled.isEmpty { omitRelabellingOfRestartedNodes(at: now()) }
         // Another thread owns them now: to keep their capacity would be to allocate as much again.
         return labelled(exchange(&events, with: []), at: now())
     }

@@ -29,13 +29,14 @@ struct RecoveredState {
                 in: folder, keeping: limits.events,
                 history: HistoryBounds(age: limits.history, size: limits.historySize), at: Self.unixMilliseconds)
         }
-        let opened: (store: StateStore, found: StoreContents)
+        var opened: (store: StateStore, found: StoreContents)
         do throws(StoreError) { opened = try open() } catch {
             guard case .lost = error else { throw error }
             store = try StoreWriter(.failure(error), in: folder) { try? open() }
             kept = nil
             return
         }
+        opened.found.updateStateWithPresentLives()
         for warning in opened.found.warnings { logger.warning("\(warning)") }
         (store, kept) = (try StoreWriter(.success(opened.store), in: folder), opened)
     }

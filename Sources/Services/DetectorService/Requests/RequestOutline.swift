@@ -59,7 +59,7 @@ extension RequestOutline: Decodable {
         case .pause, .resume, .forget, .record: true
         case .tune: ["level", "policy", "unset"].contains { names.contains($0) }
         case .status, .nodes, .events, .snapshot, .explain, .whatIf, .history, .overview, .groups, .incidents,
-            .availability, .backup, .wait, .suggest:
+            .availability, .backup, .wait, .suggest, .members:
             false
         }
     }

@@ -5,8 +5,8 @@ import os
 import phi_detector as phi
 import pytest
 import zmq
-from phi_detector._cursor_file import CursorFile
-from phi_detector._endpoints import addresses, one_address, secured
+from phi_detector._endpoints import addresses, feed_addresses, secured
+from phi_detector._feeds.cursor_file import CursorFile
 
 LOCAL = ["tcp://127.0.0.1:1"]
 
@@ -53,7 +53,7 @@ def test_arguments_override_variables_and_these_the_defaults(monkeypatch):
     assert addresses(None, "PHI_HEARTBEATS") == ["tcp://127.0.0.1:7710"]
     monkeypatch.setenv("PHI_EVENTS", " tcp://*:1, tcp://[::]:2 ipc:///a b\n")
     assert addresses(None, "PHI_EVENTS") == ["tcp://127.0.0.1:1", "tcp://[::1]:2", "ipc:///a b"]
-    assert (one_address(None, "PHI_EVENTS"), one_address("ipc://c", "PHI_EVENTS")) == ("tcp://127.0.0.1:1", "ipc://c")
+    assert (feed_addresses(None, None)[0][0], feed_addresses("ipc://c", None)[0][0]) == ("tcp://127.0.0.1:1", "ipc://c")
 
 
 @pytest.mark.parametrize("address", ["tcp://192.0.2.1:1", "tcp://detector.example:1", "tcp://[2001:db8::5]:1"])

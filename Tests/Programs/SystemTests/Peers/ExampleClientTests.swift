@@ -18,8 +18,8 @@ extension SystemTests {
                 let levels = ["--level", "suspect=timeout=5s", "--level", "evict=timeout=30s"]
                 let options = ["--state", bed.path("state")] + levels
                 let first = try await bed.detector(options, model: nil)
-                try await bed.compile("node", linking: "sodium")
-                try await bed.compile("subscriber", linking: "jansson")
+                try await bed.compile("node")
+                try await bed.compile("subscriber")
                 let feed = [first.events, first.control, "suspect", "lab"]
                 let subscribers = [
                     try bed.python(.example("subscriber"), feed[0], feed[1], feed[2], feed[3]),
@@ -76,12 +76,12 @@ extension TestBed {
     }
 
     /// Compiles a program of `examples/c` as its comment says.
-    fileprivate func compile(_ name: String, linking library: String) async throws {
+    fileprivate func compile(_ name: String) async throws {
         let compiler = try start(
             "/usr/bin/cc",
             [
                 "-std=c11", "-Wall", "-Wextra", "-Werror", "-O2", "\(Self.root)/examples/c/\(name).c", "-o", path(name),
-                "-lzmq", "-l\(library)",
+                "-lzmq", "-lsodium", "-ljansson",
             ])
         #expect(try await compiler.exit() == 0, "\(compiler.errors)")
     }

@@ -1,7 +1,7 @@
 """The script for what the detectors of a cluster share, and for the cluster's feed, under the rules of `of_detector.py`."""
 import json
 
-from harness import until
+from harness import Failure, until
 
 from ..peers import FAILURE, LONG, Node, StagedDetector, teach
 from ..receivers import Receivers
@@ -59,6 +59,8 @@ def sharing(stage: Stage) -> None:
         stage.facts["keys in etcd", start] = "written"
         if start not in STORED_LAYOUTS:
             stage.see(f"etcd {start}", json.loads(record(etcd, start)))
+    if json.loads(record(etcd, "jobs/"))["layout"] != 10:
+        raise Failure("jobs in etcd have another layout than in version 0.5.0, whose detectors would refuse them during an upgrade")
     until("the sender in the status", lambda: detector.ask("status")["cluster"].get("sender"))
     stage.see("request status of a sender", {"cluster": detector.ask("status")["cluster"]})
     stage.see("request explain in a cluster", {"votes": detector.ask("explain", node="lab/failed")["votes"]})
@@ -70,3 +72,7 @@ def sharing(stage: Stage) -> None:
         for event in answer.get("events", []):
             stage.facts[f"request {do} of a cluster", f"scope of {event['node']}"] = event["scope"]
     see_stream(detector, "scope=cluster&kind=transition&to=suspected&tail=1000", "message")
+    if stage.build.since("0.6.0"):
+        detector.see("members", "of a cluster", group="lab")
+        members = stage.start(f"watch --members --json {detector.watching}")
+        stage.see("phi watch --members --json", members.json_line(kind="joined"))

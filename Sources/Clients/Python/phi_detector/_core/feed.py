@@ -71,6 +71,11 @@ class Feed:
             self._clock += min(now - self._last_look, _MAX_STEP)
         self._last_look = now
 
+    def is_of_other_log(self, frames: list[bytes]) -> bool:
+        """Whether the sender of this message cannot continue after the last event."""
+        message, known = FeedMessage.parse(frames), self._replica.last_known
+        return message is not None and known is not None and message.epoch != known.epoch
+
     def receive(self, frames: list[bytes]) -> None:
         """Raises ValueError if the detector does not have the level."""
         message = FeedMessage.parse(frames)

@@ -62,8 +62,12 @@ class Replica:
     pattern (Hintjens, "ZeroMQ", chapter 5): subscribe, buffer, fetch, discard what is older, apply the rest.
     """
 
-    def __init__(self, start: Start = "snapshot", *, after: Cursor | None = None, starts_over: bool = False) -> None:
-        """With `starts_over`, the whole state follows a gap, and not only what changed in it. A new log is then a gap, too."""
+    def __init__(self, start: Start = "snapshot", *, after: Cursor | None = None, starts_over: bool = False, may_change_detector: bool = False) -> None:
+        """With `starts_over`, the whole state follows a gap, and not only what changed in it. A new log is then a gap, too.
+
+        With `may_change_detector`, another log begins with its state, because its old events would repeat what was delivered.
+        """
+        self._may_change_detector = may_change_detector
         self._start = start
         self._starts_over = starts_over
         self._phase = _Phase.FETCHING_EVENTS
@@ -165,9 +169,11 @@ class Replica:
         if epoch == self._epoch:
             return
         is_following = self._epoch is not None
-        start = "beginning" if is_following else self._start
+        start = self._start
+        if is_following:
+            start = "snapshot" if self._may_change_detector else "beginning"
         # What the earlier log said about nodes that never come back would stay true for ever.
-        if is_following and self._starts_over:
+        if is_following and (self._starts_over or self._may_change_detector):
             self._deliveries.append(Gap(self._delivered))
         self._epoch = epoch
         self._forget_announced(last=0)

@@ -52,8 +52,8 @@ struct TopCommand: AsyncParsableCommand {
             }
         }
         // Two, so that the screen goes on during a what-if.
-        let endpoint = try options.endpoint
-        let (reader, actor) = (try DetectorClient(at: endpoint), try DetectorClient(at: endpoint))
+        let reader = try DetectorClient(anyOf: options.endpoints)
+        let actor = try DetectorClient(anyOf: options.endpoints)
         var state = TopState(request: try request)
         state.apply(try await refresh(state, with: reader))  // a wrong endpoint is an error, and no empty screen
 

@@ -3,11 +3,12 @@ import itertools
 import time
 from collections.abc import Iterator, Sequence
 
-from ._client import Client
-from ._core.event import Cursor, Event, published_event
-from ._core.messages import JSONObject, as_object
-from ._errors import NoAnswer, Refused
-from ._keys import KeyPath
+from .._client import Client
+from .._core.event import Cursor, Event, published_event
+from .._core.messages import JSONObject, as_object
+from .._endpoints import addresses
+from .._errors import NoAnswer, Refused
+from .._keys import KeyPath
 
 _PREFIX = "cluster/"
 
@@ -21,9 +22,7 @@ def cluster_events(
     `control` names the endpoints for requests of one or more detectors, and has the default of `Client`. If a detector does not answer,
     it yields `silent`, and turns to the next one. Each detector numbers the events itself, so `gap` and the state follow there.
     """
-    names: Sequence[str | None] = [control] if control is None or isinstance(control, str) else control
-    if not names:
-        raise ValueError("no endpoint to connect to: give one, such as tcp://127.0.0.1:7712")
+    names = addresses(control, "PHI_CONTROL")
     reader = _Reader(cursor)
     for name in itertools.cycle(names):
         try:

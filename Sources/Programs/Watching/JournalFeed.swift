@@ -8,7 +8,7 @@ import ZeroMQ
 /// Reads the verdicts of a cluster from one of its detectors, without access to etcd. If that one fails, it turns to the next.
 ///
 /// Each detector numbers these events itself, so the present state follows after a change of the detector.
-struct MemberFeed {
+struct JournalFeed {
     private typealias Page = EventsAnswer<EventMessage>
     private static let timeout = Duration.seconds(3)
 
@@ -17,6 +17,8 @@ struct MemberFeed {
     private let stop: WakeUp
     private let deliver: (VerdictFeed.Item) -> Void
     private var start: PhiEvents.Start
+    /// Nil once it has got the state.
+    private var onState: (@Sendable (EventMessage) -> Void)?
     private var position: (epoch: UInt64, sequence: UInt64)?
 
     /// - Parameter detectors: Their endpoints for requests.
@@ -29,6 +31,7 @@ struct MemberFeed {
         self.stop = stop
         self.deliver = deliver
         self.start = start.position
+        onState = start.onState
         position = start.cursor.map { ($0.epoch, $0.through) }
     }
 
@@ -40,10 +43,9 @@ struct MemberFeed {
             do {
                 try follow(at: &client)
             } catch let error as ControlError where error.code == .gone || error.code == .otherEpoch {
-                deliver(
-                    .gap(
-                        after: position?.sequence ?? 0,
-                        sentence: "the detector at \(detectors[index].address) does not have the next event"))
+                let sentence = "the detector at \(detectors[index].address) does not have the next event"
+                let hasMoved = error.code == .otherEpoch && detectors.count > 1
+                deliver(hasMoved ? .moved : .gap(after: position?.sequence ?? 0, sentence: sentence))
                 position = nil
                 start = .snapshot
             } catch {
@@ -67,11 +69,14 @@ struct MemberFeed {
         }
         if let problem = member.problem { throw ControlError(.busy, problem) }
         deliver(.definition(levels: status.levels.map(\.name), id: id))
+        if let onState { try readState(epoch: nil, at: &client, onState) }
+        onState = nil
         if position == nil { position = try begin(at: &client) }
         var isLive = false
         var nextCheck = MonotonicClock.now
         while !stop.isSignalled, let (epoch, sequence) = position {
             let page = try read(.all, since: sequence, epoch: epoch, at: &client)
+            for event in page.events { deliver(.event(event, json: event.json)) }
             position = (epoch, page.through)
             if page.more { continue }
             if !exchange(&isLive, with: true) { deliver(.live(epoch: epoch, sequence: page.through)) }
@@ -89,21 +94,24 @@ struct MemberFeed {
     private func begin(at client: inout ControlClient) throws -> (epoch: UInt64, sequence: UInt64) {
         let end = try read(.news, since: 0, epoch: nil, at: &client)
         guard start == .snapshot else { return (end.epoch, start == .now ? end.through : 0) }
-        var page = try read(.snapshot, since: 0, epoch: end.epoch, at: &client, upTo: end.through)
-        while page.more {
-            page = try read(.snapshot, since: page.through, epoch: end.epoch, at: &client, upTo: end.through)
+        try readState(epoch: end.epoch, at: &client) { event in
+            if event.place.sequence <= end.through { deliver(.event(event, json: event.json)) }
         }
         return (end.epoch, end.through)
     }
 
-    /// Delivers the events of one page.
+    private func readState(epoch: UInt64?, at client: inout ControlClient, _ receive: (EventMessage) -> Void) throws {
+        var page: Page?
+        repeat {
+            page = try read(.snapshot, since: page?.through ?? 0, epoch: epoch, at: &client)
+            for event in page?.events ?? [] { receive(event) }
+        } while page?.more == true
+    }
+
     private func read(
-        _ selection: EventQuery.Selection, since: UInt64, epoch: UInt64?, at client: inout ControlClient,
-        upTo last: UInt64 = .max
+        _ selection: EventQuery.Selection, since: UInt64, epoch: UInt64?, at client: inout ControlClient
     ) throws -> Page {
         let query = EventQuery(selection, since: since, epoch: epoch, prefix: EventQuery.clusterPrefix)
-        let page: Page = try client.request(ControlFrame(.events(query)), within: Self.timeout)
-        for event in page.events where event.place.sequence <= last { deliver(.event(event, json: event.json)) }
-        return page
+        return try client.request(ControlFrame(.events(query)), within: Self.timeout)
     }
 }

@@ -6,10 +6,10 @@ import os
 import stat
 from collections.abc import Iterator
 
-from ._core.event import Cursor
-from ._core.messages import is_count, parse_object
-from ._errors import CursorError
-from ._host.descriptors import Uninherited
+from .._core.event import Cursor
+from .._core.messages import is_count, parse_object
+from .._errors import CursorError
+from .._host.descriptors import Uninherited
 
 _MAX_SIZE = 64 << 20  # bytes
 _LINE_SIZE = 128  # bytes: more than any cursor has, and less than a sector

@@ -1,0 +1,1 @@
+"""What follows a detector: its events, its members, and the verdicts of its cluster."""

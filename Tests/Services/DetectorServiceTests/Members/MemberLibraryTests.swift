@@ -1,0 +1,81 @@
+import HeartbeatPublisher
+import PhiAccrual
+import PhiClient
+import Roles
+import TestSupport
+import Testing
+
+@testable import DetectorService
+
+@Suite(.timeLimit(.minutes(5))) struct `A Swift client of two detectors` {
+    @Test func `keeps its members, its events, and its requests when the first one stops`() async throws {
+        let first = try Stage()
+        let second = try Stage()
+        defer { second.service.stop() }
+        let node = try HeartbeatPublisher(
+            group: "edge", node: "n", to: [first.heartbeats, second.heartbeats], every: .seconds(1))
+        #expect(await node.waitUntilKnown(within: testTimeout))
+        let view = PhiMembers(at: [first.control, second.control], group: "edge")
+        var changes = view.makeAsyncIterator()
+        while view.present.isEmpty || view.stale != nil { _ = try #require(try await changes.next()) }
+        let member = try #require(view.present.first)
+        #expect(member.incarnation == node.incarnation)
+        let other = try VantagePoint(events: second.service.endpoints.events[0], control: second.control)
+        var events = PhiEvents(from: first.service.endpoints.events[0], control: first.control).failingOver(to: [other])
+            .makeAsyncIterator()
+        _ = try await events.next()
+
+        first.service.stop()
+        let client = try DetectorClient(anyOf: [first.control, second.control])
+        let status: StatusAnswer = try await client.request(.status, within: testTimeout)
+        #expect(try status.epoch == second.status.epoch)
+        while let event = try await events.next() {
+            if case .transition(let change) = event, change.place.epoch == status.epoch { break }
+        }
+        await node.leave()
+        var last: MemberChange?
+        while !view.present.isEmpty { last = try #require(try await changes.next()) as MemberChange }
+        #expect(last == .lost(member, .left))
+    }
+
+    @Test func `works on without any of them`() async throws {
+        let node = try HeartbeatPublisher(
+            group: "edge", node: "n", to: [Endpoint("ipc://\(temporaryPath())")], every: .seconds(1))
+        #expect(await !node.waitUntilKnown(within: .milliseconds(100)))
+    }
+}
+
+@Suite struct `The request for members` {
+    @Test func `is refused for nodes that the key may not see, and for an unknown level`() throws {
+        var rights = Rights()
+        rights.topics = ["e1/suspect/web/"]
+        func refusal(level: String, group: String?) -> ControlError.Code? {
+            var requests = MemberRequests(levels: ["suspect", "evict"])
+            do {
+                try requests.add(
+                    MembersQuery(level: level, group: group), rights: rights, sink: ReplySink { _ in },
+                    log: EventLog(epoch: 1, capacity: 1))
+                return nil
+            } catch { return error.code }
+        }
+        #expect(refusal(level: "suspect", group: nil) == nil)
+        #expect(refusal(level: "suspect", group: "db") == .forbidden)
+        #expect(refusal(level: "evict", group: "web") == .forbidden)
+        #expect(refusal(level: "-", group: nil) == .unknownLevel)
+    }
+}
+
+@Suite struct `A node that only one detector of a cluster has heard once` {
+    @Test(arguments: [false, true]) func `stays up only while it lives`(dies: Bool) throws {
+        let time = Timestamp(unixNanoseconds: 0)
+        var verdicts = FleetVerdicts(levels: ["suspect"])
+        verdicts.noteLive(time: time)
+        var change = TransitionMessage(about: try NodeIdentity(group: "edge", name: "n"), level: "suspect")
+        for verdict in dies ? [Verdict.learning, .suspected] : [.learning] {
+            change.to = verdict
+            verdicts.receive(own: .transition(change), at: .seconds(1))
+        }
+        verdicts.advance(isAlone: false, to: .seconds(30), time: time)
+        #expect(verdicts.dequeueEvents().transitions.map(\.to) == (dies ? [.learning, .forgotten] : [.learning]))
+    }
+}

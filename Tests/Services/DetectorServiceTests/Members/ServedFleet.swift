@@ -1,0 +1,99 @@
+import HeartbeatProtocol
+import PhiAccrual
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import DetectorService
+@testable import StateStore
+
+/// The parts of a service between a heartbeat and the answer to `members`, without threads and sockets.
+final class ServedFleet {
+    private var fleet: WatchedFleet<AdaptiveModel>
+    private var lanes = EventLanes()
+    private var log: EventLog
+    private var requests = MemberRequests(levels: Level.standard.map(\.name))
+    private var changes = EventChanges()
+    private var stored: StoreContents
+    private let capacity: Int
+
+    convenience init(epoch: UInt64, capacity: Int, at now: Instant) {
+        var configuration = Detector<AdaptiveModel>.Configuration(
+            levels: Level.standard, model: .init(), retention: .seconds(20))
+        configuration.rules.all.hold = HoldRule()
+        var stored = StoreContents()
+        stored.epoch = epoch
+        self.init(Detector(configuration), stored, capacity: capacity, at: now)
+    }
+
+    private init(_ detector: Detector<AdaptiveModel>, _ stored: StoreContents, capacity: Int, at now: Instant) {
+        var found = stored
+        found.updateStateWithPresentLives()
+        self.stored = stored
+        self.capacity = capacity
+        log = EventLog(found, levels: Level.standard.map(\.name), capacity: capacity)
+        fleet = WatchedFleet(
+            detector, labels: NodeLabels(in: found.state), pauses: PausePlan([], windows: [], wallOffset: 0),
+            wallOffset: 0, at: now)
+    }
+
+    /// The next run, with what this one has stored.
+    func restarted(after end: Instant, at now: Instant) -> ServedFleet {
+        var detector = fleet.detector
+        detector.ignoreSilence(from: end, to: now + SelfObservation.reconnectionTime)
+        return ServedFleet(detector, stored, capacity: capacity, at: now)
+    }
+
+    func receive(_ heartbeat: Heartbeat, of node: NodeAnnouncement, at now: Instant) {
+        _ = fleet.announce(node, at: now)
+        fleet.apply(.heartbeats([heartbeat], at: now))
+        endTurn(at: now)
+    }
+
+    /// Handles the deadlines, and publishes all that has gathered.
+    func advance(to now: Instant) {
+        fleet.advance(to: now)
+        endTurn(at: now)
+        while let element = lanes.next() {
+            switch element {
+            case .event(let pending):
+                for change in changes.changes(after: pending.event, in: .system) {
+                    if case .life(let life) = change { stored.lives[life.key] = life }
+                    if case .forgetting(let key) = change { stored.lives[key] = nil }
+                }
+                publish(pending.message(nextIn: log, levels: Level.standard, publishedLate: .zero))
+            case .other(.notice(let notice, _)):
+                publish(EventMessage(notice) { log.nextPlace(on: $0, at: Timestamp(unixNanoseconds: now.nanoseconds)) })
+            case .other: Issue.record("only notices were queued")
+            }
+        }
+        requests.answer(from: log)
+        var beacon = log.beacon(of: [])
+        beacon.holds = fleet.detector.heldGroups.map { $0 ?? "all" }
+        requests.answerAll(from: log, after: beacon)
+    }
+
+    func ask(_ query: MembersQuery, into inbox: Inbox) throws {
+        let sink = ReplySink { reply in
+            inbox.reply.withLock { $0 = try? ControlReply<Int>.json(id: 1, reply) }
+        }
+        try requests.add(query, rights: nil, sink: sink, log: log)
+    }
+
+    private func endTurn(at now: Instant) {
+        if let batch = fleet.dequeueEvents(at: now) { lanes.append(batch) }
+        for notice in fleet.dequeueNotices(at: now) { lanes.append(.notice(.node(notice), at: now)) }
+    }
+
+    private func publish(_ message: EventMessage) {
+        let event = StoredEvent(message)
+        log.append(event, of: message)
+        stored.events.append(event)
+        if let earlier = stored.state.firstIndex(where: { $0.sequence == message.place.previous }) {
+            stored.state.remove(at: earlier)
+        }
+        if !event.endsTopic { stored.state.append(event) }
+    }
+}
+
+final class Inbox: Sendable { let reply = Mutex<[UInt8]?>(nil) }
