@@ -92,7 +92,8 @@ struct PaceTest: Sendable {
         let quickness = 1 / Self.tolerance - gap / unit
         if quickness > 0 {
             // A few ordinary steps that are a little short must not use up the time of the burst that follows them.
-            burstTimeLeft = max(0, burstTimeLeft - min(Float(arrival.gap), unit / Self.longestBurst))
+            let isOrdinary = quickness < Self.maxOfQuickGap && faster.evidence < 1
+            if !isOrdinary { burstTimeLeft = max(0, burstTimeLeft - Float(arrival.gap)) }
         } else {
             allowBurst(after: arrival, step: unit)
             // The evidence was complete, and yet the former pace is back.
