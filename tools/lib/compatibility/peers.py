@@ -79,15 +79,17 @@ class Node:
     def __init__(self, name: str, *detectors: StagedDetector, labels: bytes = b'{"zone":"a"}') -> None:
         self.name, self.incarnation, self.sequence = name, int(time.time()), -1
         self.labels = labels
+        self.sent = 0
         self.sockets = [connect(detector.stage, zmq.XPUB, detector.heartbeats) for detector in detectors]
         for socket in self.sockets:
             socket.recv()  # the subscription
 
     def send(self, flags: int = LONG, step: int = 1, labels: bytes | None = None) -> None:
         self.sequence += step
+        self.sent = time.monotonic_ns() if step else self.sent + 1_000_000
         labels = self.labels if labels is None else labels
         key = hashlib.sha256(self.name.encode()).digest()[:8]
-        frame = struct.pack("<2s8sBBfIIq", b"PH", key, 1, flags, INTERVAL, self.incarnation, self.sequence, time.monotonic_ns())
+        frame = struct.pack("<2s8sBBfIIq", b"PH", key, 1, flags, INTERVAL, self.incarnation, self.sequence, self.sent)
         if flags & LONG:
             frame += b"".join(bytes([len(part)]) + part for part in self.name.encode().split(b"/"))
             frame += struct.pack("<H", len(labels)) + labels

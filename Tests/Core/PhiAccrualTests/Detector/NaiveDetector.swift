@@ -109,6 +109,7 @@ struct NaiveDetector {
         let ahead = Int64(Int32(bitPattern: heartbeat.sequence &- node.sequence))
         let isSameStart = heartbeat.incarnation == node.incarnation
         if isSameStart, (1...farthest).contains(ahead) { return .next }
+        if isSameStart, isQuickRestart(heartbeat, of: node) { return .first }
         if isSameStart, ahead == 0 { return node.hasLeft && !heartbeat.isLeaving ? .next : .discarded }
 
         var contender = (last: heartbeat, inOrder: 1, isReplay: false)
@@ -151,6 +152,16 @@ struct NaiveDetector {
             node.postponed[level] = max(deadline, now + interval + timeout)
         }
         return .discarded
+    }
+
+    /// A first heartbeat that was sent within a second after one of a life of less than a second.
+    private static func isQuickRestart(_ heartbeat: Heartbeat, of node: Node) -> Bool {
+        guard heartbeat.sequence == 0, heartbeat.incarnation != 0, !heartbeat.isLeaving,
+            let newest = node.accepted.first,
+            let before = newest.sent, let sent = heartbeat.sent
+        else { return false }
+        let isYoung = Int128(newest.sequence) * Int128(newest.announcedInterval) < 1_000_000_000
+        return isYoung && (10_000_000...1_000_000_000).contains(Int128(sent) - Int128(before))
     }
 
     /// Heartbeats in order that a contender needs; nil if it only repeats old ones.

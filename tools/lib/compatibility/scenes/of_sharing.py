@@ -59,7 +59,7 @@ def sharing(stage: Stage) -> None:
         stage.facts["keys in etcd", start] = "written"
         if start not in STORED_LAYOUTS:
             stage.see(f"etcd {start}", json.loads(record(etcd, start)))
-    if json.loads(record(etcd, "jobs/"))["layout"] != 10:
+    if json.loads(record(etcd, "jobs/jobs/nightly"))["layout"] != 10:
         raise Failure("jobs in etcd have another layout than in version 0.5.0, whose detectors would refuse them during an upgrade")
     until("the sender in the status", lambda: detector.ask("status")["cluster"].get("sender"))
     stage.see("request status of a sender", {"cluster": detector.ask("status")["cluster"]})

@@ -119,7 +119,9 @@ struct WatchedNode: Sendable {
         else { return false }
         let second: Int64 = 1_000_000_000
         let age = Float(sequence) * announcedInterval.value
-        return age < Float(second) && (1...second).contains(sent.subtractingSaturated(lastSent))
+        // Some senders repeat a heartbeat with a new send time. No program is restarted and connected so quickly.
+        let shortestRestart = second / 100
+        return age < Float(second) && (shortestRestart...second).contains(sent.subtractingSaturated(lastSent))
     }
 
     /// A ping has no number of its own, so it gets the node's next one.
