@@ -46,6 +46,20 @@ def test_a_snapshot_has_the_present_life_and_labels_also_after_a_crash(bed, dete
         detector.restart()
 
 
+def test_a_process_that_outlasts_the_start_of_its_successor_changes_no_labels(bed, detector):
+    sender = RawNode(bed, detector)
+    with phi.members() as view:
+        sender.beat(1, port="old")
+        assert changes(view, 1) == ["joined 1"]
+        sender.beat(2, port="new")
+        assert changes(view, 2) == ["lost 1 restarted", "joined 2"]
+        sender.beat(1, port="old")
+        for other in "ab":
+            sender.beat(1, other, port="new")
+            assert changes(view, 1) == ["joined 1"]
+        assert {member.labels["port"] for member in view.present} == {"new"}
+
+
 def test_the_living_stay_members_while_the_detector_is_away_and_loses_its_state(detector):
     with phi.members() as view, phi.heartbeat("workers", "w", labels={"port": "1"}) as node:
         assert changes(view, 1) == ["joined 1"]

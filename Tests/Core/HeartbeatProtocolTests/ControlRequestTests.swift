@@ -81,6 +81,10 @@ import Testing
                     from: Timestamp(unixNanoseconds: 1), to: Timestamp(unixNanoseconds: 2),
                     nodes: NodeSelection(groups: ["lab"]), level: "suspect", cursor: -5))
         ),
+        (
+            #"{"do":"members","group":"web","id":0,"limit":1000,"since":0}"#,
+            .members(MembersQuery(level: nil, group: "web"))
+        ),
         (#"{"do":"record","id":0,"on":false}"#, .detector(.record(false))),
         (
             #"{"cursor":100,"do":"backup","from":"1970-01-01T00:00:00.000000007Z","id":0}"#,

@@ -4,6 +4,7 @@
         ...
 
 Under pytest, put `pytest_plugins = ["phi_detector.testing"]` into conftest.py, and give a test the argument `detector`.
+The marker PYTEST_DONT_REWRITE tells pytest that the module may be imported before that.
 """
 import contextlib
 import os

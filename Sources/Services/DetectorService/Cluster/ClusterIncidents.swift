@@ -92,11 +92,10 @@ struct ClusterIncidents: Sendable {
         // While it runs, it has such notices of its own.
         case .event(let event) where event.isForOtherHistories: break
         case .event(let event):
-            if verdicts.isConfirmed(by: event) {
-                nodes.apply(event)
-                output.events.append(event)
+            if let confirmation = verdicts.receive(common: event) {
+                nodes.apply(confirmation)
+                output.events.append(confirmation)
             }
-            verdicts.receive(common: event)
         case .gap: verdicts.noteGap(at: now)
         case .live: verdicts.noteLive(time: time)
         }

@@ -27,6 +27,7 @@ struct FleetVerdicts: Sendable {
     private var overruled: Set<Subject> = []
     /// The nodes that this detector has lost while it was learning them, and since when. The others may never have heard them.
     private var lostWhileLearning: [Subject: Instant] = [:]
+    private var restarts = OwnRestarts()
     /// False while the feed delivers its state.
     private var isLive = false
     private var isAlone = false
@@ -59,7 +60,15 @@ struct FleetVerdicts: Sendable {
         }
     }
 
-    mutating func receive(common event: EventMessage) {
+    /// - Returns: The event, if it is a part of the cluster's state that repeats a shown verdict. The node may have restarted meanwhile.
+    mutating func receive(common event: EventMessage) -> EventMessage? {
+        guard let event = restarts.reconcile(common: event) else { return nil }
+        let confirmation = isConfirmed(by: event) ? event : nil
+        apply(common: event)
+        return confirmation
+    }
+
+    private mutating func apply(common event: EventMessage) {
         guard case .transition(let change) = event, let node = event.node else {
             events.append(event)
             guard event.amendment == .forgotten, let node = event.node else { return }
@@ -78,8 +87,7 @@ struct FleetVerdicts: Sendable {
         if !overruled.contains(subject) { show(change, of: subject) }
     }
 
-    /// Whether this is a part of the cluster's state that repeats a shown verdict. The node may have restarted meanwhile.
-    func isConfirmed(by event: EventMessage) -> Bool {
+    private func isConfirmed(by event: EventMessage) -> Bool {
         guard !isLive, case .transition(let change) = event, let node = event.node else { return false }
         return change.to.isUp && shown[Subject(node: node, level: change.level)] == change.to
     }
@@ -88,11 +96,15 @@ struct FleetVerdicts: Sendable {
 
     mutating func receive(own event: EventMessage, at now: Instant) {
         guard case .transition(let change) = event, let node = event.node else {
-            if isAlone, event.isPassedOnByCluster { events.append(event) }
+            let isBeingLearned = event.node.map { shown[Subject(node: $0, level: levels[0])] } == .learning
+            let isShown = isAlone ? event.isPassedOnByCluster : isBeingLearned && PresentLife(event) != nil
+            if isShown { events.append(event) }
+            restarts.note(own: event, isShown: isShown, at: now)
             return
         }
         let subject = Subject(node: node, level: change.level)
         own[subject] = change.to == .forgotten ? nil : change
+        if change.to == .forgotten { restarts.forget(node) }
         if isAlone || overruled.contains(subject) { candidates[subject] = now }
         // A cluster has no verdict on a node that is being learned, but a group counts such nodes.
         let isUnknown = isLive && common[subject] == nil && shown[subject] ?? .learning == .learning
@@ -109,6 +121,7 @@ struct FleetVerdicts: Sendable {
             }
         }
         self.isAlone = isAlone
+        events += restarts.advance(isAlone: isAlone, to: now)
         if isAlone { lastAlone = now }
         isCutOff = isAlone && !candidates.isEmpty && missesMostNodes
         for subject in Self.ordered(candidates.keys) { consider(subject, at: now) }

@@ -24,7 +24,7 @@ struct HeartbeatIntake: ~Copyable {
     private var refused = RefusedHeartbeats()
     private var heartbeats: [Heartbeat] = []
     /// Announcements in the present batch.
-    private var announced: [NodeAnnouncement] = []
+    private var announced = SenderAnnouncements()
     /// The reasons in the present batch that follow a heartbeat of their node.
     private var reasons: [FailureReason] = []
     private var pings = ReceivedPings()
@@ -76,6 +76,7 @@ struct HeartbeatIntake: ~Copyable {
     /// Drops what it keeps of a node that the detector has forgotten.
     mutating func forget(_ key: NodeKey) {
         announcements.forget(key)
+        announced.forget(key)
         connections.forget(key)
         publishers?.forget(key)
     }
@@ -112,21 +113,32 @@ struct HeartbeatIntake: ~Copyable {
     mutating func applyBatch<Model>(to fleet: inout WatchedFleet<Model>, at now: Instant) {
         if newNodes.isChecking { refuseNewNodes(of: &fleet, at: now) }
         let nodesBefore = fleet.detector.nodeCount
-        for node in announced {
+        let changed = announced.endBatch(at: now) {
+            fleet.detector.hasName($0) ? fleet.detector.incarnation(of: $0) : nil
+        }
+        for node in changed {
             if fleet.announce(node, at: now) { announcements.keep(node) }
         }
         for reason in reasons { fleet.note(reason, at: now) }
         reasons.removeAll()
         if !heartbeats.isEmpty { fleet.receive(heartbeats.span, at: now) }
+        if announced.isAnyWaiting { announceNewSenders(to: &fleet, at: now) }
         heartbeatsOfTurn += heartbeats.count
         heartbeats.removeAll(keepingCapacity: true)
-        announced.removeAll(keepingCapacity: true)
         newNodes.began(newNodes.isChecking ? 0 : fleet.detector.nodeCount - nodesBefore, at: now)
         for entry in pings.dequeue() {
             heartbeatsOfTurn += 1
             _ = admit(entry.ping, from: entry.source, to: &fleet, at: now)
             guard let problem = entry.problem, fleet.detector.knows(entry.ping.node.key) else { continue }
             fleet.report(invalidOptions: problem, of: entry.ping.node.identity)
+        }
+    }
+
+    @inline(never) private mutating func announceNewSenders<Model>(to fleet: inout WatchedFleet<Model>, at now: Instant)
+    {
+        for heartbeat in heartbeats {
+            let node = announced.release(heartbeat.key, at: now) { fleet.detector.incarnation(of: $0) }
+            if let node, fleet.announce(node, at: now) { announcements.keep(node) }
         }
     }
 
@@ -161,7 +173,7 @@ struct HeartbeatIntake: ~Copyable {
             }
             // A goodbye from an unknown node needs no slot.
             guard let announcement, !heartbeat.isLeaving || fleet.detector.knows(heartbeat.key) else { return }
-            announced.append(announcement)
+            announced.append(announcement, of: heartbeat)
         } catch {
             if error == .unknownFlags, readSideFrame(from: index, hasKeys: hasKeys, for: &fleet) { return }
             malformed.dropped(for: error, at: links.now, logger: links.logger)
@@ -277,7 +289,7 @@ struct HeartbeatIntake: ~Copyable {
         guard let peer = Peer(of: message) else { return true }  // the prober or the agent of this process
         if name == nil, publishers?.hasAdmitted(peer, for: node) == true { return true }
         let (known, address) = (fleet.detector.identity(of: node), message.property("Peer-Address"))
-        let name = name ?? known ?? announced.last { $0.key == node }?.identity
+        let name = name ?? known ?? announced.identity(of: node)
         if publishers?.admits(peer, for: node, known: known, announced: name, address: address) == true { return true }
         if known != nil { refused.add(node, publishers?.hasLapsed(peer) == true ? .keyNotValid : .keyNotAllowed) }
         return false
@@ -301,7 +313,7 @@ struct HeartbeatIntake: ~Copyable {
         swap(&gate, &newNodes)
         links.limits.refused(heartbeats.count - kept.count, by: .newNodes, at: now)
         heartbeats = kept
-        announced.removeAll { !admitted.contains($0.key) && !fleet.detector.knows($0.key) }
+        announced.removeFromBatch { !admitted.contains($0) && !fleet.detector.knows($0) }
         sources.removeAll(keepingCapacity: true)
     }
 

@@ -79,3 +79,33 @@ import Testing
         #expect(verdicts.dequeueEvents().transitions.map(\.to) == (dies ? [.learning, .forgotten] : [.learning]))
     }
 }
+
+@Suite struct `A restart that the cluster confirms late` {
+    @Test(arguments: [false, true]) func `is shown at once, and only once`(losesEtcd: Bool) throws {
+        let time = Timestamp(unixNanoseconds: 0)
+        var verdicts = FleetVerdicts(levels: ["suspect"])
+        func shownLives() -> [UInt32] {
+            verdicts.dequeueEvents().compactMap { [$0].transitions.first?.incarnation ?? PresentLife($0)?.incarnation }
+        }
+        var first = TransitionMessage(about: try NodeIdentity(group: "edge", name: "n"), level: "suspect")
+        first.to = .learning
+        first.incarnation = 1
+        var second = first
+        second.incarnation = 2
+        let restart = EventMessage.notice(try #require(NoticeMessage(from: first, to: second, at: time)))
+        verdicts.noteLive(time: time)
+        verdicts.receive(own: .transition(first), at: .seconds(1))
+        first.to = .trusted
+        if losesEtcd { _ = verdicts.receive(common: .transition(first)) }
+        #expect(Set(shownLives()) == [1])
+
+        verdicts.receive(own: restart, at: .seconds(2))
+        verdicts.advance(isAlone: losesEtcd, to: .seconds(8), time: time)
+        #expect(shownLives() == [2])
+
+        verdicts.advance(isAlone: false, to: .seconds(9), time: time)
+        _ = verdicts.receive(common: .transition(first))
+        _ = verdicts.receive(common: restart)
+        #expect(shownLives() == (losesEtcd ? [] : [2]))
+    }
+}
