@@ -183,7 +183,10 @@ let services: [Target] = [
 let programs: [Target] = [
     .module(
         .programs, "CommandSupport",
-        ["Basics", "ChildProcesses", "EventLoop", "Invitations", "Platform", "ZeroMQ", .argumentParser, .unixSignals]),
+        [
+            "Basics", "ChildProcesses", "EventLoop", "Invitations", "Platform", "PlatformFoundation", "ZeroMQ",
+            .argumentParser, .unixSignals,
+        ]),
     .module(
         .programs, "NodeCommands",
         [
@@ -262,7 +265,10 @@ let tests: [Target] = [
         ["Comparison", "NetworkProfiles", "PhiAccrual", "Planning", "Recordings", "TestSupport", "Traces"]),
     .tests(
         .analysis, "EvaluationTests",
-        ["BinaryCoding", "Evaluation", "PhiAccrual", "Recordings", "TestSupport", "Traces"], exclude: ["Fixtures"]),
+        [
+            "BinaryCoding", "Evaluation", "HeartbeatProtocol", "PhiAccrual", "Recordings", "TestSupport", "Traces",
+            "Tuning",
+        ], exclude: ["Fixtures"]),
     .tests(
         .analysis, "PlanningTests", ["Comparison", "NetworkProfiles", "PhiAccrual", "Planning", "Simulation", "Traces"]),
     .tests(

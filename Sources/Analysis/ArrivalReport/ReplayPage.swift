@@ -7,6 +7,7 @@ import PhiAccrual
 package struct ReplayPage {
     private let answer: [String]
     private let advice: SuggestAnswer?
+    private let deaths: [(node: String, time: Double)]
     private let facts: [(name: String, value: String)]
     private let quality: QualityReport
     private let digest: ReplayDigest
@@ -16,11 +17,15 @@ package struct ReplayPage {
 
     /// - Parameter facts: What the command prints.
     package init(
-        answer: [String] = [], advice: SuggestAnswer? = nil, facts: [(name: String, value: String)],
+        answer: [String] = [], advice: SuggestAnswer? = nil, deaths: [(node: String, at: Int64)] = [],
+        facts: [(name: String, value: String)],
         _ quality: QualityReport, _ digest: ReplayDigest
     ) {
         self.answer = answer
         self.advice = advice
+        self.deaths = deaths.prefix(Self.maxNodes).map {
+            ($0, max(0, $1.subtractingSaturated(digest.start ?? $1)).seconds)
+        }
         (self.facts, self.quality, self.digest) = (facts, quality, digest)
         periods = digest.periods.sorted { $0.key < $1.key }.map { (Double($0.key) * digest.periodLength, $0.value) }
     }
@@ -54,8 +59,18 @@ package struct ReplayPage {
     }
 
     private var time: Axis {
-        Axis(secondsFrom: 0, to: (periods.last?.time ?? 0) + digest.periodLength, label: "time since the start")
+        let end = max((periods.last?.time ?? 0) + digest.periodLength, 1.02 * (deaths.last?.time ?? 0))
+        return Axis(secondsFrom: 0, to: end, label: "time since the start")
     }
+
+    /// A death ends no gap, so it gets a stroke through the whole chart.
+    private func deaths(from bottom: Double, to top: Double) -> [Mark] {
+        guard !deaths.isEmpty else { return [] }
+        let notes = deaths.map { Mark.NotedPoint(Point($0.time, top), "\($0.node.escapingControls) died") }
+        return [.strokes(deaths.map(\.time), from: bottom, to: top, .ink), .notedDots(notes, .ink)]
+    }
+
+    private var legendOfDeaths: [Chart.LegendEntry] { deaths.isEmpty ? [] : [.init("death", .ink, .lineWithDots)] }
 
     private func suspicions(at height: (ReplayDigest.Period) -> Double) -> Mark {
         .notedDots(
@@ -75,11 +90,11 @@ package struct ReplayPage {
             title: "φ over time", x: time, y: Axis(upTo: top, label: "highest φ of any node"),
             marks: periods.map { .strokes([$0.time], from: 0, to: $0.gaps.phi ?? 0, .accent) } + [
                 .line(thresholds, .threshold), suspicions { min(top, $0.phi ?? 0) },
-            ],
+            ] + deaths(from: 0, to: top),
             legend: [
                 .init("φ", .accent), .init("mean threshold", .threshold),
                 .init("false suspicion", .mistake, .lineWithDots),
-            ])
+            ] + legendOfDeaths)
     }
 
     /// From the usual gap to the longest one: heartbeats that arrive together would stretch the axis to nanoseconds.
@@ -106,11 +121,11 @@ package struct ReplayPage {
             } + [
                 .dots(periods.map { Point($0.time, $0.gaps.longest) }, .accent), .line(timeouts, .threshold),
                 suspicions(at: \.longest),
-            ],
+            ] + deaths(from: y.lower, to: y.upper),
             legend: [
                 .init("gaps", .accent), .init("mean timeout", .threshold),
                 .init("false suspicion", .mistake, .lineWithDots),
-            ])
+            ] + legendOfDeaths)
     }
 
     private var survival: Chart? {

@@ -9,7 +9,7 @@ package enum Pen: Hashable, Sendable {
     /// Reading aids.
     case faint
 
-    package static let others = 8
+    package static let others = 9
 
     var cssClass: String {
         switch self {

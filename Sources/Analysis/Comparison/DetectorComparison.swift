@@ -70,7 +70,7 @@ private struct Runner {
     let trace: RecordedArrivals
     let plan: BootstrapBlocks
     let onProgress: (Double) -> Void
-    private let sweeps: [String: ParameterSweep]
+    private let sweeps: [String: [ParameterSweep]]
     private var passes = 0
     private let allPasses: Int
 
@@ -79,27 +79,30 @@ private struct Runner {
         self.onProgress = onProgress
         plan = BootstrapBlocks(trace)
         sweeps = entries.reduce(into: [:]) { sweeps, entry in
-            sweeps[entry.name] = entry.sweep(interval: trace.medianInterval)
+            sweeps[entry.name] = entry.windows.compactMap { entry.sweep(interval: trace.medianInterval, window: $0) }
         }
-        allPasses = sweeps.values.reduce(0) { $0 + $1.passes.count }
+        allPasses = sweeps.values.joined().reduce(0) { $0 + $1.passes.count }
     }
 
     /// The costs of one detector for each value of its parameter, and the passes that they are from.
     mutating func costs(_ entry: DetectorRegistry.Entry, recordingPhi: Bool = false)
         -> (costs: BlockCosts, passes: [Pass.Outcome])
     {
-        guard let sweep = sweeps[entry.name] else {
+        guard let sweeps = sweeps[entry.name] else {
             preconditionFailure("\(entry.name) has no parameter to compare by")
         }
         var outcomes: [Pass.Outcome] = []
-        for (spec, policies) in sweep.passes {
+        for (spec, policies) in sweeps.flatMap(\.passes) {
             var pass = Pass(trace: trace, plan: plan, policies: policies, recordsPhi: recordingPhi)
             guard let outcome = try? spec.open(&pass) else { preconditionFailure("a pass never throws") }
             outcomes.append(outcome)
             passes += 1
             onProgress(min(1, Double(passes) / Double(allPasses)))
         }
-        return (BlockCosts(entry.name, sweep.labels, plan, outcomes.map(\.costs)), outcomes)
+        let windows = zip(sweeps, entry.windows).flatMap { sweep, window in sweep.labels.map { _ in window } }
+        return (
+            BlockCosts(entry.name, sweeps.flatMap(\.labels), plan, outcomes.map(\.costs), windows: windows), outcomes
+        )
     }
 }
 

@@ -1,4 +1,5 @@
 import CMath
+import PhiAccrual
 
 /// The trade-off of one detector on one trace, over the range of its parameter: timeout against mistakes.
 package struct ParetoCurve: Hashable, Sendable, Encodable {
@@ -10,6 +11,8 @@ package struct ParetoCurve: Hashable, Sendable, Encodable {
         package var rate: Double
         /// Mean of deadline − arrival that set it, in seconds.
         package var timeout: Double
+        /// The number of gaps that the detector keeps; nil if it has no window.
+        package var window: Int?
     }
     package var detector: String
     package var points: [Point]
@@ -25,7 +28,7 @@ package struct ParetoCurve: Hashable, Sendable, Encodable {
     /// parameter as if it had been tuned exactly.
     package func interpolatedTimeout(atRate rate: Double) -> Double? {
         var least = strictTimeout(atRate: rate) ?? .infinity
-        for (a, b) in zip(points, points.dropFirst()) where a.timeout > 0 && b.timeout > 0 {
+        for (a, b) in zip(points, points.dropFirst()) where a.timeout > 0 && b.timeout > 0 && a.window == b.window {
             guard (a.rate - rate) * (b.rate - rate) < 0 else { continue }
             // Zero mistakes have no logarithm; half a mistake replaces them.
             let floor =
@@ -38,6 +41,35 @@ package struct ParetoCurve: Hashable, Sendable, Encodable {
             least = min(least, exp(log(a.timeout) + (log(b.timeout) - log(a.timeout)) * min(1, max(0, share))))
         }
         return least.isFinite ? least : nil
+    }
+
+    /// The part of the curve with the window that gives the shortest timeout at this rate.
+    package func withBestWindow(atRate rate: Double) -> ParetoCurve {
+        let parts = byWindow.map { (curve: $0, timeout: $0.interpolatedTimeout(atRate: rate) ?? .infinity) }
+        return parts.min { $0.timeout < $1.timeout }?.curve ?? self
+    }
+
+    /// The points that no other point beats in both respects, whatever their windows.
+    package var front: [Point] {
+        var front: [Point] = []
+        for point in points.sorted(by: { ($0.timeout, $0.rate) < ($1.timeout, $1.rate) })
+        where point.rate < front.last?.rate ?? .infinity {
+            front.append(point)
+        }
+        return front
+    }
+
+    private var byWindow: [ParetoCurve] {
+        Dictionary(grouping: points) { $0.window ?? 0 }.sorted { $0.key < $1.key }.map {
+            ParetoCurve(detector: detector, points: $0.value)
+        }
+    }
+}
+
+extension [ParetoCurve] {
+    /// By name, the best window at this rate of each detector that has one.
+    package func bestWindows(atRate rate: Double) -> [String: Int] {
+        reduce(into: [:]) { $0[$1.detector] = $1.withBestWindow(atRate: rate).points.first?.window }
     }
 }
 
@@ -54,11 +86,15 @@ package struct ComparisonCell: Hashable, Sendable, Encodable {
     package var bestDetector: String
     /// Timeouts of the baseline detectors, in seconds, by name.
     package var baselines: [String: Double]
+    /// The windows with which they reach these timeouts.
+    package var windows: [String: Int] = [:]
     /// The ratios over bootstrap draws; nil until they are computed.
     package var resampled: BootstrapRatios?
 
     /// Adaptive ÷ best baseline timeout. Below 1 the adaptive detector is better than all baselines.
     package var ratio: Double? { adaptive.map { $0 / best } }
+
+    package var bestTitle: String { DetectorRegistry.title(of: bestDetector, window: windows[bestDetector]) }
 
     package static let rates = [1e-1, 3e-2, 1e-2, 3e-3, 1e-3, 3e-4, 1e-4]
     /// A cell is judged only if at least this many mistakes are allowed. Fewer are not significant.
@@ -71,7 +107,9 @@ package struct ComparisonCell: Hashable, Sendable, Encodable {
         -> [ComparisonCell]
     {
         rates.filter { $0 * Double(samples) >= minMistakes }.compactMap { rate in
-            ComparisonCell(trace: trace, rate: rate, adaptive: adaptive, baselines: baselines)
+            var cell = ComparisonCell(trace: trace, rate: rate, adaptive: adaptive, baselines: baselines)
+            cell?.windows = baselines.bestWindows(atRate: rate)
+            return cell
         }
     }
 

@@ -3,6 +3,7 @@ import Charts
 import Comparison
 import Evaluation
 import HeartbeatProtocol
+import PhiAccrual
 
 /// The promised share of gaps for each φ against the observed share.
 enum CalibrationChart {
@@ -23,7 +24,9 @@ enum CalibrationChart {
         }
         chart.legend =
             diagnostics.views.enumerated().map { number, view in
-                .init(view.detector, DetectorStyles.pen(of: view.detector), number == 0 ? .lineWithDots : .line)
+                .init(
+                    DetectorRegistry.title(of: view.detector), DetectorStyles.pen(of: view.detector),
+                    number == 0 ? .lineWithDots : .line)
             } + chart.legend
         return chart
     }

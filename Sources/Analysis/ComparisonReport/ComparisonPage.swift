@@ -34,7 +34,15 @@ package struct ComparisonPage: Sendable {
             .folded("Each detector tuned for each trace", "\(Self.announcement)\(summaries)"),
             .folded("Trace by trace", "\(Self.legend)<nav>\n\(links)</nav>\n\(sections.map(\.markup))"),
         ]
-        let body: Markup = "\(answers)\(parts.map { OneSettingSection(part: $0).markup })\(folded)"
+        var first: Markup = "\(parts.map { OneSettingSection(part: $0).markup })"
+        if !parts.contains(where: \.report.comparesDefault), let trace = sections.first?.diagnostics,
+            let chart = ParetoChart.chart(trace) as Chart?
+        {
+            let caption =
+                "Each detector over the range of its parameter, on \(trace.name.shown). Lower and further left is better."
+            first = "\(chart.figure("\(caption)"))\(Markup.folded("One setting for all traces", first))"
+        }
+        let body: Markup = "\(answers)\(first)\(folded)"
         return Markup.document(title: "Failure detectors compared", body).text
     }
 
@@ -48,7 +56,7 @@ package struct ComparisonPage: Sendable {
                     <th scope="rowgroup" rowspan="\(section.diagnostics.policies.count)"><a href="#\(section.anchor)">\(section.diagnostics.name.shown)</a></th>
                     """
                 return """
-                    <tr>\(index == 0 ? trace : "")<td class="name">\(outcome.isDefault ? "<b>\(policy)</b> (default)" : "\(policy)" as Markup)</td>\
+                    <tr>\(index == 0 ? trace : "")<td class="name">\(outcome.isDefault ? "<b>\(PolicyName.of(policy))</b>" : "\(policy)" as Markup)</td>\
                     <td>\(quality.detectionTime?.formattedDuration ?? "-")</td><td>\(quality.detectionTimeP99?.formattedDuration ?? "-")</td>\
                     <td>\(NumberFormatting.perMonth(quality.mistakes, in: quality.observedTime))</td>\
                     <td>\(quality.mistakes) in \(quality.observedTime.formattedDuration)</td></tr>

@@ -5,32 +5,33 @@ extension ComparisonResults {
     /// Differences below this share count as none.
     private static let tolerance = 0.03
 
-    /// What was compared, which detector is best here, and by how much.
+    /// Whether the default makes enough false suspicions to be compared. Only then is that the first answer, and the first chart.
+    var comparesDefault: Bool { oneSetting?.rows.first?.ratio != nil }
+
+    /// What was compared, and how Phi's timeout differs from that of the best other detector at an equal rate of false suspicions.
     package var conclusion: [String] {
-        let baselines = Self.baselineNames.compactMap { name in
-            cells.geometricMean(against: name).map { (name: name, ratio: $0) }
-        }
         var sentences = [
             "Phi's adaptive detector was compared with \(Self.baselineNames.count) others on \(counted(traces.count, "trace"))."
         ]
-        if let row = oneSetting?.rows.first(where: { $0.setting == .standard }), let ratio = row.ratio,
-            let best = row.best
-        {
+        if let table = oneSetting, let ratio = table.rows[0].ratio, let best = table.bestTitle(in: table.rows[0]) {
             sentences.append(
-                "At the default's rate of false suspicions, \(Self.winner(ratio, against: best.detector)).")
+                "With equally many false suspicions, the default's timeout is \(Self.phrase(ratio)) that of the best of them: \(best)."
+            )
+            if table.rows[0].resampled?.interval?.contains(1) == true, abs(ratio - 1) >= Self.tolerance {
+                sentences.append("With so few traces, that difference may be chance.")
+            }
         }
-        if let best = baselines.max(by: { $0.ratio < $1.ratio }) {
-            sentences.append("With each detector tuned for each trace, \(Self.winner(best.ratio, against: best.name)).")
+        guard let tuned = cells.geometricMean else {
+            return sentences + ["There are too few late heartbeats to say which is best."]
         }
-        return sentences.count > 1 ? sentences : sentences + ["There are too few late heartbeats to say which is best."]
+        if !comparesDefault { sentences.append("The default makes too few false suspicions here to be compared.") }
+        return sentences + [
+            "With each detector tuned for each trace and rate, Phi's timeout is \(Self.phrase(tuned)) that of the best other one."
+        ]
     }
 
-    /// - Parameter ratio: The timeout of the adaptive detector, divided by that of the best other one.
-    private static func winner(_ ratio: Double, against other: String) -> String {
-        guard abs(ratio - 1) >= tolerance else { return "adaptive and \(other) are the best, and equally fast" }
-        let lead = (100 * (1 - min(ratio, 1 / ratio))).decimals(0)
-        return ratio < 1
-            ? "adaptive is the best: its timeout is \(lead) % shorter than that of \(other), the next best"
-            : "\(other) is the best: its timeout is \(lead) % shorter than that of adaptive"
+    private static func phrase(_ ratio: Double) -> String {
+        guard abs(ratio - 1) >= tolerance else { return "about the same as" }
+        return "\((100 * abs(ratio - 1)).decimals(0)) % \(ratio < 1 ? "shorter" : "longer") than"
     }
 }

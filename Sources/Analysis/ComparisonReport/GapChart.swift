@@ -2,6 +2,7 @@ import ArrivalReport
 import Charts
 import Comparison
 import HeartbeatProtocol
+import PhiAccrual
 
 /// The observed distribution of gaps, and the distribution that each detector expects.
 enum GapChart {
@@ -29,7 +30,9 @@ enum GapChart {
         return Chart(
             title: "Gaps between heartbeats on the trace \(diagnostics.name.shown)", x: x, y: y, marks: marks,
             legend: [.init("recorded", .ink)]
-                + diagnostics.views.map { .init($0.detector, DetectorStyles.pen(of: $0.detector)) }
+                + diagnostics.views.map {
+                    .init(DetectorRegistry.title(of: $0.detector), DetectorStyles.pen(of: $0.detector))
+                }
                 + [.init("adaptive at the end", .faint)])
     }
 

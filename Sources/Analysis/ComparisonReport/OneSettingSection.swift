@@ -2,6 +2,7 @@ import ArrivalReport
 import Charts
 import Comparison
 import HeartbeatProtocol
+import PhiAccrual
 
 /// One setting for all traces of a part: the table, a chart of the baselines' curves, and the figures of each trace.
 struct OneSettingSection {
@@ -60,7 +61,8 @@ struct OneSettingSection {
         func point(_ cost: ParetoCurve.Point) -> Point {
             Point(max(cost.timeout, shortest / 2), max(cost.rate * 10_000, fewest))
         }
-        var marks = table.baselines.reversed().map {
+        let baselines = table.baselines.map { $0.withBestWindow(atRate: table.rows[0].cost.rate) }
+        var marks = baselines.reversed().map {
             Mark.line($0.points.map(point), DetectorStyles.pen(of: $0.detector))
         }
         var legend: [Chart.LegendEntry] = []
@@ -72,7 +74,7 @@ struct OneSettingSection {
                 case .fixed: ("", DetectorStyles.pen(of: "fixed"))
                 }
             let note =
-                "\(row.setting.notation): \(row.cost.timeout.decimals(2)) intervals, "
+                "\(PolicyName.of(row.setting.notation)): \(row.cost.timeout.decimals(2)) intervals, "
                 + "\(OneSettingText.inTenThousand(row.cost.rate)) in 10,000"
             marks.append(.notedDots([.init(point(row.cost), note)], pen))
             if !name.isEmpty, legend.first?.name != name { legend.insert(.init(name, pen, .lineWithDots), at: 0) }
@@ -87,7 +89,12 @@ struct OneSettingSection {
                 ticks: [Tick(fewest, "fewer", hasLine: false)]
                     + Tick.logarithmic(from: fewest * 1.5, to: most) { $0.formattedToThreeDigits }),
             marks: marks,
-            legend: legend + table.baselines.map { .init($0.detector, DetectorStyles.pen(of: $0.detector)) },
+            legend: legend
+                + baselines.map {
+                    .init(
+                        DetectorRegistry.title(of: $0.detector, window: $0.points.first?.window),
+                        DetectorStyles.pen(of: $0.detector))
+                },
             plotHeight: 240)
     }
 }

@@ -20,11 +20,11 @@ package struct OneSettingText {
     package var rows: [[String]] {
         table.rows.map { row in
             let best =
-                row.best.map { "\($0.timeout.decimals(2)) (\($0.detector))" }
+                row.best.map { "\($0.timeout.decimals(2)) by \(table.bestTitle(in: row) ?? $0.detector)" }
                 ?? (row.isSignificant ? "none reaches this rate" : "too few to tell (\(row.cost.mistakes))")
             let interval = row.resampled?.interval.map { "\($0.lowerBound.decimals(2)) … \($0.upperBound.decimals(2))" }
             return [
-                row.setting == .standard ? "default: \(row.setting.notation)" : row.setting.notation,
+                row.setting == .standard ? PolicyName.of(row.setting.notation) : row.setting.notation,
                 row.cost.timeout.decimals(2), Self.inTenThousand(row.cost.rate), best, row.ratio?.decimals(2) ?? "-",
                 interval ?? "-",
             ]
@@ -37,7 +37,7 @@ package struct OneSettingText {
             "\(weights)\(leftOut > 0 ? " (\(leftOut) left out)" : ""), after the first \(DetectorComparison.warmUp) heartbeats "
                 + "of each node. Timeouts are means, in intervals of the node.",
             "Every heartbeat after its deadline is a false suspicion (mistake), however long the silence was.",
-            "Each of \(table.baselines.count.spelledOut) baselines has the one parameter that gives the same rate on the whole "
+            "Each of \(table.baselines.count.spelledOut) baselines has its best window, and the one parameter that gives the same rate on the whole "
                 + "set, chosen in hindsight.",
             "Below a ratio of 1, all of them need a longer timeout. A ratio needs \(Int(ComparisonCell.minMistakes)) false suspicions, and its "
                 + "90 % interval needs \(OneSettingTable.minTracesToResample) traces.",

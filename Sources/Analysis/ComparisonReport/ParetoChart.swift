@@ -2,6 +2,7 @@ import ArrivalReport
 import Charts
 import Comparison
 import HeartbeatProtocol
+import PhiAccrual
 
 /// The trade-off of each detector on one trace: mistake rate against mean timeout.
 enum ParetoChart {
@@ -22,7 +23,7 @@ enum ParetoChart {
 
         var marks: [Mark] = []
         for curve in curves.dropFirst().reversed() {
-            let points = curve.points.map { Point($0.timeout, max($0.rate, range.fewest)) }
+            let points = curve.front.map { Point($0.timeout, max($0.rate, range.fewest)) }
             let pen = DetectorStyles.pen(of: curve.detector)
             marks += [.line(points, pen), .dots(points, pen)]
         }
@@ -41,7 +42,9 @@ enum ParetoChart {
             x: x, y: y,
             marks: marks,
             legend: curves.enumerated().map { number, curve in
-                .init(curve.detector, DetectorStyles.pen(of: curve.detector), number == 0 ? .lineWithDots : .line)
+                .init(
+                    DetectorRegistry.title(of: curve.detector), DetectorStyles.pen(of: curve.detector),
+                    number == 0 ? .lineWithDots : .line)
             }, plotHeight: 280)
     }
 

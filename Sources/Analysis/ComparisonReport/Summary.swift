@@ -2,6 +2,7 @@ import ArrivalReport
 import Charts
 import Comparison
 import HeartbeatProtocol
+import PhiAccrual
 
 /// The summary of one part of a comparison.
 struct Summary {
@@ -74,7 +75,7 @@ struct Summary {
     private var against: Markup {
         let means = ComparisonResults.baselineNames.compactMap { name -> Markup? in
             report.cells.geometricMean(against: name).map { mean in
-                "<tr><th scope=\"row\">\(name)</th><td>\(mean.decimals(2))</td></tr>\n"
+                "<tr><th scope=\"row\">\(DetectorRegistry.title(of: name))</th><td>\(mean.decimals(2))</td></tr>\n"
             }
         }
         guard !means.isEmpty else { return "" }
@@ -98,7 +99,7 @@ struct Summary {
             """
             <tr><th scope="row">\(cell.trace.shown)</th><td>\(NumberFormatting.rate(cell.rate))</td>\
             <td>\(cell.adaptive?.formattedDuration ?? "-")</td><td>\(cell.best.formattedDuration)</td>\
-            <td class="name">\(cell.bestDetector)</td>\(ratio(cell))<td>\(Self.formatted(cell.resampled?.interval))</td></tr>
+            <td class="name">\(cell.bestTitle)</td>\(ratio(cell))<td>\(Self.formatted(cell.resampled?.interval))</td></tr>
 
             """
         }

@@ -88,7 +88,10 @@ package struct RecordingReplay<Model: ArrivalModel> {
 
     /// Nil if the recording contains no segment start.
     package var findings: ReplayFindings? {
-        judged.map { ReplayFindings(accumulator.tally.suspicions, in: period, of: $0.detector, question) }
+        judged.map {
+            ReplayFindings(
+                accumulator.tally.suspicions, in: period, of: $0.detector, unchanged: outageJudge?.detector, question)
+        }
     }
 
     private mutating func begin(_ header: RecordingHeader, _ checkpoint: [UInt8]) throws {

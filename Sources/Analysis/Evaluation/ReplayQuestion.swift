@@ -15,10 +15,7 @@ package struct ReplayQuestion: Sendable {
 
     /// - Parameter node: Nil while its name is not known.
     package func judges(_ node: NodeIdentity?) -> Bool {
-        // A name such as web/pod[0] looks like a pattern.
         nodes.contains(group: node?.group, node: node?.name, labels: [:])
-            || nodes.patterns.contains { $0.description == node?.description }
-
     }
 
     /// The policies with the edit for every node. A whole policy replaces those of groups and of single nodes, and a bound changes
@@ -43,7 +40,7 @@ package struct ReplayQuestion: Sendable {
 /// A second detector that gets the same inputs under the unchanged policies. Its last level says which silences are outages, so that
 /// a policy on trial is not its own judge.
 struct OutageJudge<Model: ArrivalModel> {
-    private var detector: Detector<Model>
+    private(set) var detector: Detector<Model>
     private let level: Int
     private var events: [Event] = []
 
@@ -69,12 +66,18 @@ package struct ReplayFindings {
     package let policy: Policy
     package let costs: PolicyCosts
     package internal(set) var worstNodes: [(node: String, suspicions: Int)]
+    package internal(set) var deaths: [Death]
+    /// About the policy on trial.
+    package let warnings: [String]
+    package let start: Int64  // ns
     /// The length of the trace.
     package let seconds: Double
     package let suggest: () -> SuggestAnswer
 
+    /// - Parameter unchanged: A detector that has had the same inputs without the policy on trial.
     init<Model>(
-        _ log: SuspicionLog, in period: ClosedRange<Int64>?, of detector: Detector<Model>, _ question: ReplayQuestion
+        _ log: SuspicionLog, in period: ClosedRange<Int64>?, of detector: Detector<Model>, unchanged: Detector<Model>?,
+        _ question: ReplayQuestion
     ) {
         let period = period ?? 0...0
         let past = FleetPast(
@@ -84,6 +87,14 @@ package struct ReplayFindings {
             alertDelay: question.level == 0 ? SuspicionLog.usualAlertDelay : nil, at: period.upperBound,
             where: question.judges)
         worstNodes = log.worstNodes(limit: 3, where: question.judges)
+        let known = Set(detector.inspector.identities.map(\.identity))
+        deaths = log.deaths(where: question.judges, isKnown: known.contains)
+        var risks = unchanged.map { [policy] in
+            PolicyRisks(of: policy, atLevel: min(question.level, $0.levels.count - 1), replacing: $0)
+        }
+        risks?.examine(in: detector, where: question.judges)
+        warnings = risks?.warnings ?? []
+        start = period.lowerBound
         seconds = period.upperBound.subtractingSaturated(period.lowerBound).seconds
         suggest = {
             Advisor.advise(detector.tunedNodes(where: question.judges), under: detector.policies, after: past) {

@@ -242,9 +242,12 @@ package struct TraceReplay<Model: ArrivalModel> {
     package func report() -> QualityReport { quality.report(with: tally) }
 
     package var findings: ReplayFindings {
-        var findings = ReplayFindings(tally.suspicions, in: period, of: detector, question)
-        findings.worstNodes = findings.worstNodes.map { node, count in
-            (zip(identities, names).first { $0.0.description == node }?.1 ?? node, count)
+        var findings = ReplayFindings(
+            tally.suspicions, in: period, of: detector, unchanged: outageJudge?.detector, question)
+        let inTrace = Dictionary(zip(identities.map(\.description), names)) { first, _ in first }
+        findings.worstNodes = findings.worstNodes.map { (inTrace[$0.node] ?? $0.node, $0.suspicions) }
+        for (index, death) in findings.deaths.enumerated() {
+            findings.deaths[index].node = inTrace[death.node] ?? death.node
         }
         return findings
     }

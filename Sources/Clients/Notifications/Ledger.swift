@@ -110,7 +110,7 @@ struct Ledger: Sendable {
         } else if traits.announcesEachEnd, alert.isBeingTakenOver(in: state, departures: departures) {
             alert.noteTakeover()
         } else {
-            let isUnfiltered = selection.filters.contains(Selection.Filter()) && !selection.splitsByGroup
+            let isUnfiltered = selection.filters.contains(where: \.selectsAll) && !selection.splitsByGroup
             alert.end(with: state.incident, departures: departures, isUnfiltered: isUnfiltered, at: now, time: time)
         }
         keep(alert, at: now)

@@ -62,6 +62,7 @@ struct Outbox: Sendable {
     var status: ReceiverStatus {
         var status = tally
         status.name = receiver.name
+        status.selection = receiver.filter.selectsAll ? nil : receiver.filter
         status.pending = ledger.pending
         status.dropped = ledger.dropped
         return status

@@ -14,8 +14,9 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
     package var caFile: String?
     /// It hears only of nodes that have these labels.
     package var labels: [String: String] = [:]
-    /// It hears only of nodes of this group.
+    /// It hears only of the nodes of these groups, and with these names. Both are written as a `NameList`.
     package var group: String?
+    package var node: String?
     /// Labels for each alert in Alertmanager.
     package var alertLabels: [String: String] = [:]
     /// By key, the values of the options that only its kind knows.
@@ -48,8 +49,14 @@ package struct Receiver: Hashable, Sendable, CustomStringConvertible {
 
     /// Stays the same if only its URL or command changes, as for a new token.
     var role: String {
-        let filter = fingerprint([group ?? ""] + Self.words(of: labels))
+        let filter = fingerprint([group ?? ""] + Self.words(of: labels) + (node.map { [$0] } ?? []))
         return fingerprint([kind.name, name, account ?? "", filter] + Self.words(of: alertLabels))
+    }
+
+    var filter: NodeSelection {
+        NodeSelection(
+            groups: group.map { [$0] } ?? [], names: NameList(node.map { [$0] } ?? []),
+            labels: labels.sorted { $0.key < $1.key }.map { LabelPattern(name: $0, value: $1) })
     }
 
     private var account: String? { kind.channel.account(of: self) }
@@ -66,7 +73,7 @@ extension [Receiver] {
         let sharing =
             traits.keepsAlerts
             ? filter { $0.target == receiver.target && $0.destination == receiver.destination } : [receiver]
-        let filters = sharing.map { Selection.Filter(group: $0.group, labels: $0.labels) }
+        let filters = sharing.map(\.filter)
         return Selection(filters: traits.getsIncidents ? filters : [], splitsByGroup: traits.routesByGroup)
     }
 

@@ -53,7 +53,19 @@ extension ReceiverOption {
         "name", expecting: "a name", .text { $0.name = try validName($1, of: "name") }, printed: { $0.name })
 
     static let group = Self(
-        "group", expecting: "a name", .text { $0.group = try validName($1, of: "group") }, printed: { $0.group })
+        "group", expecting: "a name or a pattern, or a list of them",
+        .list { receiver, texts in
+            guard !texts.isEmpty else { throw Invalid() }
+            for name in NameList(texts).included { _ = try validName(name, of: "group") }
+            receiver.group = NameList(texts).text
+        }, printed: { $0.group })
+
+    static let node = Self(
+        "node", expecting: "a name or a pattern such as db/db-1 or 'db-*', or a list of them",
+        .list { receiver, texts in
+            guard let names = try? NodeSelection(groups: [], nodes: texts).names.text else { throw Invalid() }
+            receiver.node = names
+        }, printed: { $0.node })
 
     static let labels = Self(
         "labels", expecting: "a mapping from names to values, such as {team: storage}", .mapping { $0.labels = $1 },

@@ -1,20 +1,10 @@
+import HeartbeatProtocol
 import Incidents
 
 /// Which nodes a receiver follows. Each node is matched by its own present labels.
 struct Selection: Hashable, Sendable {
-    struct Filter: Hashable, Sendable {
-        var group: String?
-        var labels: [String: String] = [:]
-
-        /// - Parameter labels: Nil for a node that was never heard. It may have any labels.
-        func matches(group: String?, labels: [String: String]?) -> Bool {
-            if let wanted = self.group, let group, wanted != group { return false }
-            guard let labels else { return true }
-            return self.labels.allSatisfy { labels[$0.key] == $0.value }
-        }
-    }
     /// A node must match one of them.
-    var filters: [Filter]
+    var filters: [NodeSelection]
     /// Whether the nodes of each group get their own alert.
     var splitsByGroup = false
 
@@ -22,7 +12,7 @@ struct Selection: Hashable, Sendable {
     func views(of open: OpenIncident) -> [AlertView] {
         let state = open.state
         let group = state.incident.group
-        let selectsAll = filters.contains(Filter())
+        let selectsAll = filters.contains(where: \.selectsAll)
         var views: [AlertView]
         switch state.incident.kind {
         case .blind: views = matches(group: group, labels: nil) ? [open.whole] : []
@@ -51,10 +41,22 @@ struct Selection: Hashable, Sendable {
     }
 
     private func selected(_ members: [IncidentState.Member]) -> [IncidentState.Member] {
-        members.filter { matches(group: $0.identity.group, labels: $0.labels) }
+        members.filter { member in filters.contains { $0.admits(member.identity) && $0.admits(labels: member.labels) } }
     }
 
+    /// For a node whose name is not known. With its labels, it is a healthy one, and must not stand for the nodes that a filter names.
     private func matches(group: String?, labels: [String: String]?) -> Bool {
-        filters.contains { $0.matches(group: group, labels: labels) }
+        filters.contains { filter in
+            let mayHaveName = labels == nil || filter.names.included.isEmpty
+            return mayHaveName && group.map { filter.admits(group: $0) } != false && filter.admits(labels: labels)
+        }
+    }
+}
+
+extension NodeSelection {
+    /// - Parameter known: Nil for a node that was never heard. It may have any labels.
+    fileprivate func admits(labels known: [String: String]?) -> Bool {
+        guard let known else { return true }
+        return labels.allSatisfy { $0.matches(known) }
     }
 }

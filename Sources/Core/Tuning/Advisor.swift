@@ -4,7 +4,7 @@ import PhiAccrual
 /// Suggests longer timeouts for nodes that are suspected again and again, and come back by themselves. Pure.
 ///
 /// It only ever raises the minimum timeout. That is the smallest change, since the timeout still adapts above it, and the only one
-/// whose effect follows from past silences. It covers a length of silence only if that recurs, so that one outage does not set the
+/// whose effect follows from past silences. It covers only the usual stalls, so that outages still alert, and it shortens no
 /// timeout. It names the troubles that a longer timeout would only hide, and suggests nothing for them.
 package struct Advisor {
     /// Why a node that is often suspected gets no suggestion.
@@ -12,7 +12,9 @@ package struct Advisor {
         case restarts = "a longer timeout would hide repeated restarts"
         case together =
             "several nodes fall silent at the same moments, so look for a common cause, such as a rack or a switch"
-        case tooLong = "the silences are so long that they are outages; 'phi pause' can excuse planned ones"
+        case tooLong = "the silences are so long or so rare that they are outages; 'phi pause' can excuse planned ones"
+        case mostlySilent = "the node is silent most of the time, so repair the node or its link"
+        case gettingWorse = "the silences get longer and longer, so look for their cause, such as a leak"
         case learned = "Phi has learned the stalls, and the present timeout covers them"
         case unsupported = "this detection algorithm takes no minimum timeout"
     }
@@ -31,21 +33,14 @@ package struct Advisor {
         var isInStep = false
     }
 
-    /// So many similar silences are a habit.
-    private static let repeats = 3
-    /// Silences are similar if the longest is at most this many times as long as the shortest.
-    private static let similarity = 2.0
     /// The next stall may be a little longer.
     private static let margin = 1.1
-    /// A silence that exceeds both is no stall.
-    private static let longestStall = (seconds: 600.0, intervals: 30.0)
     private static let maxSuggestions = 100
-    private static let maxNamed = 5
 
     private let past: FleetPast
     private let policies: PolicyTable
     private lazy var starts = SilenceStarts(past)
-    private var objections: [Objection: [NodeIdentity]] = [:]
+    private var objections: [Objection: NodeList] = [:]
 
     /// - Parameters:
     ///   - nodes: At least all nodes of the groups that have a selected node. A node gets the same suggestion however it was selected.
@@ -78,37 +73,33 @@ package struct Advisor {
     }
 
     private mutating func object(_ objection: Objection, to node: TunedNode) {
-        if node.isSelected { objections[objection, default: []].append(node.identity) }
+        if node.isSelected { objections[objection, default: NodeList()].add(node.identity) }
     }
 
     // MARK: Finding
 
     private mutating func candidate(_ node: TunedNode) -> Candidate? {
         let suspicions = past.suspicions(of: node.identity)
-        guard suspicions.count >= Self.repeats, !node.hasOwnRule else { return nil }
-        let minimum = node.minimum(under: policies)
-        let stalls = suspicions.compactMap(\.stall).filter { $0.length > minimum }.sorted { $0.length > $1.length }
-        let limit = max(Self.longestStall.seconds, Self.longestStall.intervals * node.interval)
-        let habit = Self.recurring(among: stalls.filter { $0.length <= limit })
-        if suspicions.count(where: \.isRestart) >= max(Self.repeats, stalls.count) {
+        guard suspicions.count >= StallPattern.repeats, !node.hasOwnRule else { return nil }
+        let stalls = suspicions.compactMap(\.stall)
+        guard suspicions.count(where: \.isRestart) < max(StallPattern.repeats, stalls.count) else {
             object(.restarts, to: node)
-        } else if let longest = habit.first {
-            guard node.coversHabit, node.timeout ?? 0 >= longest.length else {
-                return Candidate(node: node, stalls: habit)
-            }
-            object(.learned, to: node)
-        } else if !Self.recurring(among: stalls).isEmpty {
-            object(.tooLong, to: node)
+            return nil
+        }
+        switch StallPattern(stalls, interval: node.interval, period: past.seconds) {
+        case .usual(let usual):
+            let minimum = node.minimum(under: policies)
+            let covered = node.coversHabit ? max(minimum, node.timeout ?? 0) : minimum
+            if usual[0].length > covered { return Candidate(node: node, stalls: usual.filter { $0.length > minimum }) }
+            // Someone who has set a minimum for these stalls needs no note.
+            let isTuned = policies.effectivePolicy(node.identity, level: 0).origin.source != .standard
+            if !isTuned || usual[0].length > minimum { object(.learned, to: node) }
+        case .mostlySilent: object(.mostlySilent, to: node)
+        case .gettingWorse: object(.gettingWorse, to: node)
+        case .outages: object(.tooLong, to: node)
+        case .none: break
         }
         return nil
-    }
-
-    /// The stalls from the longest one that recurs, downwards.
-    private static func recurring(among stalls: [Stall]) -> [Stall] {
-        let first = stalls.indices.dropLast(repeats - 1).first {
-            stalls[$0].length <= similarity * stalls[$0 + repeats - 1].length
-        }
-        return first.map { Array(stalls[$0...]) } ?? []
     }
 
     private mutating func plans(for group: [TunedNode]) -> [Plan] {
@@ -117,7 +108,7 @@ package struct Advisor {
         var together: [Candidate] = []
         for candidate in group.compactMap({ candidate($0) }) {
             // The longest stalls decide on the timeout.
-            let longest = candidate.stalls.filter { $0.length * Self.similarity >= candidate.stalls[0].length }
+            let longest = candidate.stalls.filter { $0.length * StallPattern.similarity >= candidate.stalls[0].length }
             let company = starts.company(of: longest, of: candidate.node)
             let isWholeGroup =
                 company.inGroup.usual + 1 >= 0.9 * Double(group.count) && !company.elsewhere.isSignificant
@@ -155,10 +146,12 @@ package struct Advisor {
         }
         let needs = candidates.filter { follows($0.node) }.map(\.needed)
         guard let usual = needs.median else { return nil }
-        let spread = Self.similarity.squareRoot()
+        let spread = StallPattern.similarity.squareRoot()
         let alike = needs.filter { (usual / spread...usual * spread).contains($0) }
         let affected = group.filter(follows)
         guard alike.count >= 2, 2 * alike.count > affected.count, let needed = alike.max() else { return nil }
+        // A minimum in seconds would replace the longer one that a slow node has in intervals.
+        guard affected.allSatisfy({ $0.minimum(under: policies) <= needed }) else { return nil }
         let covered = (candidates + others).filter { follows($0.node) && $0.needed <= needed }
         return Plan(scope: .group(group[0].identity.group), affected: affected, candidates: covered)
     }
@@ -189,10 +182,7 @@ package struct Advisor {
 
     private var notes: [String] {
         Objection.allCases.compactMap { objection in
-            guard let names = objections[objection]?.map(\.description).sorted() else { return nil }
-            let others = names.count > Self.maxNamed ? ", and \(names.count - Self.maxNamed) more" : ""
-            return
-                "No suggestion for \(names.prefix(Self.maxNamed).joined(separator: ", "))\(others): \(objection.rawValue)."
+            objections[objection].map { "No suggestion for \($0): \(objection.rawValue)." }
         }
     }
 }

@@ -35,6 +35,14 @@ struct PastSuspicion: Sendable {
     var isRestart: Bool { if case .restarted? = end?.ending { true } else { false } }
 }
 
+/// A process that was suspected, and never heard again.
+package struct Death: Sendable {
+    package var node: String
+    package let suspectedAt: Int64  // ns
+    /// Whether another process has taken its name.
+    package let wasRestarted: Bool
+}
+
 /// A silence of a living node, in seconds.
 struct Stall {
     let start: Double
@@ -127,6 +135,23 @@ package struct SuspicionLog: Sendable {
         }
         costs.add(nodes.filter { isCounted($0.key) }.values.joined(), alertDelay: alertDelay, at: now)
         return costs
+    }
+
+    /// The suspicions after which the same process was never heard again, in the order of time.
+    /// - Parameter isKnown: Whether the detector still watches the node.
+    package func deaths(where isCounted: (NodeIdentity) -> Bool, isKnown: (NodeIdentity) -> Bool) -> [Death] {
+        var deaths: [Death] = []
+        for (node, all) in nodes where isCounted(node) {
+            deaths += all.filter(\.isRestart).map {
+                Death(node: node.description, suspectedAt: $0.start, wasRestarted: true)
+            }
+            guard let last = all.last else { continue }
+            let isForgotten = if case .closed? = last.end?.ending { !isKnown(node) } else { false }
+            if last.end == nil || isForgotten {
+                deaths.append(Death(node: node.description, suspectedAt: last.start, wasRestarted: false))
+            }
+        }
+        return deaths.sorted { ($0.suspectedAt, $0.node) < ($1.suspectedAt, $1.node) }
     }
 
     /// The nodes with the most suspicions, in descending order, and then by name.

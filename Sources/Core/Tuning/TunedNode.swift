@@ -6,6 +6,7 @@ package struct TunedNode: Sendable {
     package let identity: NodeIdentity
     /// Whether the user has asked about this node.
     package let isSelected: Bool
+    /// The interval in which its bounds are counted.
     let interval: Double
     let timeout: Double?
     /// Whether it is a job that follows its due times, and no policy.
@@ -17,7 +18,8 @@ package struct TunedNode: Sendable {
         let first = detector.inspector.timeouts(atLevel: 0, from: glance.slot, limit: 1).page.first
         identity = glance.identity
         self.isSelected = isSelected
-        interval = glance.expected?.seconds ?? 0
+        let timing = detector.inspector.timing(of: detector.inspector.key(inSlot: glance.slot), level: 0)
+        interval = (timing?.interval ?? glance.expected)?.seconds ?? 0
         timeout = first?.timeout.timeout?.seconds
         hasOwnRule = first?.origin.source == .job
         coversHabit = first?.timeout.basis == .habit

@@ -12,6 +12,11 @@ package enum Console {
     package static var isColourful: Bool { isTerminal && (getenv("NO_COLOR").map { $0.pointee == 0 } ?? true) }
 
     private static let mayBlock = Atomic(true)
+    private static let isOutputTaken = Atomic(false)
+
+    /// Gives standard output to a file of results. From now on, `print` writes to standard error.
+    /// - Returns: False if another file has it already.
+    static func takeOutput() -> Bool { !isOutputTaken.exchange(true, ordering: .relaxed) }
 
     /// For a program whose work matters more than its output. From now on, `print` and `note` neither wait for a reader nor end
     /// the program. Lines that cannot be written are dropped and counted.
@@ -21,6 +26,7 @@ package enum Console {
     package static func print(_ line: String) { print(safe: TerminalSafety.text(line)) }
     package static func print(_ json: [UInt8]) { print(safe: TerminalSafety.json(json)) }
     private static func print(safe line: [UInt8]) {
+        guard !isOutputTaken.load(ordering: .relaxed) else { return passOn(line + [UInt8(ascii: "\n")]) }
         guard mayBlock.load(ordering: .relaxed) else {
             return QueuedOutput.results.write(line + [UInt8(ascii: "\n")], reportDropped: noteDroppedResults)
         }
@@ -56,11 +62,6 @@ package enum Console {
     /// Overwrites the progress line; an empty text clears it.
     package static func progress(_ text: String) {
         write(Array("\r\u{1B}[K".utf8) + TerminalSafety.text(text), to: STDERR_FILENO)
-    }
-    /// Of an option that takes one value, the parser silently keeps the last.
-    package static func warnIfRepeated(_ option: String) {
-        let count = CommandLine.arguments.prefix { $0 != "--" }.count { $0 == option || $0.hasPrefix(option + "=") }
-        if count > 1 { note("phi: \(option) is given \(count) times, and only the last one counts") }
     }
     /// Prints an error that ends the command.
     package static func error(_ message: String) { note("phi: \(message)") }

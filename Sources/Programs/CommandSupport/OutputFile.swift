@@ -1,7 +1,7 @@
 import Platform
 
 /// A file of results, written in large blocks. The previous contents are kept until the first block is written or the
-/// file is finished.
+/// file is finished. The path `-` means standard output.
 package struct OutputFile: ~Copyable {
     private let path: String
     private let descriptor: Int32
@@ -14,9 +14,14 @@ package struct OutputFile: ~Copyable {
         let descriptor = try Self.open(path, apartFrom: sources)
         (self.path, self.descriptor) = (path, descriptor)
         isTerminal = isatty(descriptor) == 1
+        isTruncated = path == "-"  // the shell may have opened it for appending
     }
 
     private static func open(_ path: String, apartFrom sources: [String]) throws(CannotWrite) -> Int32 {
+        if path == "-" {
+            guard Console.takeOutput() else { throw CannotWrite(path: "standard output", code: EEXIST) }
+            return dup(STDOUT_FILENO)
+        }
         let identity = identity(of: path)
         guard identity == nil || !sources.contains(where: { Self.identity(of: $0) == identity }) else {
             throw CannotWrite(path: path, code: EEXIST)
@@ -67,7 +72,10 @@ package struct OutputFile: ~Copyable {
             guard ftruncate(descriptor, 0) == 0 || errno == EINVAL else { throw CannotWrite(path: path, code: errno) }
             isTruncated = true
         }
-        if let code = Console.write(pending, to: descriptor) { throw CannotWrite(path: path, code: code) }
+        if let code = Console.write(pending, to: descriptor) {
+            if code == EPIPE, path == "-" { exit(128 + SIGPIPE) }
+            throw CannotWrite(path: path, code: code)
+        }
         pending.removeAll(keepingCapacity: true)
     }
 }

@@ -23,6 +23,7 @@ extension ParsableCommand {
             }
             exit(explaining: ValidationError("There is no such command. Did you mean '\(meant)'?"))
         }
+        type(of: command).warnOfRepeatedOptions(in: arguments ?? CommandLine.arguments)
         do {
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()

@@ -161,13 +161,18 @@ package struct BeatCommand: AsyncParsableCommand {
     }
     private var group: String {
         get throws {
-            if let group = try statedGroup ?? invitation?.group { return group }
+            if let group = try statedGroup ?? wholeName?.group ?? invitation?.group { return group }
             throw ValidationError("--group is missing: name the node's group, or run 'phi join' as this user first")
         }
     }
+    private var wholeName: NodeIdentity? {
+        guard let parts = node?.split(separator: "/", maxSplits: 1), parts.count == 2 else { return nil }
+        return try? NodeIdentity(group: String(parts[0]), name: String(parts[1]))
+    }
     private var identity: NodeIdentity {
         get throws {
-            try NodeIdentity(group: group, name: node ?? (lines ? nil : invitation?.nodeName(in: group)) ?? "n")
+            if let wholeName, try wholeName.group == group { return wholeName }
+            return try NodeIdentity(group: group, name: node ?? (lines ? nil : invitation?.nodeName(in: group)) ?? "n")
         }
     }
     private var announcement: NodeAnnouncement {

@@ -48,10 +48,10 @@ class RawNode:
             socket.connect(detector.heartbeats)
             assert socket.poll(1000 * BOUND)
 
-    def beat(self, incarnation, node="w", **labels):
+    def beat(self, incarnation, node="w", group="workers", **labels):
         self.sequence += 1
         for socket in self.sockets:
-            socket.send(Announcement("workers", node, labels).frame(Heartbeat(1, incarnation, self.sequence, time.monotonic_ns())))
+            socket.send(Announcement(group, node, labels).frame(Heartbeat(1, incarnation, self.sequence, time.monotonic_ns())))
 
 
 def verdicts(events, node):

@@ -1,3 +1,4 @@
+import HeartbeatProtocol
 import Incidents
 import PhiAccrual
 import Testing
@@ -162,5 +163,11 @@ private func racks() -> Watch {
         if isDead { watch.set(["db/db-1"], .suspected, at: 110, level: "other") }
         watch.run(to: 9999)
         #expect(watch.messages.map(\.incident.endReason) == (isDead ? [nil] : [nil, .reconfigured]))
+    }
+}
+
+extension Incident {
+    func concerns(labels: [String: String]) -> Bool {
+        NodeSelection(labels: labels.map { LabelPattern(name: $0, value: $1) }).concerns(self)
     }
 }

@@ -105,7 +105,7 @@ private func edge(_ name: String) throws -> NodeIdentity { try NodeIdentity(grou
     func `turns a filter into a pattern`(text: String, patterns: [String]) throws {
         var state = try TopState(showing: ["a"])
         state.type(keys: "/old\n/\(text)\n")
-        #expect(state.request.nodes.patterns.map(\.description) == patterns)
+        #expect(state.request.nodes.names.included == patterns)
     }
 
     @Test func `goes through all orders, and through its views`() throws {

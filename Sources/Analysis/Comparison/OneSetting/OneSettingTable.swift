@@ -2,7 +2,7 @@ import PhiAccrual
 
 /// Settings on a set of traces, if all traces must share one setting, as the nodes of a fleet do.
 ///
-/// Every trace weighs the same, and timeouts are in intervals. Each baseline has the one parameter that is best for the whole set,
+/// Every trace weighs the same, and timeouts are in intervals. Each baseline has the one parameter and window that are best for the whole set,
 /// in hindsight.
 package struct OneSettingTable: Sendable {
     package struct Row: Sendable {
@@ -47,6 +47,13 @@ package struct OneSettingTable: Sendable {
         (self.traces, self.rows, self.baselines) = (traces, rows, baselines)
     }
 
+    /// The best baseline at a row's rate, with its window.
+    package func bestTitle(in row: Row) -> String? {
+        row.best.map {
+            DetectorRegistry.title(of: $0.detector, window: baselines.bestWindows(atRate: row.cost.rate)[$0.detector])
+        }
+    }
+
     private static func pooled(_ traces: [SettingCosts]) -> (rows: [Row], baselines: [ParetoCurve]) {
         let baselines = traces[0].baselines.enumerated().map { number, curve in
             ParetoCurve(detector: curve.detector, points: mean(traces.map { $0.baselines[number].points }))
@@ -87,6 +94,7 @@ extension OneSettingTable: Encodable {
         case rate = "mistakes_per_heartbeat"
         case best = "best_baseline"
         case baselines = "baseline_timeouts_intervals"
+        case windows = "baseline_windows"
         case interval = "ratio_interval"
         case fixedBetter = "fixed_better_than_default_intervals"
     }
@@ -106,6 +114,7 @@ extension OneSettingTable: Encodable {
             try fields.encode(row.setting == .standard, forKey: .isDefault)
             try fields.encode(row.isSignificant, forKey: .significant)
             try fields.encode(row.baselines, forKey: .baselines)
+            try fields.encode(baselines.bestWindows(atRate: row.cost.rate), forKey: .windows)
             try fields.encode(row.best?.detector, forKey: .best)
             try fields.encode(row.ratio, forKey: .ratio)
             try fields.encode(row.resampled, forKey: .interval)

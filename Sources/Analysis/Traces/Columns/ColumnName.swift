@@ -117,6 +117,16 @@ struct ColumnName {
         guard words.last != "code" else { return words.dropLast().last.map(Self.codes.contains) ?? true }
         return lastWord(in: Self.statuses) || isSuccess || isFailure || isLoss
     }
+    /// Whether it names something other than a check, as `battery_ok` does. Its node may be alive whatever the column says.
+    var hasOtherSubject: Bool {
+        let known = [
+            Self.statuses, Self.successes, Self.failures, Self.checks, Self.codes, Self.explanations,
+            Self.wordsOfChecks,
+        ]
+        guard !isAnonymous, !isMessage, !isLoss, !isRoundTrip else { return false }
+        return words.contains { word in !known.contains { $0.contains(word) } }
+    }
+    private static let wordsOfChecks = set("is was has last code host node server service link request monitor level")
     /// Whether it says nothing, or may be about the result of a check.
     var mayBeStatus: Bool { isStatus || isMessage || isAnonymous || lastWord(in: Self.checks) }
     /// Whether it may be the state of a device, which is alive in each of its states.

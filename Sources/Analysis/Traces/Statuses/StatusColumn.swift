@@ -1,3 +1,5 @@
+import Basics
+
 /// A column that says whether a check succeeded. A failed check is no heartbeat.
 struct StatusColumn {
     /// What a number in the column means.
@@ -27,6 +29,8 @@ struct StatusColumn {
     private var tally = StatusTally()
     private var place = "the columns of the nodes"
     private var isState = false
+    /// Whether it was guessed, and may not be about checks at all.
+    private var isDoubtful = false
 
     private static let maxKnown = 4096
 
@@ -39,6 +43,7 @@ struct StatusColumn {
         column = cells.index
         place = "the column \(quoted(cells.title))"
         isState = cells.name.isState
+        isDoubtful = !isStated && cells.name.hasOtherSubject
         trueFails = cells.name.isFailure
         numbers = Self.numbers(in: cells, isStated: isStated)
         let isEmptyOnSuccess = trueFails || numbers == .othersFail
@@ -79,8 +84,12 @@ struct StatusColumn {
         return outcome == .failure
     }
 
-    /// Names the statuses that were not understood. Ask for it after the last row.
-    var warning: String? { tally.warning(about: place, mayBeConstant: isState) }
+    /// Says which rows may have been misjudged. Ask for it after the last row.
+    var warning: String? {
+        guard isDoubtful, tally.failures > 0 else { return tally.warning(about: place, mayBeConstant: isState) }
+        return "\(place) was taken for the results of checks, which drops \(counted(tally.failures, "row")): "
+            + "--status-column none keeps all rows, and --status-column with its name confirms it"
+    }
 
     private mutating func outcome(of cell: UnsafeRawBufferPointer) -> Outcome? {
         // The user may name a mark such as `none` or `-` as a success.

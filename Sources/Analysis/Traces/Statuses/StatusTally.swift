@@ -3,7 +3,7 @@ import Basics
 /// Counts what the statuses of all rows said, so that a status that was not understood gets a warning.
 struct StatusTally {
     private var successes = 0
-    private var failures = 0
+    private(set) var failures = 0
     /// The statuses that were not understood, by their wording.
     private var unknown: [[UInt8]: (example: String, rows: Int)] = [:]
 

@@ -95,7 +95,7 @@ extension Receiver {
 
         /// All keys that a receiver of this kind may have. The first one names the kind.
         package var options: [ReceiverOption] {
-            let filters: [ReceiverOption] = traits.getsIncidents ? [.labels, .group] : []
+            let filters: [ReceiverOption] = traits.getsIncidents ? [.labels, .group, .node] : []
             return [channel.head, .name] + filters + channel.options + [.timeout]
         }
 

@@ -43,6 +43,8 @@ package struct Membership: Sendable {
     private var awaited: [NodeIdentity: Double] = [:]
     /// Seconds in which a detector has listened. It stands still while the detector is away.
     private var clock = 0.0
+    /// Awaited members make the view stale until then. Those that remain send so seldom that the wait is like their usual timeout.
+    private var endOfDoubt = 0.0
     private var lastHeader = MembersPage.Header()
     /// The last `live` or `stale`.
     private var condition: MemberChange?
@@ -51,7 +53,7 @@ package struct Membership: Sendable {
 
     package init(of selection: NodeSelection, level: String?) {
         self.selection = selection
-        query = MembersQuery(level: level, group: selection.groups.count == 1 ? selection.groups[0] : nil)
+        query = MembersQuery(level: level, group: selection.groups.onlyName)
     }
 
     /// The number of entries in all tables.
@@ -79,7 +81,8 @@ package struct Membership: Sendable {
         if header.cursor == nil { giveUp(unconfirmed, because: .forgotten) }
         if !header.more {
             if listened > 0 { giveUp(awaited.filter { $0.value <= clock }.keys, because: .unheard) }
-            let doubt = awaited.isEmpty ? nil : "The detector has not heard some members since it lost its state."
+            let isInDoubt = !awaited.isEmpty && clock < endOfDoubt
+            let doubt = isInDoubt ? "The detector has not heard some members since it lost its state." : nil
             report((header.stale ?? doubt).map(MemberChange.stale) ?? .live)
         } else if header.isReset, condition == .live {
             report(.stale("Events were missed, so the members are being read again."))
@@ -105,6 +108,7 @@ package struct Membership: Sendable {
         members[node]?.countedLife = nil
         unconfirmed.remove(node)
         if awaited[node] == nil { awaited[node] = clock + entry.timeToReturn }
+        endOfDoubt = clock + Self.minTimeToReturn
     }
 
     private mutating func giveUp(_ nodes: some Sequence<NodeIdentity>, because reason: MemberChange.Reason) {

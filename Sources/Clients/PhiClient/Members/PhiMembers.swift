@@ -87,8 +87,9 @@ public final class PhiMembers: AsyncSequence, Sendable {
 
     private func connect() throws -> ResourceThread<MemberSubscriber> {
         if let group { _ = try PolicyScope(groupNamed: group) }
-        let selection = try NodeSelection(
-            groups: group.map { [$0] } ?? [], nodes: [], labels: labels.map { "\($0)=\($1)" })
+        let selection = NodeSelection(
+            groups: group.map { [NameList.escaping($0)] } ?? [],
+            labels: labels.map { LabelPattern(name: $0, value: $1.contains("=") ? $1 : NameList.escaping($1)) })
         let subscriber = try MemberSubscriber(
             Membership(of: selection, level: level),
             at: detectors.isEmpty ? Endpoint.ofAllDetectors(.control) : detectors)

@@ -71,7 +71,7 @@ extension ControlFrame {
         switch target {
         case .node(let identity): node = identity.description
         case .all(let selection):
-            (nodes, group) = (selection.patterns.first?.description, selection.groups.first)
+            (nodes, group) = (selection.names.text, selection.groups.text)
             if !selection.labels.isEmpty { labels = selection.labels.map(\.description) }
         }
     }
@@ -87,8 +87,8 @@ extension ControlFrame {
 
     private init(id: Int64, _ request: HistoryRequest) {
         self.init(id: id, do: .history)
-        (from, to, level, group) = (request.from, request.to, request.level, request.nodes.groups.first)
-        nodes = request.nodes.patterns.first?.description
+        (from, to, level, group) = (request.from, request.to, request.level, request.nodes.groups.text)
+        nodes = request.nodes.names.text
         if request.cursor != 0 { cursor = request.cursor }
     }
 

@@ -328,6 +328,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var receivers: [ReceiverStatus]?
     /// What tells the alerts of this detector from those of others. Nil from a detector before version 0.4.
     public var alertScope: String?
+    /// The nodes of each maintenance window; nil without any.
+    package var maintenance: [NodeSelection]?
     /// What is wrong at present; nil from a detector before version 0.5.
     public var problems: [Problem]?
     /// How many scopes have their own policies.
@@ -377,12 +379,14 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         receivers = try object.decodeIfPresent([ReceiverStatus].self, forKey: .receivers)
         problems = try object.decodeIfPresent([Problem].self, forKey: .problems)
         alertScope = try object.decodeIfPresent(String.self, forKey: .alertScope)
+        maintenance = try object.decodeIfPresent([NodeSelection].self, forKey: .maintenance)
     }
     private enum CodingKeys: String, CodingKey {
         case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
         case security, cluster, receivers
         case problems
         case alertScope = "alert_scope"
+        case maintenance
         case openIncidents = "open_incidents"
         case stateStore = "state_store"
         case httpFailure = "http_failure"

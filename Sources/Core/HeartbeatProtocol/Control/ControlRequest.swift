@@ -295,7 +295,10 @@ extension ControlFrame {
     }
 
     private func selection(labels: [String] = []) throws(ControlError) -> NodeSelection {
-        try NodeSelection(groups: group.map { [$0] } ?? [], nodes: nodes.map { [$0] } ?? [], labels: labels)
+        let selection = try NodeSelection(
+            groups: group.map { [$0] } ?? [], nodes: nodes.map { [$0] } ?? [], labels: labels)
+        try selection.requireLimit()
+        return selection
     }
 
     private func nodeFilter() throws(ControlError) -> NodeFilter {

@@ -28,6 +28,8 @@ public struct LevelPolicyStatus: Codable, Hashable, Sendable {
     public var budgetSchedule: String?
     /// For a node whose timeout at the first level is well above its minimum: sentences that say why, and when it will be back.
     public var timeoutReason: String?
+    /// The interval in which the policy's bounds are counted for the node, in seconds.
+    package var intervalSeconds: Double?
 
     package init(
         name: String, policy: String, origin: String, state: String? = nil, since: Timestamp? = nil,
@@ -47,6 +49,7 @@ public struct LevelPolicyStatus: Codable, Hashable, Sendable {
         case budgetInForce = "budget_in_force"
         case budgetSchedule = "budget_schedule"
         case timeoutReason = "timeout_reason"
+        case intervalSeconds = "interval_seconds"
     }
 }
 
@@ -160,7 +163,9 @@ extension ExplainAnswer {
     }
 
     private func sentence(_ level: LevelPolicyStatus) -> String {
-        [timeoutSentence(level), level.budgetSchedule].compactMap(\.self).joined(separator: " ")
+        let isDefault = PolicyName.of(level.policy) != level.policy
+        return [timeoutSentence(level), isDefault ? nil : level.budgetSchedule].compactMap(\.self).joined(
+            separator: " ")
     }
 
     /// The state at a level and its age, without a full stop.
@@ -174,8 +179,10 @@ extension ExplainAnswer {
     }
 
     private func timeoutSentence(_ level: LevelPolicyStatus) -> String {
-        let policy = level.policy
         let origin = level.origin
+        let name = PolicyName.of(level.policy, interval: level.intervalSeconds)
+        let isPlainDefault = name != level.policy && origin == Origin.Source.standard.rawValue
+        let policy = isPlainDefault ? "The \(name)" : "Policy \(name) (\(origin))"
         let state = stateClause(level)
         if level.state == NodeStatus.State.left.rawValue, let left = level.secondsLeft {
             return "\(state). The node is expected, and is suspected in "
@@ -192,12 +199,12 @@ extension ExplainAnswer {
             {
                 return "\(state): \(reason)."
             }
-            return "\(state). Policy \(policy) (\(origin)) has no timeout for the node yet."
+            return "\(state). \(policy) has no timeout for the node yet."
         }
         guard let left = level.secondsLeft else {
-            return "\(state). Policy \(policy) (\(origin)) gives a timeout of \(timeout)."
+            return "\(state). \(policy) gives a timeout of \(timeout)."
         }
-        return "\(state). Policy \(policy) (\(origin)) gives a timeout of \(timeout), "
+        return "\(state). \(policy) gives a timeout of \(timeout), "
             + "which expires in \(max(0, left).formattedDuration) unless a heartbeat arrives."
     }
 

@@ -60,11 +60,13 @@ public struct ReceiverStatus: Codable, Hashable, Sendable {
     public var failingSince: Timestamp?
     /// When it last accepted a request; nil before the first.
     public var lastSent: Timestamp?
+    /// The nodes of which it hears; nil for all.
+    package var selection: NodeSelection?
 
     package init(name: String, kind: String) { (self.name, self.kind) = (name, kind) }
 
     private enum CodingKeys: String, CodingKey {
-        case name, kind, pending, sent, failed, dropped, failure
+        case name, kind, pending, sent, failed, dropped, failure, selection
         case failingSince = "failing_since"
         case lastSent = "last_sent"
     }

@@ -169,10 +169,12 @@ public struct TuneAnswer: Codable, Hashable, Sendable {
     public var jobs: Int?
 
     /// - Parameter timeouts: Those of the nodes in the scope of the request.
-    package init(level: String, effectivePolicy: PolicyTable.EffectivePolicy, timeouts: TimeoutSummary) {
+    package init(
+        level: String, effectivePolicy: PolicyTable.EffectivePolicy, timeouts: TimeoutSummary, risks: [String] = []
+    ) {
         allows = timeouts.range
         let isDefault = effectivePolicy.origin.source == .standard
-        let warnings = isDefault ? [] : timeouts.warnings(of: effectivePolicy.policy, level: level)
+        let warnings = isDefault ? [] : timeouts.warnings(of: effectivePolicy.policy, level: level) + risks
         warning = warnings.isEmpty ? nil : warnings.joined(separator: "; ")
         (self.level, self.policy, self.origin) = (
             level, effectivePolicy.policy.description, effectivePolicy.origin.description
@@ -200,7 +202,7 @@ extension TimeoutRange: CustomStringConvertible {
 extension TuneAnswer {
     /// The policy, the timeouts, and the warning in one sentence each, for people.
     public var sentence: String {
-        "Level \(level): the effective policy is now \(policy) (\(origin)). Timeout: \(allows)."
+        "Level \(level): the effective policy is now \(PolicyName.of(policy)) (\(origin)). Timeout: \(allows)."
             + (jobs.map { " " + Explanation.ownRule(ofJobs: $0) } ?? "")
             + (warning.map { " Warning: \($0)." } ?? "")
     }

@@ -59,6 +59,8 @@ package struct WhatIfAnswer: Codable, Hashable, Sendable {
     package var effect: TuningEffect?
     /// The same in words.
     package var summary: String?
+    /// What the setting does that the user may not expect; nil if there is nothing.
+    package var warnings: [String]?
 
     package init(
         level: String, before: Outcome, after: Outcome, closingMistakes: Int? = nil, seconds: Double, nodes: Int
@@ -67,7 +69,7 @@ package struct WhatIfAnswer: Codable, Hashable, Sendable {
         (self.closingMistakes, self.seconds, self.nodes) = (closingMistakes, seconds, nodes)
     }
     private enum CodingKeys: String, CodingKey {
-        case level, before, after, seconds, nodes, jobs, job, effect, summary
+        case level, before, after, seconds, nodes, jobs, job, effect, summary, warnings
         case closingMistakes = "closing_mistakes"
     }
 }
@@ -91,10 +93,12 @@ extension WhatIfAnswer {
         }
         func line(_ label: String, _ outcome: Outcome) -> String {
             let outages = outcome.outages.flatMap { $0 > 0 ? " and \(counted($0, "outage"))" : nil } ?? ""
-            return "\(label) \(outcome.policy): \(counted(outcome.mistakes, "false suspicion"))\(outages) in "
+            return
+                "\(label) \(PolicyName.of(outcome.policy)): \(counted(outcome.mistakes, "false suspicion"))\(outages) in "
                 + "\(counted(outcome.heartbeats, "heartbeat")), \(detection(outcome))"
         }
         var lines = summary.map { [$0] } ?? []
+        lines += (warnings ?? []).map { "Warning: \($0)." }
         guard seconds > 0 else { return lines }
         lines += [
             "A replay of the last \(seconds.formattedDuration) at level \(level), for the \(counted(nodes, "node")) that would change:",

@@ -98,17 +98,6 @@ public struct Incident: Hashable, Sendable {
         end.pause = nil
         return end
     }
-
-    /// Whether it may have had a node with these labels. A blind observer concerns all nodes.
-    package func concerns(labels wanted: [String: String]) -> Bool {
-        kind == .blind
-            || wanted.allSatisfy { name, value in
-                (labelValues[name] ?? labelValues["*"]).map { $0.isEmpty || $0.contains(value) } ?? false
-            }
-    }
-
-    /// Whether it may have had a node of this group.
-    package func concerns(group: String) -> Bool { groups.isEmpty || groups.contains(group) }
 }
 
 /// A published version of an incident.

@@ -131,6 +131,10 @@ extension AdaptiveModel {
         rule.isUnderContract ? contract.interval(learned: interval) : interval
     }
 
+    package func intervalOfBounds(under rule: TimeoutRule) -> Int64? {
+        isExpecting ? Int64(saturating: Double(interval(under: rule))) : nil
+    }
+
     @inline(always) func isStarting(under rule: borrowing Threshold) -> Bool {
         rule.isUnderContract ? contract.isStarting : false
     }

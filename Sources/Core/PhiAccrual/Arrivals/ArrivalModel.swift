@@ -96,6 +96,8 @@ package protocol ArrivalModel: Sendable {
         of threshold: Threshold, at level: Int, in levelState: LevelState, within maximum: Int64?,
         _ group: borrowing GroupState
     ) -> BudgetShortfall?
+    /// The interval in which the bounds of a policy are counted, in nanoseconds; nil while it is unknown.
+    func intervalOfBounds(under threshold: Threshold) -> Int64?
     /// What decided about the timeout.
     func timeoutBasis(in levelState: LevelState) -> TimeoutBasis
     /// Why the timeout of the first level is well above its minimum; nil if it is not. It may take a few milliseconds.
@@ -222,6 +224,7 @@ extension BaselineModel {
         _ thresholds: Span<Threshold>, _ levelStates: inout MutableSpan<NoLevelState>, after arrival: Arrival?,
         timestampUncertainty: Int64, hasBacklog: Bool, in group: inout NoGroupState
     ) {}
+    package func intervalOfBounds(under threshold: Threshold) -> Int64? { expectedGap }
     package func timeoutBasis(in levelState: NoLevelState) -> TimeoutBasis { .rule }
     package func longTimeout(
         _ thresholds: Span<Threshold>, _ levelStates: [NoLevelState], in group: borrowing NoGroupState

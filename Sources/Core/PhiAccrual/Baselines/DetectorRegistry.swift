@@ -14,22 +14,25 @@ package enum DetectorRegistry {
         /// Place among the compared baselines: its order in tables, its colour and dash pattern in charts. Nil if it is
         /// not one of them.
         package let place: Int?
-        private let sweep: (@Sendable (_ interval: Double) -> ParameterSweep)?
+        /// The numbers of gaps with which a comparison tries it; only nil if it keeps no window.
+        package let windows: [Int?]
+        private let sweep: (@Sendable (_ interval: Double, _ window: Int) -> ParameterSweep)?
 
         /// - Parameter sweep: The values to compare on a trace whose nodes have this interval, in nanoseconds; nil: the
         ///   detector has no parameter to compare by.
         fileprivate init<Parameters: DetectorParameters>(
-            _ parameters: Parameters, presets: [Preset] = [], place: Int? = nil,
-            sweep: (@Sendable (_ interval: Double) -> ParameterSweep)? = nil
+            _ parameters: Parameters, presets: [Preset] = [], place: Int? = nil, hasWindow: Bool = true,
+            sweep: (@Sendable (_ interval: Double, _ window: Int) -> ParameterSweep)? = nil
         ) {
             name = Parameters.detectorName
+            windows = hasWindow ? [32, 200, 1000] : [nil]
             self.presets = presets.isEmpty ? [Preset([name], parameters)] : presets
             (self.place, self.sweep) = (place, sweep)
         }
 
         package var spec: DetectorSpec { presets[0].spec }
         package var names: [String] { [name] + presets.flatMap(\.names).filter { $0 != name } }
-        package func sweep(interval: Double) -> ParameterSweep? { sweep?(interval) }
+        package func sweep(interval: Double, window: Int? = nil) -> ParameterSweep? { sweep?(interval, window ?? 1000) }
     }
 
     /// Parameters under one or more names: those of the systems that use them.
@@ -42,16 +45,18 @@ package enum DetectorRegistry {
         }
     }
 
-    package static let adaptive = Entry(AdaptiveModel.Parameters()) { _ in .policies(.adaptive(), .price, prices) }
+    package static let adaptive = Entry(AdaptiveModel.Parameters(), hasWindow: false) { _, _ in
+        .policies(.adaptive(), .price, prices)
+    }
 
     /// In sweeps, the baselines have the settings that their authors recommend. Exceptions are floors and pauses that
-    /// are absolute times unrelated to the interval of the trace; these are turned off.
+    /// are absolute times unrelated to the interval of the trace; these are turned off. Each is also tried with several windows.
     package static let all: [Entry] = [
         adaptive,
-        Entry(NormalModel.Parameters(), place: 1) { _ in
-            .policies(DetectorSpec(NormalModel.Parameters(floor: 0)), .phi, phis)
+        Entry(NormalModel.Parameters(), place: 1) { _, window in
+            .policies(DetectorSpec(NormalModel.Parameters(window: window, floor: 0)), .phi, phis)
         },
-        Entry(FixedModel.Parameters(), place: 0) { interval in
+        Entry(FixedModel.Parameters(), place: 0, hasWindow: false) { interval, _ in
             .varying(geometric(0.9, 500, 60)) { (parameters: inout FixedModel.Parameters, multiple) in
                 parameters.timeout = .parameter(multiple * interval)
             }
@@ -62,11 +67,12 @@ package enum DetectorRegistry {
                 Preset(["akka", "pekko"], LogisticModel.Parameters.akka),
                 Preset(["hazelcast"], LogisticModel.Parameters.hazelcast),
             ], place: 2
-        ) { interval in
+        ) { interval, window in
             var parameters = LogisticModel.Parameters()
             (parameters.minStdDeviation, parameters.acceptableHeartbeatPause) = (.nanoseconds(1), .zero)
             parameters.resolution = .parameter((interval / 1e4).rounded(.down))
             parameters.firstHeartbeatEstimate = .parameter(interval)
+            parameters.maxSampleSize = window
             parameters.learnsEveryGap = true
             return .policies(DetectorSpec(parameters), .phi, phis)
         },
@@ -76,31 +82,41 @@ package enum DetectorRegistry {
                 Preset(["cassandra"], ExponentialModel.Parameters.cassandra),
                 Preset(["chitchat"], ExponentialModel.Parameters.chitchat),
             ], place: 3
-        ) { interval in
+        ) { interval, window in
             var parameters = ExponentialModel.Parameters()
+            parameters.samplingWindowSize = window
             parameters.initialInterval = .parameter(interval)
             parameters.maxInterval = .parameter(1000 * interval)
             return .policies(DetectorSpec(parameters), .phi, geometric(0.3, 200, 60))
         },
-        Entry(ChenModel.Parameters(), place: 4) { interval in
+        Entry(ChenModel.Parameters(), place: 4) { interval, window in
             .varying(multiples) { (parameters: inout ChenModel.Parameters, multiple) in
-                parameters.window = 1000
+                parameters.window = window
                 parameters.alpha = .parameter(multiple * interval)
             }
         },
-        Entry(BertierModel.Parameters(), place: 5) { _ in
+        Entry(BertierModel.Parameters(), place: 5) { _, window in
             .varying(geometric(0.1, 300, 60)) { (parameters: inout BertierModel.Parameters, factor) in
+                parameters.window = window
                 parameters.phi = factor
             }
         },
-        Entry(TwoWindowModel.Parameters(), place: 6) { interval in
+        Entry(TwoWindowModel.Parameters(), place: 6) { interval, window in
             .varying(multiples) { (parameters: inout TwoWindowModel.Parameters, multiple) in
+                parameters.n2 = window
                 parameters.margin = .parameter(multiple * interval)
             }
         },
-        Entry(EmpiricalModel.Parameters(), place: 7) { _ in
+        Entry(EmpiricalModel.Parameters(), place: 7) { _, window in
             .varying(shares) { (parameters: inout EmpiricalModel.Parameters, share) in
+                parameters.window = window
                 (parameters.threshold, parameters.scalingFactor) = share
+            }
+        },
+        Entry(LongestModel.Parameters(), place: 8) { _, window in
+            .varying(geometric(0.5, 20, 30)) { (parameters: inout LongestModel.Parameters, factor) in
+                parameters.window = window
+                parameters.factor = factor
             }
         },
         Entry(SelfTuningModel.Parameters()),
@@ -112,6 +128,13 @@ package enum DetectorRegistry {
 
     /// - Parameter name: The name of a model, or another name of one of its presets.
     package static func entry(named name: String) -> Entry? { all.first { $0.names.contains(name) } }
+    /// The name of a model for people, with the system whose port it is, and with its window.
+    package static func title(of name: String, window: Int? = nil) -> String {
+        let system = entry(named: name)?.names.dropFirst().first.map { $0.prefix(1).uppercased() + $0.dropFirst() }
+        let title = system.map { "\($0) (\(name))" } ?? name
+        return window.map { "\(title), window \($0)" } ?? title
+    }
+
     static func spec(named name: String) -> DetectorSpec? {
         guard let entry = entry(named: name) else { return nil }
         return entry.presets.first { $0.names.contains(name) }?.spec ?? entry.spec
@@ -218,6 +241,7 @@ extension ThresholdSweep {
     @specialized(where Model == BertierModel)
     @specialized(where Model == TwoWindowModel)
     @specialized(where Model == EmpiricalModel)
+    @specialized(where Model == LongestModel)
     @specialized(where Model == SelfTuningModel)
     package mutating func run(
         _ heartbeats: [RecordedHeartbeat], ofNodes count: Int, with model: Model, announcedInterval: Int64 = 0,

@@ -24,7 +24,8 @@ extension Detector {
         @specialized(where Model == BertierModel)
         @specialized(where Model == TwoWindowModel)
         @specialized(where Model == EmpiricalModel)
-        @specialized(where Model == SelfTuningModel)
+        @specialized(where Model == LongestModel)
+    @specialized(where Model == SelfTuningModel)
     #endif
     package mutating func replay(
         _ heartbeat: Heartbeat, at now: Instant, level: Int = 0, needsEveryPhi: Bool = true, into events: inout [Event]

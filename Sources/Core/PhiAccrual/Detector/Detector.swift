@@ -58,7 +58,8 @@ package struct Detector<Model: ArrivalModel>: Sendable {
         @specialized(where Model == BertierModel)
         @specialized(where Model == TwoWindowModel)
         @specialized(where Model == EmpiricalModel)
-        @specialized(where Model == SelfTuningModel)
+        @specialized(where Model == LongestModel)
+    @specialized(where Model == SelfTuningModel)
     #endif
     package mutating func receive(_ batch: Span<Heartbeat>, at now: Instant, into events: inout [Event]) {
         // Nodes lie far apart in memory. While one heartbeat is applied, the processor fetches the node of a later one, and the
@@ -95,7 +96,8 @@ package struct Detector<Model: ArrivalModel>: Sendable {
         @specialized(where Model == BertierModel)
         @specialized(where Model == TwoWindowModel)
         @specialized(where Model == EmpiricalModel)
-        @specialized(where Model == SelfTuningModel)
+        @specialized(where Model == LongestModel)
+    @specialized(where Model == SelfTuningModel)
     #endif
     @discardableResult
     package mutating func receive(_ heartbeat: Heartbeat, at now: Instant, into events: inout [Event])
@@ -137,7 +139,8 @@ package struct Detector<Model: ArrivalModel>: Sendable {
         @specialized(where Model == BertierModel)
         @specialized(where Model == TwoWindowModel)
         @specialized(where Model == EmpiricalModel)
-        @specialized(where Model == SelfTuningModel)
+        @specialized(where Model == LongestModel)
+    @specialized(where Model == SelfTuningModel)
     #endif
     package mutating func advance(to now: Instant, into events: inout [Event]) {
         if nodes.hasExcess { releaseExcess() }

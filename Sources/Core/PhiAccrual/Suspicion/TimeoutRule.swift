@@ -182,3 +182,13 @@ private struct Limit: Hashable, Sendable {
         return rounded < 0x1p63 ? min(time, Int64(rounded)) : time
     }
 }
+
+extension TimeoutRule {
+    /// The shortest and the longest timeout of a default level for an established node. All times are seconds.
+    package static func standardRange(atLevel level: Int, interval: Double) -> ClosedRange<Double> {
+        let rule = AdaptiveModel.thresholds(for: Level.standard.map(\.policy))[level]
+        let unit = Float(interval * 1e9)
+        let longest = rule.maximum(unit: unit, previous: 0, hasGap: true).seconds
+        return min(longest, rule.minimum(unit: unit, isYoung: false, hasGap: true).seconds)...longest
+    }
+}

@@ -208,7 +208,7 @@ struct CompareCommand: AsyncParsableCommand {
 
     private func table(_ report: ComparisonResults, isSynthetic: Bool = false) -> [String] {
         var lines = ComparisonTables.oneSetting(report) + ["", "EACH DETECTOR TUNED FOR EACH TRACE AND RATE"]
-        lines += ["TRACE                      RATE       ADAPTIVE     BEST BASELINE             RATIO  90 %"]
+        lines += ["TRACE                      RATE       ADAPTIVE     \("BEST BASELINE".padded(to: 48)) RATIO  90 %"]
         for cell in report.cells {
             let ratio = cell.ratio.map { $0.decimals(3) } ?? "not reached"
             let colour: Colour? = cell.ratio.map { $0 <= 1.0 ? .green : $0 > 1.05 ? .red : nil } ?? .red
@@ -216,7 +216,7 @@ struct CompareCommand: AsyncParsableCommand {
                 [
                     cell.trace.padded(to: 26), "1 in \((1 / cell.rate).decimals(0))".padded(to: 10),
                     (cell.adaptive?.formattedDuration ?? "-").padded(to: 12),
-                    "\(cell.best.formattedDuration) (\(cell.bestDetector))".padded(to: 25), colour?(ratio) ?? ratio,
+                    "\(cell.best.formattedDuration) by \(cell.bestTitle)".padded(to: 48), colour?(ratio) ?? ratio,
                     formatted(cell.resampled?.interval),
                 ].joined(separator: " "))
         }
@@ -236,7 +236,7 @@ struct CompareCommand: AsyncParsableCommand {
         }
         if let summary = ComparisonTables.summary(report.holdOut) { lines.append(summary) }
         let against = ComparisonResults.baselineNames.compactMap { name in
-            report.cells.geometricMean(against: name).map { "\(name) \($0.decimals(2))" }
+            report.cells.geometricMean(against: name).map { "\(DetectorRegistry.title(of: name)) \($0.decimals(2))" }
         }
         if !against.isEmpty {
             lines.append("by that of each baseline: \(against.joined(separator: ", "))")

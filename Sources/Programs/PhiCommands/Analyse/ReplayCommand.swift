@@ -16,6 +16,9 @@ struct ReplayCommand: ParsableCommand {
             outage, and not as a false suspicion, if the node restarted or was paused, or if the last of several levels \
             would have suspected it without --policy.
 
+            With --group or --node, all nodes are replayed, and only the selected ones count. If a file to write is '-', it goes to \
+            standard output, and the results go to standard error.
+
             \(formats)
 
             The replay of a recording gives the same events as the recorded detector. With --policy, it gives the events of \
@@ -58,12 +61,7 @@ struct ReplayCommand: ParsableCommand {
     var policy: PolicySetting?
     @Flag(help: "Suggest settings for nodes that were often suspected and came back by themselves.")
     var suggest = false
-    @Option(help: "Count only nodes of this group (repeatable).")
-    var group: [String] = []
-    @Option(
-        help: ArgumentHelp(
-            "Count only nodes whose name matches, such as 'db-*' or 'edge/edge-1' (repeatable).", valueName: "pattern"))
-    var node: [String] = []
+    @OptionGroup var nodes: SelectionOptions
     @Option(
         help: ArgumentHelp(
             "Interval between heartbeats, as if the nodes had announced it (default: learned from a trace, or as in the recording).",
@@ -97,6 +95,9 @@ struct ReplayCommand: ParsableCommand {
     var reading: TraceArguments
 
     func validate() throws {
+        guard nodes.label.isEmpty else {
+            throw ValidationError("traces and recordings have no labels: use --group or --node")
+        }
         guard warmUp >= 0 else { throw ValidationError("--warm-up must be at least 0, found \(warmUp)") }
         let detector = detector ?? .adaptive(.init())
         try profile?.validate(for: detector)
@@ -134,7 +135,7 @@ struct ReplayCommand: ParsableCommand {
 
     private func question(about levels: [Level]) throws -> ReplayQuestion {
         var question = ReplayQuestion(edit: policy?.edit)
-        question.nodes = try Parsing.explained { try NodeSelection(groups: group, nodes: node) }
+        question.nodes = try nodes.selection
         guard let name = policy?.level else { return question }
         guard let level = levels.firstIndex(where: { $0.name == name }) else {
             throw ValidationError(

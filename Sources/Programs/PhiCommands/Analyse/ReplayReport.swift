@@ -31,7 +31,7 @@ struct ReplayReport: Encodable {
 
     private enum Keys: String, CodingKey {
         case trace, inputs, detector, policy, profile, samples, nodes, losses, mistakes, outages, calibration
-        case suspicions, alerts, suggestions
+        case suspicions, alerts, suggestions, deaths, warnings
         case suggestionNotes = "suggestion_notes"
         case jobRule = "job_rule"
         case closingMistakes = "closing_mistakes"
@@ -51,6 +51,15 @@ struct ReplayReport: Encodable {
         case detectionTimeP99 = "detection_time_p99_seconds"
         case elapsed = "elapsed_seconds"
         case heartbeatsPerSecond = "heartbeats_per_second"
+    }
+    private struct EncodedDeath: Encodable {
+        let node: String
+        let seconds: Double
+        let restarted: Bool
+        private enum CodingKeys: String, CodingKey {
+            case node, restarted
+            case seconds = "suspected_at_seconds"
+        }
     }
     private struct EncodedCalibration: Encodable {
         let calibration: Calibration
@@ -84,6 +93,8 @@ struct ReplayReport: Encodable {
         try object.encode(quality.undefinedDeadlines, forKey: .undefinedDeadlines)
         try object.encode(findings.costs.suspicions, forKey: .suspicions)
         try object.encode(findings.costs.alerts, forKey: .alerts)
+        try object.encode(deaths, forKey: .deaths)
+        try object.encode(findings.warnings, forKey: .warnings)
         try object.encodeIfPresent(advice?.suggestions, forKey: .suggestions)
         try object.encodeIfPresent(advice?.notes, forKey: .suggestionNotes)
         try object.encode(quality.mistakes, forKey: .mistakes)
@@ -107,18 +118,56 @@ struct ReplayReport: Encodable {
         }
     }
 
-    /// What was read, what would have happened, and which nodes were the worst.
+    private var deaths: [EncodedDeath] {
+        findings.deaths.map {
+            EncodedDeath(
+                node: $0.node, seconds: $0.suspectedAt.subtractingSaturated(findings.start).seconds,
+                restarted: $0.wasRestarted)
+        }
+    }
+
+    /// What was read, what happened in it, and what a crash would have cost.
     var answer: [String] {
         let read =
             "Phi replayed \(counted(quality.samples, "heartbeat")) of \(counted(quality.nodes, "node")) over \(findings.seconds.formattedDuration)."
-        var outcome = "It would have raised \(PolicyCosts.phrase(findings.costs.suspicions, "suspicion"))"
-        if let alerts = findings.costs.alerts, findings.costs.suspicions > 0 {
-            outcome += ", of which \(alerts == 0 ? "none" : "\(alerts)") lasted long enough to alert"
+        let crash = quality.medianTimeout.map {
+            "The mean timeout\(quality.nodes > 1 ? " of the median node" : "") was \($0.formattedDuration), so a silent crash would take about that long to find."
         }
-        outcome += quality.medianTimeout.map { ", and found a crash after \($0.formattedDuration)." } ?? "."
-        guard quality.nodes > 1, !findings.worstNodes.isEmpty else { return [read, outcome] }
+        let sentences = [
+            read, suspicions, namesOfDead(restarted: false), namesOfDead(restarted: true), worstNodes, limitOfAlerts,
+            crash,
+        ]
+        return sentences.compactMap(\.self) + findings.warnings.map { "Warning: \($0.escapingControls)." }
+    }
+
+    private var suspicions: String {
+        let raised = "It would have raised \(PolicyCosts.phrase(findings.costs.suspicions, "suspicion"))"
+        guard let alerts = findings.costs.alerts, findings.costs.suspicions > 0 else { return "\(raised)." }
+        return "\(raised), of which \(alerts == 0 ? "none" : "\(alerts)") lasted long enough to alert."
+    }
+
+    private var limitOfAlerts: String? {
+        guard findings.costs.alerts != nil, findings.costs.suspicions > 1 else { return nil }
+        let limit = "A running detector also alerts for a node that flaps, and only once for nodes that fail together."
+        guard withoutConnections != nil, quality.nodes > 1 else { return limit }
+        return "\(limit) If most nodes fall silent at once, it holds its suspicions, which this replay does not."
+    }
+
+    private func namesOfDead(restarted: Bool) -> String? {
+        let all = deaths.filter { $0.restarted == restarted }
+        guard !all.isEmpty else { return nil }
+        let named = all.prefix(5).map {
+            "\($0.node.isEmpty ? "the node" : $0.node.escapingControls) (suspected at \($0.seconds.formattedDuration))"
+        }
+        let others = all.count > named.count ? ", and \(all.count - named.count) more" : ""
+        return
+            "\(restarted ? "Died and restarted" : "Died, or still silent at the end"): \(named.joined(separator: ", "))\(others)."
+    }
+
+    private var worstNodes: String? {
+        guard quality.nodes > 1, findings.costs.suspicions > findings.deaths.count else { return nil }
         let worst = findings.worstNodes.map { "\($0.node.escapingControls) (\($0.suspicions))" }
-        return [read, outcome, "It suspected these nodes most often: \(worst.joined(separator: ", "))."]
+        return "It suspected these nodes most often: \(worst.joined(separator: ", "))."
     }
 
     var table: [String] { rows(forScripts: !Console.isTerminal).map { "\($0.name.padded(to: 18))\($0.value)" } }
@@ -128,6 +177,7 @@ struct ReplayReport: Encodable {
     /// - Parameter forScripts: Whether to keep the released wording, by which scripts find lines.
     private func rows(forScripts: Bool) -> [(name: String, value: String)] {
         var rows = [("trace", trace)] + inputs.flatMap(\.facts)
+        let policy = forScripts ? policy : policy.map { PolicyName.of($0) }
         let settings = [detector, profile.map { "profile \($0)" }, policy].compactMap { $0 }.joined(separator: "; ")
         rows += [
             jobRule.map { ("job", $0) } ?? ("detector", settings),

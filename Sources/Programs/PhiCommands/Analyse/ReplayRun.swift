@@ -104,7 +104,9 @@ struct ReplayRun: ModelVisitor {
         }
         try output.finish(
             page: ReplayPage(
-                answer: report.answer, advice: report.advice, facts: report.rows, report.quality, output.digest))
+                answer: report.answer, advice: report.advice,
+                deaths: report.findings.deaths.map { ($0.node, $0.suspectedAt) }, facts: report.rows, report.quality,
+                output.digest))
         guard !command.json else { return Console.print(try FormerName.Document.replay.json(report)) }
         for line in report.answer + [""] + (report.advice?.lines(from: "heartbeats") ?? report.table) {
             Console.print(line)

@@ -20,7 +20,7 @@ struct BackupCommand: ParsableCommand {
             Example: phi backup /srv/backups/phi.backup
             """)
 
-    @Argument(help: "The file to write.")
+    @Argument(help: "The file to write; '-' is standard output.")
     var file: String
     @OptionGroup var service: RequestOptions
 
@@ -30,8 +30,15 @@ struct BackupCommand: ParsableCommand {
     }
 
     func run() throws {
+        if file == "-" {
+            guard !Console.isTerminal else {
+                throw ValidationError("a backup is not text: name a file, or redirect the output")
+            }
+            _ = try fetch(into: 1)
+            return
+        }
         // Renaming would replace a device or a pipe.
-        guard !file.isEmpty, file != "-", FileStatus(of: file)?.isRegular ?? true else {
+        guard !file.isEmpty, FileStatus(of: file)?.isRegular ?? true else {
             throw ValidationError("\"\(file.escapingControls)\" is not a regular file: name the file to write")
         }
         let target = URL(fileURLWithPath: file).resolvingSymlinksInPath().path

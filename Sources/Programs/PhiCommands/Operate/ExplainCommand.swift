@@ -2,6 +2,7 @@ import ArgumentParser
 import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
+import PhiClient
 import Watching
 
 struct ExplainCommand: ParsableCommand {
@@ -15,31 +16,46 @@ struct ExplainCommand: ParsableCommand {
             Example: phi explain edge/edge-1
             """)
 
-    @Argument(help: "The node, as group/name or as a unique name.", transform: NodeName.parse)
-    var node: NodeName
+    @OptionGroup var nodes: NodeOptions
     @OptionGroup var times: TimeOptions
     @OptionGroup var service: RequestOptions
 
+    func validate() throws { try nodes.all.requireNodes() }
+
     func run() throws {
         let text = EventText(times: times.text())
-        let identity = try node.identity(at: service)
-        try service.answer(.explain(identity)) { (answer: ExplainAnswer) in
-            answer.sentences
-                + (answer.verdicts.isEmpty ? [] : [""] + answer.verdicts.map { text.line($0, namesNode: false) })
-                + suggestion(for: identity)
+        let found = try nodes.all.matches(at: service)
+        for node in found {
+            if node != found[0], !service.json { Console.print("") }
+            try service.answer(
+                .explain(node), amendingJSON: { try addAdvice(for: node, to: $0) },
+                asText: { (answer: ExplainAnswer) in
+                    let advice = advice(for: node)
+                    let paragraphs = [
+                        answer.sentences, answer.verdicts.map { text.line($0, namesNode: false) },
+                        advice.suggestions.flatMap(\.lines) + advice.notes,
+                    ]
+                    return Array(paragraphs.filter { !$0.isEmpty }.joined(separator: [""]))
+                })
         }
     }
 
-    /// The explanation does without it if the detector is too old, or is still reading its history.
-    private func suggestion(for node: NodeIdentity) -> [String] {
+    /// The keys are those of `phi replay --suggest`.
+    private func addAdvice(for node: NodeIdentity, to object: [UInt8]) throws -> [UInt8] {
+        let advice = advice(for: node)
+        var json = Array(object.dropLast())
+        json += try #","suggestion_notes":"#.utf8 + WireJSON.encode(advice.notes)
+        json += try #","suggestions":"#.utf8 + WireJSON.encode(advice.suggestions)
+        return json + "}".utf8
+    }
+
+    /// It is empty if the detector is too old, or is still reading its history.
+    private func advice(for node: NodeIdentity) -> SuggestAnswer {
         do {
             var client = try service.makeClient()
-            let answer: SuggestAnswer = try client.request(
-                .suggest(NodeSelection(.node(node))), within: service.timeout ?? .seconds(3))
-            let lines = answer.suggestions.flatMap(\.lines) + answer.notes
-            return lines.isEmpty ? [] : [""] + lines
+            return try client.request(.suggest(NodeSelection(.node(node))), within: service.timeout ?? .seconds(3))
         } catch {
-            return []
+            return SuggestAnswer(seconds: 0)
         }
     }
 }

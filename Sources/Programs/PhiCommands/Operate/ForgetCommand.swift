@@ -1,6 +1,7 @@
 import ArgumentParser
 import HeartbeatProtocol
 import PhiAccrual
+import PhiClient
 
 struct ForgetCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -13,18 +14,44 @@ struct ForgetCommand: ParsableCommand {
             Examples:
             phi forget edge/edge-1
             phi forget 'edge/old-*'
+            phi forget --group pods --state down
             """)
 
-    @OptionGroup var nodes: TargetOptions
+    @OptionGroup var nodes: NodeOptions
+    @Option(help: "Only nodes in this state, such as down or left (repeatable).")
+    var state: [NodeStatus.State] = []
     @OptionGroup var service: RequestOptions
 
     func run() throws {
-        try service.answer(nodes.targets(at: service), DetectorRequest.forget) { (answer: ForgetAnswer) in
+        let targets = state.isEmpty ? try nodes.all.targets(at: service) : try nodesInState().map(NodeTarget.node)
+        try service.answer(targets, DetectorRequest.forget) { (answer: ForgetAnswer) in
             "\(answer.node) was removed" + (answer.expected == true ? Self.advice(about: "it") : "")
         } forSelection: { selection, answer in
             "\(counted(answer.nodes, "node")) of \(selection) \(answer.nodes == 1 ? "was" : "were") removed"
                 + (answer.expected.map { Self.advice(about: "\($0) of them") } ?? "")
         }
+    }
+
+    /// Those that are down include the nodes that the detector no longer watches.
+    private func nodesInState() throws -> [NodeIdentity] {
+        let selection = try nodes.selection
+        let states = state.map(\.rawValue)
+        let timeout = service.timeout ?? .seconds(3)
+        var client = try service.makeClient()
+        let watched = try client.nodes(within: timeout).filter {
+            states.contains($0.state ?? "") && selection.contains(group: $0.group, node: $0.node, labels: $0.labels)
+        }
+        var found = watched.compactMap { try? NodeIdentity(group: $0.group ?? "", name: $0.node ?? "") }
+        if state.contains(.suspected) {
+            let dropped = try client.incidents(of: selection, within: timeout).dropped ?? []
+            found += dropped.filter { $0.pausedUntil == nil }.compactMap {
+                try? NodeIdentity(group: $0.group, name: $0.node)
+            }
+        }
+        guard !found.isEmpty else {
+            throw service.failure("none of \(selection) is \(states.joined(separator: " or ")), so nothing was changed")
+        }
+        return Set(found).sorted { $0.description < $1.description }
     }
 
     private static func advice(about nodes: String) -> String {

@@ -28,21 +28,9 @@ struct HistoryCommand: ParsableCommand {
     var since = "24h"
     @Option(help: ArgumentHelp("End before this time (default now).", valueName: "time"))
     var until: String?
-    @Option(
-        help: ArgumentHelp(
-            "Only events of nodes whose name matches, such as 'db-*' or 'edge/edge-1'.", valueName: "pattern"))
-    var node: String?
-    @Argument(help: ArgumentHelp("The same as --node.", valueName: "pattern"))
-    var bareNode: String?
-    @Option(help: "Only events of this group.")
-    var group: String?
+    @OptionGroup var nodes: NodeOptions
     @Option(help: "Only events of this level, such as suspect.")
     var level: String?
-    @Option(
-        help: ArgumentHelp(
-            "Only events of nodes with this label: 'zone=eu-1', or 'zone' with any value (repeatable; all must match).",
-            valueName: "name=value"))
-    var label: [String] = []
     @OptionGroup var kinds: KindOption
     @Flag(
         help:
@@ -63,10 +51,7 @@ struct HistoryCommand: ParsableCommand {
         let period = try Period(since: since, until: until, at: now, in: times.zone)
         return HistoryRequest(
             from: period.from, to: period.to,
-            nodes: try Parsing.explained {
-                try NodeSelection(
-                    groups: group.map { [$0] } ?? [], nodes: [node, bareNode].compactMap(\.self), labels: label)
-            },
+            nodes: try nodes.selection,
             level: level)
     }
 
@@ -76,16 +61,21 @@ struct HistoryCommand: ParsableCommand {
         if availability { return try printAvailability(of: request, from: &client) }
         // The detector applies the rest of the selection.
         let filter = EventFilter(
-            nodes: try NodeSelection(groups: [], nodes: [], labels: label), kinds: kinds.selected)
+            nodes: NodeSelection(labels: request.nodes.labels), kinds: kinds.selected)
         let view = HistoryView(filter: filter, text: service.json ? nil : EventText(times: times.text()))
         var isMemoryOnly = false
+        var hasEntries = false
         while true {
             let answer: HistoryAnswer<JSONValue> = try client.request(
                 ControlFrame(.history(request)), within: service.timeout ?? .seconds(30))
             isMemoryOnly = answer.isMemoryOnly
+            hasEntries = hasEntries || !answer.entries.isEmpty
             try view.show(answer)
             guard let next = answer.next else { break }
             (request.from, request.cursor) = (next.from, next.cursor)
+        }
+        if !hasEntries, !request.nodes.selectsAll {
+            Console.note("there are no events of \(request.nodes) in this time")
         }
         if isMemoryOnly {
             Console.note(

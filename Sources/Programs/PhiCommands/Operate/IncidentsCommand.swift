@@ -84,21 +84,3 @@ extension ControlClient {
         return selected
     }
 }
-
-extension NodeSelection {
-    /// An incident names only some of its nodes, so this errs towards true.
-    func concerns(_ incident: Incident) -> Bool {
-        guard groups.isEmpty || groups.contains(where: incident.concerns(group:)) else { return false }
-        // These are about all nodes of their groups, and not about those that they name.
-        if incident.kind == .blind || incident.kind == .group && patterns.isEmpty { return true }
-        let hasLabels = labels.allSatisfy { label in
-            label.value.map { incident.concerns(labels: [label.name: $0]) }
-                ?? (incident.labelValues[label.name] != nil || incident.labelValues["*"] != nil)
-        }
-        guard hasLabels, !patterns.isEmpty, incident.count <= incident.nodes.count else { return hasLabels }
-        return incident.nodes.contains { name in
-            let parts = name.split(separator: "/").map(String.init)
-            return patterns.contains { $0.matches(group: parts.first, node: parts.last) }
-        }
-    }
-}

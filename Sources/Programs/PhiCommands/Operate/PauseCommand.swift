@@ -24,7 +24,7 @@ struct PauseCommand: ParsableCommand {
             phi pause --list
             """)
 
-    @OptionGroup var nodes: TargetOptions
+    @OptionGroup var nodes: NodeOptions
     @Option(
         name: .customLong("for"),
         help: ArgumentHelp("Duration of the pause (default with --until-heard: 24h).", valueName: "duration"),
@@ -53,7 +53,7 @@ struct PauseCommand: ParsableCommand {
         guard time == nil || until == nil else {
             throw ValidationError("--for and --until cannot be combined: use one of them")
         }
-        try nodes.check()
+        try nodes.all.requireNodes()
         _ = try Parsing.explained { try request(.all(NodeSelection()), at: .now) }
     }
 
@@ -91,7 +91,7 @@ struct PauseCommand: ParsableCommand {
     func run() throws {
         if list { return try printList() }
         let (times, now) = (times.text(), Timestamp.now)
-        try service.answer(nodes.targets(at: service)) {
+        try service.answer(nodes.all.targets(at: service)) {
             .pause(try request($0, at: now))
         } asText: { (answer: PauseAnswer) in
             "\(answer.node) is not suspected until \(times.format(answer.until))"

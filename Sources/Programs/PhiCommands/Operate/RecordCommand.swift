@@ -115,7 +115,7 @@ struct RecordCommand: AsyncParsableCommand {
 
     private func export(to csv: String) throws {
         let files = try RecordingReader.files(paths)
-        var file = try OutputFile(path: csv == "-" ? "/dev/stdout" : csv, apartFrom: files)
+        var file = try OutputFile(path: csv, apartFrom: files)
         var export = TraceExport(names: try TraceExport.names(in: RecordingReader(files)))
         var reader = try RecordingReader(files)
         var progress = ProgressLine(after: .seconds(1))

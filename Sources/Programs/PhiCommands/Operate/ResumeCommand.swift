@@ -15,11 +15,11 @@ struct ResumeCommand: ParsableCommand {
             phi resume --group db
             """)
 
-    @OptionGroup var nodes: TargetOptions
+    @OptionGroup var nodes: NodeOptions
     @OptionGroup var service: RequestOptions
 
     func run() throws {
-        try service.answer(nodes.targets(at: service), DetectorRequest.resume) { (answer: ResumeAnswer) in
+        try service.answer(nodes.all.targets(at: service), DetectorRequest.resume) { (answer: ResumeAnswer) in
             answer.wasPaused ? "\(answer.node) is watched again" : "\(answer.node) was not paused; it is watched"
         } forSelection: {
             "\(counted($1.nodes, "node")) of \($0) \($1.nodes == 1 ? "is" : "are") watched again"

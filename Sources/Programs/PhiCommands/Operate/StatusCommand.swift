@@ -18,8 +18,8 @@ struct StatusCommand: AsyncParsableCommand {
             than half of its timeout. It is 'degraded' if its timeout has grown to three times that of its group.
 
             The exit status is 1 if a node that is not paused is suspected at any level, or if the detector has a problem, such as \
-            an open incident, a refused sender, or a failing receiver. If you select nodes, other nodes do not count, and the exit status \
-            is 1 if no node matches. \
+            an open incident, a refused sender, or a failing receiver. If you select nodes, only they and the problems that affect them count, \
+            and the exit status is 1 if no node matches. \
             It is 2 if no detector answers.
 
             With several --from, it shows the opinions of those detectors side by side. The exit status is then 1 if a quorum \
@@ -61,6 +61,10 @@ struct StatusCommand: AsyncParsableCommand {
         var dropped: [DroppedNode] = []
         /// Without those of nodes that are not selected.
         var problems: [Problem] = []
+        /// Whether one of `problems` affects the selected nodes.
+        var isAffected = false
+        /// About the filters of the configuration that match no node.
+        var warnings: [String] = []
         /// Whether the user has selected nodes, and the detector knows none of them.
         var lacksSelection = false
 
@@ -72,7 +76,9 @@ struct StatusCommand: AsyncParsableCommand {
                 json += Array(#","incidents":"#.utf8) + (try WireJSON.encode(incidents))
                 json += Array(#","nodes":"#.utf8) + (try WireJSON.encode(nodes))
                 json += #","service":"#.utf8
-                return json + (try FormerName.Document.status.json(service)) + [UInt8(ascii: "}")]
+                json += try FormerName.Document.status.json(service)
+                json += Array(#","warnings":"#.utf8) + (try WireJSON.encode(warnings))
+                return json + [UInt8(ascii: "}")]
             }
         }
     }
@@ -120,7 +126,7 @@ struct StatusCommand: AsyncParsableCommand {
             if json {
                 Console.print(try WireJSON.encode(["detectors": table.detectors]))
             } else {
-                for line in table.lines(listsAll: all || !nodes.node.isEmpty, states: state, limit: limit) {
+                for line in table.lines(listsAll: all || !nodes.all.node.isEmpty, states: state, limit: limit) {
                     Console.print(line)
                 }
             }
@@ -141,10 +147,14 @@ struct StatusCommand: AsyncParsableCommand {
             if state.isEmpty || state.contains(.suspected) { report.dropped = answer.dropped ?? [] }
         }
         let degraded = try degradedNodes(in: report, &client)
+        report.warnings = report.service.warningsOfFilters(among: report.nodes)
         report.nodes.removeAll { !selection.contains(group: $0.group, node: $0.node, labels: $0.labels) }
         report.lacksSelection =
             selection != NodeSelection() && report.nodes.isEmpty && report.incidents.isEmpty && report.dropped.isEmpty
         report.problems = Self.problems(in: report, of: selection)
+        report.isAffected = report.problems.contains {
+            selection.selectsAll || report.service.isAffected(report.nodes, by: $0)
+        }
         if !states.isEmpty {
             report.nodes.removeAll { node in !node.levels.values.contains { states.contains($0.state) } }
         }
@@ -164,7 +174,7 @@ struct StatusCommand: AsyncParsableCommand {
     }
 
     private func noMatch() throws -> ExitCode {
-        Console.error("no node matches \(try nodes.selection): 'phi status --all' lists the watched nodes")
+        Console.error(try nodes.selection.noMatch)
         return ExitCode(1)
     }
 
@@ -184,7 +194,7 @@ struct StatusCommand: AsyncParsableCommand {
     }
 
     private func needsAttention(_ report: Report) -> Bool {
-        !report.problems.isEmpty
+        report.isAffected
             || report.dropped.contains { $0.pausedUntil == nil }
             || report.nodes.contains { node in
                 node.levels.values.contains { $0.state == NodeStatus.State.suspected.rawValue }
@@ -195,12 +205,13 @@ struct StatusCommand: AsyncParsableCommand {
     private func lines(_ report: Report) -> [String] {
         var table = StatusTable(levels: report.service.levels.map(\.name), times: times.text(), limit: limit)
         // Who asks for a node by its name or state wants to see it.
-        table.listsAll = all || !nodes.node.isEmpty || !state.isEmpty
+        table.listsAll = all || !nodes.all.node.isEmpty || !state.isEmpty
         var lines = Self.lines(report.service)
         lines.insert(contentsOf: IncidentTable(times: table.times, now: .now).headlines(report.incidents), at: 1)
         lines.insert(
             contentsOf: report.problems.filter { !$0.hasOwnView }.map { Colour.red($0.text.escapingControls) }, at: 1)
         lines += (report.service.receivers ?? []).compactMap { Self.line($0, table.times) }
+        lines += report.warnings.map { Colour.amber("warning: \($0)".escapingControls) }
         lines += IncidentTable(times: table.times, now: .now, listsAll: all).lines(report.dropped)
         let degraded = report.degraded.prefix(limit ?? (all ? .max : 10))
         lines += degraded.map(\.sentence)

@@ -9,7 +9,8 @@ struct TuneCommand: ParsableCommand {
         commandName: "tune",
         abstract: "Show or change policies while the detector runs.",
         discussion: """
-            Without a setting, the command shows the policy of each level, and the timeouts that it gives.
+            Without a setting, the command shows the policy of each level, and the timeouts that it gives. --json has the \
+            whole notation of the default policies.
 
             timeout=5s sets a fixed timeout. after=7s sets only the minimum timeout of the present policy, and \
             within=5s only the maximum. A setting applies at once to the first level, unless it begins with the name of \
@@ -31,8 +32,11 @@ struct TuneCommand: ParsableCommand {
             phi tune --unset suspect --group edge
             """)
 
-    @Argument(help: "[LEVEL=]POLICY: what to set, such as after=7s or evict=timeout=1m.", transform: PolicySetting.init)
-    var setting: PolicySetting?
+    @Argument(
+        help: ArgumentHelp(
+            "[LEVEL=]POLICY: what to set, such as after=7s or evict=timeout=1m. A word without '=' is the same as --node.",
+            valueName: "setting"))
+    var words: [String] = []
     @Option(help: ArgumentHelp("Remove the policy that 'phi tune' set at this level.", valueName: "level"))
     var unset: String?
     @Option(
@@ -44,7 +48,7 @@ struct TuneCommand: ParsableCommand {
     var whatIf: PolicySetting?
     @Flag(help: "Suggest settings from the suspicions of the last seven days.")
     var suggest = false
-    @OptionGroup var nodes: TunedNodeOptions
+    @OptionGroup var options: SelectionOptions
     @OptionGroup var service: RequestOptions
 
     /// The detector replays all of its recent arrivals twice, which takes longer than other requests.
@@ -52,17 +56,23 @@ struct TuneCommand: ParsableCommand {
     /// All nodes get their new timeouts first: some seconds with a hundred thousand young ones.
     private static let tuneTimeout: Duration = .seconds(60)
 
+    private var nodes: SelectionOptions { options.adding(words.filter { !$0.contains("=") }) }
+    private var setting: PolicySetting? { get throws { try words.first { $0.contains("=") }.map(PolicySetting.init) } }
+
     func validate() throws {
-        guard [setting != nil, unset != nil, whatIf != nil, suggest].count(where: \.self) <= 1 else {
+        guard [try setting != nil, unset != nil, whatIf != nil, suggest].count(where: \.self) <= 1 else {
             throw ValidationError("a setting, --unset, --what-if, and --suggest cannot be combined: use one of them")
         }
-        guard !nodes.isWholeGroup || setting != nil || unset != nil || whatIf != nil || suggest else {
-            throw ValidationError("--group needs a setting such as after=7s, --unset, --what-if, or --suggest")
+        guard words.count(where: { $0.contains("=") }) <= 1 else {
+            throw ValidationError(
+                "found several settings: join those of one level with commas, such as after=7s,within=20s")
         }
+        for group in options.group where NameList([group]).onlyName != nil { _ = try Parsing.group(group) }
+        _ = try nodes.selection
     }
 
     func run() throws {
-        let scope = try nodes.scope(at: service)
+        let scope = try nodes.onlyScope(at: service)
         if suggest {
             let selection = try scope.map(NodeSelection.init) ?? nodes.selection
             try service.answer(.suggest(selection), defaultTimeout: Self.tuneTimeout) { (answer: SuggestAnswer) in
@@ -77,18 +87,20 @@ struct TuneCommand: ParsableCommand {
         } else if let scope {
             try changeOrShow(scope)
         } else {
-            try changeOrShow(each: nodes.matches(at: service))
+            try changeOrShow(each: nodes.scopes(at: service))
         }
     }
 
-    /// A node that is refused does not keep the setting from the others.
-    private func changeOrShow(each nodes: [NodeIdentity]) throws {
+    /// A scope that is refused does not keep the setting from the others.
+    private func changeOrShow(each scopes: [PolicyScope]) throws {
         var hasRefusal = false
-        for node in nodes {
-            do { try changeOrShow(.node(node)) } catch let error as ControlError
+        for scope in scopes {
+            do { try changeOrShow(scope) } catch is ExitCode {
+                hasRefusal = true
+            } catch let error as ControlError
                 where [.refused, .invalidPolicy].contains(error.code)
             {
-                Console.error("\(node): \(error.message)")
+                Console.error("\(scope): \(error.message)")
                 hasRefusal = true
             }
         }
@@ -96,10 +108,15 @@ struct TuneCommand: ParsableCommand {
     }
 
     private func changeOrShow(_ scope: PolicyScope) throws {
-        if let setting { return try tune(try setting.level ?? firstLevel(), setting.edit, for: scope) }
+        if let setting = try setting { return try tune(try setting.level ?? firstLevel(), setting.edit, for: scope) }
         if let unset { return try tune(unset, nil, for: scope) }
         let node: NodeIdentity? = if case .node(let identity) = scope { identity } else { nil }
-        try service.answer(.policies(of: node), defaultTimeout: Self.tuneTimeout, asText: Self.table)
+        try service.answer(.policies(of: node), defaultTimeout: Self.tuneTimeout) { (answer: PoliciesAnswer) in
+            guard case .group(let name) = scope else { return Self.table(answer) }
+            var shown = answer
+            shown.overrides.removeAll { $0.group != name && $0.node?.hasPrefix("\(name)/") != true }
+            return Self.table(shown)
+        }
     }
 
     private func firstLevel() throws -> String {
@@ -116,9 +133,11 @@ struct TuneCommand: ParsableCommand {
 
     private static func table(_ answer: PoliciesAnswer) -> [String] {
         let ruleOfJobs = "a due time and a margin"
-        let width = (answer.levels.map(\.policy) + answer.overrides.map(\.policy)).reduce(28) { max($0, $1.count) }
+        let width = (answer.levels.map(\.policy) + answer.overrides.map(\.policy)).reduce(28) {
+            max($0, PolicyName.of($1).count)
+        }
         func row(_ level: String, _ scope: String, _ policy: String, _ origin: String, _ meaning: String) -> String {
-            "\(level.padded(to: 8)) \(scope.escapingControls.padded(to: 20)) \(policy.padded(to: width)) "
+            "\(level.padded(to: 8)) \(scope.escapingControls.padded(to: 20)) \(PolicyName.of(policy).padded(to: width)) "
                 + "\(origin.padded(to: 20)) \(meaning)"
         }
         let levels = answer.levels.map { level in

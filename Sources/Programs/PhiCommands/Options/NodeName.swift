@@ -12,7 +12,7 @@ enum NodeName: Hashable, Sendable {
     private static let maxListed = 5
 
     static func parse(_ text: String) throws -> NodeName {
-        guard NodeIdentity.invalidity(ofName: text) == nil, !NodePattern.hasWildcard(text) else {
+        guard NodeIdentity.invalidity(ofName: text) == nil else {
             return .whole(try Parsing.node(text))
         }
         return .withoutGroup(text)
@@ -25,7 +25,8 @@ enum NodeName: Hashable, Sendable {
         case .withoutGroup(let name):
             let found: [NodeIdentity]
             do {
-                found = try service.nodes(matching: NodeSelection(groups: [], nodes: [name]), limit: Self.maxListed + 1)
+                found = try service.nodes(
+                    matching: NodeSelection(groups: [], nodes: [NameList.escaping(name)]), limit: Self.maxListed + 1)
             } catch let error as ControlError
                 where error.code == .forbidden
             {
@@ -50,8 +51,8 @@ extension RequestOptions {
     func nodes(matching selection: NodeSelection, limit: Int) throws -> [NodeIdentity] {
         var client = try makeClient()
         var search = ControlFrame(.detector(.nodes(from: 0, limit: limit)))
-        search.nodes = selection.patterns.first?.description
-        search.group = selection.groups.first
+        search.nodes = selection.names.text
+        search.group = selection.groups.text
         if !selection.labels.isEmpty { search.labels = selection.labels.map(\.description) }
         var found: [NodeIdentity] = []
         while search.cursor != nil, found.count < limit {

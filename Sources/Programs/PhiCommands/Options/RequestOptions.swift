@@ -23,8 +23,6 @@ struct RequestOptions: ParsableArguments {
 
     private static let usualTimeout: Duration = .seconds(3)
 
-    func validate() { Console.warnIfRepeated("--control") }
-
     /// An invitation to a cluster has several.
     var endpoints: [Endpoint] { get throws { try keys.endpoints(of: .control, given: control.map { [$0] } ?? []) } }
     var endpoint: Endpoint { get throws { try endpoints[0] } }
@@ -34,7 +32,8 @@ struct RequestOptions: ParsableArguments {
     /// Sends a request and prints the answer: as JSON or as text.
     /// - Parameter defaultTimeout: Timeout of the request unless the user set `--timeout`.
     func answer<Answer: Codable & Sendable>(
-        _ request: DetectorRequest, defaultTimeout: Duration = usualTimeout, asText lines: (Answer) -> [String]
+        _ request: DetectorRequest, defaultTimeout: Duration = usualTimeout,
+        amendingJSON amend: ([UInt8]) throws -> [UInt8] = { $0 }, asText lines: (Answer) -> [String]
     ) throws {
         var client = try makeClient()
         let within = timeout ?? defaultTimeout
@@ -51,7 +50,7 @@ struct RequestOptions: ParsableArguments {
             }
             if json {
                 let answer: JSONValue = try client.request(request, within: within)
-                Console.print(try WireJSON.encode(answer))
+                Console.print(try amend(WireJSON.encode(answer)))
             } else {
                 for line in lines(try client.request(request, within: within)) { Console.print(line) }
             }

@@ -42,7 +42,6 @@ struct ServiceOptions: ParsableArguments {
     @Option(help: .declared("--log-level", value: "level")) var logLevel: String?
 
     func validate() throws {
-        Console.warnIfRepeated("--config")
         try validateSettings()
         if let profile = try profile.map(ProfileOption.init(parsing:)), let detector {
             try profile.validate(for: DetectorSpec(written: detector))

@@ -17,7 +17,7 @@ enum ComparisonTables {
     /// Parameters chosen on the first half, and their results on the second half.
     static func holdOut(_ cells: [HoldOutCell]) -> [String] {
         var lines = [
-            "TRACE                      CHOSEN FOR  ADAPTIVE               BASELINE                              RATIO"
+            "TRACE                      CHOSEN FOR  ADAPTIVE               \("BASELINE".padded(to: 50)) RATIO"
         ]
         for cell in cells {
             let adaptive =
@@ -26,9 +26,9 @@ enum ComparisonTables {
             lines.append(
                 [
                     cell.trace.padded(to: 26), formattedRate(cell.rate).padded(to: 11), adaptive.padded(to: 22),
-                    "\(formattedRate(baseline.rate)) at \(baseline.timeout.formattedDuration) (\(baseline.detector))"
+                    "\(formattedRate(baseline.rate)) at \(baseline.timeout.formattedDuration) by \(DetectorRegistry.title(of: baseline.detector))"
                         .padded(
-                            to: 37),
+                            to: 50),
                     cell.ratio.map { $0.decimals(3) } ?? "-",
                 ].joined(separator: " "))
         }

@@ -191,7 +191,7 @@ struct WatchCommand: AsyncParsableCommand {
             ("--kind", !kinds.selected.isEmpty), ("--notify", notify.file != nil),
             ("--quorum", detectors.quorum != nil),
             ("--undecided-after", undecidedAfter != nil), ("--require-cause", requireCause != nil),
-            ("--etcd", !cluster.etcd.isEmpty), ("a second --level", level.count > 1),
+            ("--cursor", cursor != nil), ("--etcd", !cluster.etcd.isEmpty), ("a second --level", level.count > 1),
         ]
         guard let option = aboutEvents.first(where: \.1)?.0 else { return }
         throw ValidationError(
@@ -204,22 +204,26 @@ struct WatchCommand: AsyncParsableCommand {
 
     private var filter: EventFilter {
         get throws {
-            var nodes = try nodes.selection
+            var options = nodes.all
             // Until version 0.2, --node was the beginning of a name.
-            for (index, text) in self.nodes.node.enumerated()
-            where !text.contains("/") && !NodePattern.hasWildcard(text) {
-                nodes.patterns[index] = try NodePattern(text + "*")
+            for (index, text) in nodes.options.node.enumerated()
+            where !text.contains("/") && NameList([text]).onlyName != nil {
+                options.node[index] += "*"
                 Console.note(
                     "--node \(text) matches all names that begin with it; write '\(text)*', "
                         + "because the next version will match only this name")
             }
             return EventFilter(
-                levels: Set(level), nodes: nodes, kinds: kinds.selected, from: Set(fromState), to: Set(to))
+                levels: Set(level), nodes: try options.selection, kinds: kinds.selected, from: Set(fromState),
+                to: Set(to))
         }
     }
 
     func run() async throws {
         guard members else { return try await watchEvents() }
+        if cluster.cluster != nil {
+            Console.note("--cluster is ignored: a detector in a cluster always lists the members of its cluster")
+        }
         let watch = MemberWatch(
             membership: Membership(of: try nodes.selection, level: level.first),
             detectors: try detectors.controls(with: keys),

@@ -6,6 +6,8 @@ import { $, badge, counted, element, marked, nodeName, onSubmit, paragraph, upda
 import { changeID, eventRow, fold, literally } from './events.js';
 import * as job from './job.js';
 
+// What the table of levels shows instead of the notation, by the origin of the policy.
+const POLICY_NAMES = { job: 'its due time and margin', default: 'default (adaptive)' };
 // The stops of the slider, by the kind of the present policy.
 const STOPS = {
   mistakes: ['1/10s', '1/1m', '1/10m', '1/1h', '1/1d', '1/7d', '1/30d', '1/365d'],
@@ -31,7 +33,7 @@ export function open(wanted) {
 function levelRow(level) {
   const facts = { origin: level.origin, budget: level.budget_in_force ?? 'none', timeout: duration(level.threshold_seconds) };
   return element('tr', {}, element('th', { scope: 'row' }, marked(level.name)), element('td', {}, badge(level.state)),
-    element('td', {}, marked(level.origin === 'job' ? 'its due time and margin' : level.policy)),
+    element('td', {}, marked(POLICY_NAMES[level.origin] ?? level.policy)),
     ...Object.entries(facts).map(([label, text]) => element('td', { 'data-label': label }, marked(text))));
 }
 

@@ -406,6 +406,7 @@ struct EventPublisher: ~Copyable {
         answer.openIncidents = statistics.open?.count
         answer.receivers = statistics.receivers.isEmpty ? nil : statistics.receivers
         answer.cluster?.nodes = cluster?.link.alerts.nodes.count
+        answer.maintenance = status.maintenance.isEmpty ? nil : status.maintenance
         answer.problems = sources.problems
         answer.alertScope = incidents.link.notifier.scope
         return answer

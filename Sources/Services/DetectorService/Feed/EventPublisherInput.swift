@@ -93,6 +93,7 @@ package struct DetectorStatus: Sendable {
     package var timestampUncertaintySeconds: Double
     var policies: PolicyTable
     package var gossip: GossipStatus?
+    var maintenance: [NodeSelection] = []
 }
 
 extension PolicyTable {

@@ -25,6 +25,7 @@ struct PausePlan {
     /// For a restored node, the selection that covered it by a label that the state store did not have.
     private var presumed: [NodeKey: NodeTarget] = [:]
     private var maintenance: MaintenancePlan
+    var windows: [NodeSelection] { maintenance.windows.map(\.nodes) }
     private var lastID: Int64 = 0
     /// The keys of `ofNodes`, in the order in which they are cleaned.
     private var cleaningOrder: Deque<NodeKey> = []

@@ -1,6 +1,7 @@
 import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
+import Tuning
 
 /// A request whose answer depends on the timeouts of all nodes.
 struct PolicySurvey: Sendable {
@@ -15,6 +16,8 @@ struct PolicySurvey: Sendable {
         var origin: Origin
     }
     let subject: Subject
+    /// Nil unless a policy was set.
+    var risks: PolicyRisks?
     private let began: Instant
     private let policies: PolicyTable
     /// Who waits for the answer.
@@ -61,6 +64,7 @@ struct PolicySurvey: Sendable {
             }
             end = next
         }
+        risks?.examine(Self.nodesPerStep, in: detector)
         cursor = end ?? cursor
         return end != nil
     }
@@ -84,7 +88,9 @@ struct PolicySurvey: Sendable {
 
     private func tuneAnswer(_ policy: PolicyTable.EffectivePolicy, _ level: Int) -> TuneAnswer {
         let summary = timeouts[Place(level: level, origin: policy.origin)] ?? TimeoutSummary()
-        var answer = TuneAnswer(level: policies.levels[level].name, effectivePolicy: policy, timeouts: summary)
+        var answer = TuneAnswer(
+            level: policies.levels[level].name, effectivePolicy: policy, timeouts: summary, risks: risks?.warnings ?? []
+        )
         if policy.origin.scope == .everyone { answer.jobs = jobs(at: level)?.nodes }
         return answer
     }

@@ -3,6 +3,7 @@ import EventLoop
 import HeartbeatProtocol
 import PhiAccrual
 import PhiConfiguration
+import Tuning
 
 /// Answers the requests that need the detector, in the time that heartbeats and deadlines leave.
 ///
@@ -179,7 +180,7 @@ struct RequestHandler {
             heartbeats: Dictionary(uniqueKeysWithValues: HeartbeatOutcome.ofReceived.map { ($0.name, counts[$0]) }),
             malformed: Dictionary(uniqueKeysWithValues: intake.malformed.counts.map { ($0.rawValue, $1) }),
             timestampUncertaintySeconds: fleet.detector.timestampUncertainty.seconds,
-            policies: fleet.detector.policies, gossip: gossip)
+            policies: fleet.detector.policies, gossip: gossip, maintenance: fleet.pauses.windows)
     }
 
     // MARK: Changes
@@ -194,11 +195,13 @@ struct RequestHandler {
         links.publisher.put(
             .numbered(
                 .tuned(level: request.level, request.scope, tuned, effectivePolicy: effectivePolicy, at: now)))
+        var survey = PolicySurvey(.tuned(effectivePolicy, level: level), policies, to: sink, at: now)
+        survey.risks = PolicyRisks(of: effectivePolicy.policy, atLevel: level, replacing: fleet.detector)
         fleet.apply(.policies(policies, isGradual: true, at: now))
         fleet.sharing?.note(
             tuned.map { .put(.tuning(level: request.level, request.scope, $0)) }
                 ?? .remove(.tuning(level: request.level, request.scope)))
-        longRequests.append(PolicySurvey(.tuned(effectivePolicy, level: level), policies, to: sink, at: now))
+        longRequests.append(survey)
     }
 
     private mutating func pause<Model>(

@@ -44,6 +44,7 @@ extension WatchedFleet {
                 budgetInForce: policy.budgetInForce(state.provisionalBudget),
                 budgetSchedule: state.provisionalBudget.flatMap(policy.schedule(of:)))
             answer.effectivePhi = detector.inspector.thresholdPhi(of: status.key, level: index)
+            answer.intervalSeconds = detector.inspector.timing(of: status.key, level: index)?.interval.seconds
             return answer
         }
     }

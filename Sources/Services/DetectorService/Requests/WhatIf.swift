@@ -27,15 +27,22 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
             origins.contains(proposed.effectivePolicy(node, level: level).origin)
         }
 
-        let before = evaluate(where: isChanged, under: policies)
-        let after = evaluate(where: isChanged, under: proposed, longSilences: before.longSilences)
         let shown = scopes.first ?? request.scope
+        var risks: PolicyRisks?
+        let before = evaluate(where: isChanged, under: policies) {
+            risks = PolicyRisks(
+                of: proposed.effectivePolicy(within: shown, level: level).policy, atLevel: level, replacing: $0)
+        }
+        let after = evaluate(where: isChanged, under: proposed, longSilences: before.longSilences) {
+            risks?.examine(in: $0)
+        }
         var answer = WhatIfAnswer(
             level: policies.levels[level].name,
             before: before.outcome(of: policies.effectivePolicy(within: shown, level: level).policy),
             after: after.outcome(of: proposed.effectivePolicy(within: shown, level: level).policy),
             closingMistakes: before.quality.closingMistakes,
             seconds: (now - (recent?.beginning.at ?? now)).nanoseconds.seconds, nodes: before.quality.nodes)
+        if risks?.warnings.isEmpty == false { answer.warnings = risks?.warnings }
         if !before.jobs.isEmpty { answer.jobs = before.jobs.count }
         if case .node = request.scope, let job = before.jobs.first {
             answer.job = job.job?.rule
@@ -67,7 +74,7 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
     /// - Parameter longSilences: See `SuspicionEndings`.
     private func evaluate(
         where isJudged: @escaping (NodeIdentity?) -> Bool, under policies: PolicyTable,
-        longSilences: Set<Silence>? = nil
+        longSilences: Set<Silence>? = nil, atEnd: (Detector<Model>) -> Void
     ) -> WhatIfResult {
         let levels = policies.levels.count
         var accumulator = QualityAccumulator(SuspicionEndings(level: level, of: levels, longSilences: longSilences))
@@ -82,6 +89,7 @@ struct WhatIf<Model: ArrivalModel>: Sendable {
                 long.insert(Silence(of: change))
             }
         }
+        atEnd(judged.detector)
         let jobs = judged.detector.inspector.statuses(from: 0, limit: .max, at: now).page.filter {
             $0.levels[level].effectivePolicy.origin.source == .job && isJudged($0.identity)
         }

@@ -13,8 +13,8 @@ extension ConfigurationKey {
         },
         meaning: """
             Maintenance windows: regular times at which nodes are paused. Each has `cron` (minute, hour, day, month, \
-            and weekday at which it begins), `for` (its duration), the nodes by `group`, `node` (a name or pattern), \
-            or `label`, and optionally `timezone`, such as `Europe/Berlin` (default: that of the machine).
+            and weekday at which it begins), `for` (its duration), the nodes by `group`, `node`, \
+            or `label` (see [Selecting nodes](#selecting-nodes)), and optionally `timezone`, such as `Europe/Berlin` (default: that of the machine).
             """, default: "none")
 }
 
@@ -32,6 +32,7 @@ extension ConfigurationBuilder {
     /// Nil if the item was reported as invalid.
     private mutating func window(in item: RawValue) -> MaintenanceWindow? {
         var nodes = NodeSelection()
+        var lists: [String: [String]] = [:]
         var (schedule, duration, timeZone): (CronSchedule?, Duration?, WindowZone?) = (nil, nil, nil)
         let before = problems.count
         entries(
@@ -39,12 +40,17 @@ extension ConfigurationBuilder {
             expected: "a mapping with the keys cron, for, and group, node, or label",
             keys: ["group", "node", "label", "cron", "for", "timezone"]
         ) { builder, key, value in
-            guard let text = builder.text(of: value, "maintenance.\(key)", expected: "text") else { return }
+            let selects = ["group", "node", "label"].contains(key)
+            let items = value.items.flatMap { selects && key != "label" && !$0.isEmpty ? $0 : nil } ?? [value]
+            let texts = items.compactMap { builder.text(of: $0, "maintenance.\(key)", expected: "text") }
+            guard let text = texts.first else { return }
             do {
                 switch key {
-                case "group": nodes.groups = [text]
-                case "node": nodes.patterns = [try NodePattern(text)]
-                case "label": nodes.labels = [try LabelPattern(text)]
+                case _ where selects:
+                    lists[key] = texts
+                    nodes = try NodeSelection(
+                        groups: lists["group"] ?? [], nodes: lists["node"] ?? [], labels: lists["label"] ?? [])
+                    try nodes.requireLimit()
                 case "cron": schedule = try CronSchedule(parsing: text)
                 case "for": duration = try Duration(parsing: text)
                 default: timeZone = try WindowZone(named: text)
@@ -73,7 +79,7 @@ extension ConfigurationText {
             mappings: configuration.maintenance.map { window in
                 let nodes = window.nodes
                 let values: [(String, String?)] = [
-                    ("group", nodes.groups.first), ("node", nodes.patterns.first?.description),
+                    ("group", nodes.groups.text), ("node", nodes.names.text),
                     ("label", nodes.labels.first?.description), ("cron", window.schedule.description),
                     ("for", window.duration.notation), ("timezone", window.timeZone?.name),
                 ]

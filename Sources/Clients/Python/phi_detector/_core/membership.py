@@ -57,6 +57,8 @@ class Membership:
         self._awaited: dict[_Node, float] = {}
         #: Seconds in which a detector has listened. It stands still while the detector is away.
         self._clock = 0.0
+        #: Awaited members make the view stale until then. Those that remain send so seldom that the wait is like their usual timeout.
+        self._end_of_doubt = 0.0
         self._listening_seconds = 0.0
         self._is_cluster = False
         self._condition: ViewChange | None = None
@@ -93,7 +95,8 @@ class Membership:
         if not page.get("more"):
             if listened:
                 self._give_up([node for node, deadline in self._awaited.items() if deadline <= self._clock], "unheard")
-            doubt = "The detector has not heard some members since it lost its state." if self._awaited else None
+            is_in_doubt = self._awaited and self._clock < self._end_of_doubt
+            doubt = "The detector has not heard some members since it lost its state." if is_in_doubt else None
             reason = page.get("stale") or doubt
             self._report(ViewChange("stale", str(reason)) if reason else _LIVE)
         elif page.get("reset") and self._condition == _LIVE:
@@ -118,6 +121,7 @@ class Membership:
             entry.counted_life = None
             self._unconfirmed.discard(node)
             self._awaited.setdefault(node, self._clock + entry.time_to_return)
+            self._end_of_doubt = self._clock + _MIN_TIME_TO_RETURN
 
     def _give_up(self, nodes: Iterable[_Node], reason: str) -> None:
         for node in sorted(nodes):

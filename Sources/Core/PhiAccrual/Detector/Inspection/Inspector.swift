@@ -35,6 +35,22 @@ package struct Inspector<Model: ArrivalModel> {
         return (page, next)
     }
 
+    /// The timeout of each node, in the order of their slots.
+    package func allTimeouts(atLevel level: Int) -> [(key: NodeKey, timeout: Int64?)] {
+        nodes.page(from: 0, limit: .max).slots.map { (NodeKey(rawValue: nodes[$0].key), nodes.timeout($0, level)) }
+    }
+
+    package func key(inSlot slot: Int) -> NodeKey { NodeKey(rawValue: nodes[slot].key) }
+
+    /// A node's timeout, and the interval in which its bounds are counted, in nanoseconds. Nil for a job with a rule of its own.
+    package func timing(of key: NodeKey, level: Int) -> (node: NodeIdentity, timeout: Int64, interval: Int64)? {
+        guard let slot = nodes.slot(of: key), let node = nodes.coldStates[slot].identity,
+            nodes.decisivePolicy(slot, level).origin.source != .job, let timeout = nodes.timeout(slot, level),
+            let interval = nodes.models[slot].intervalOfBounds(under: nodes.threshold(slot, level))
+        else { return nil }
+        return (node, timeout, interval)
+    }
+
     /// Why the timeout of the node's first level is well above its minimum; nil if it is not. It may take a few milliseconds.
     package func longTimeout(of key: NodeKey) -> LongTimeout? {
         guard let slot = nodes.slot(of: key), nodes[slot].state.isWatched, !nodes[slot].isJob else { return nil }

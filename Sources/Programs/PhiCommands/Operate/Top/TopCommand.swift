@@ -22,10 +22,7 @@ struct TopCommand: AsyncParsableCommand {
 
     @Option(help: "What to sort the nodes by.")
     var sort = OverviewRequest.Order.worst
-    @Option(help: "Only nodes of this group.")
-    var group: String?
-    @Option(help: ArgumentHelp("Only nodes whose name matches, such as 'db-*' or 'edge/edge-1'.", valueName: "pattern"))
-    var node: String?
+    @OptionGroup var nodes: NodeOptions
     @Flag(help: "Print the first 200 nodes once, and exit.")
     var once = false
     @OptionGroup var times: TimeOptions
@@ -35,10 +32,7 @@ struct TopCommand: AsyncParsableCommand {
 
     private var request: OverviewRequest {
         get throws {
-            let nodes = try Parsing.explained {
-                try NodeSelection(groups: group.map { [$0] } ?? [], nodes: node.map { [$0] } ?? [])
-            }
-            return OverviewRequest(order: sort, nodes: nodes, limit: OverviewRequest.maxLimit)
+            OverviewRequest(order: sort, nodes: try nodes.selection, limit: OverviewRequest.maxLimit)
         }
     }
 

@@ -113,9 +113,11 @@ struct TopState: Sendable {
     private mutating func submit(_ text: String, to subject: Prompt) throws -> Effect? {
         switch subject {
         case .filter:
-            let isPattern = NodePattern.hasWildcard(text) || text.contains("/")
-            request.nodes.patterns =
-                text.isEmpty ? [] : [try NodePattern(text.hasSuffix("/") ? "\(text)*" : isPattern ? text : "*\(text)*")]
+            var pattern = text.hasSuffix("/") ? "\(text)*" : text
+            if NameList([text]).onlyName != nil, !text.contains("/") { pattern = "*\(text)*" }
+            request.nodes = try NodeSelection(
+                groups: request.nodes.groups.text.map { [$0] } ?? [], nodes: text.isEmpty ? [] : [pattern],
+                labels: request.nodes.labels.map(\.description))
             selected = nil
             show(.table)
             return nil

@@ -1,0 +1,125 @@
+import ArgumentParser
+import CommandSupport
+import HeartbeatProtocol
+import PhiAccrual
+
+// How a selection becomes requests. Each repeated option gets its own request, so that a mistyped one is reported, and so that a later
+// command can undo one of them.
+
+extension SelectionOptions {
+    /// Each of them needs a request.
+    private static let maxMatches = 1000
+
+    func requireNodes() throws {
+        guard try !selection.selectsAll else {
+            throw ValidationError("name the nodes: write, for example, edge/edge-1, 'edge/*', or --group edge")
+        }
+    }
+
+    /// For `pause`, `resume`, and `forget`.
+    /// - Parameter service: Is asked for the group of a name that has none.
+    func targets(at service: RequestOptions) throws -> [NodeTarget] {
+        try requireNodes()
+        return try parts.map { try Self.onlyNode(of: $0, at: service).map(NodeTarget.node) ?? .all($0) }
+    }
+
+    /// For `tune`. A group that is named without anything else is one scope, which also covers its later nodes.
+    func scopes(at service: RequestOptions) throws -> [PolicyScope] {
+        if let scope = try onlyScope(at: service) { return [scope] }
+        let groups = NameList(group)
+        if node.isEmpty, label.isEmpty, groups.excluded.isEmpty,
+            groups.included.allSatisfy({ NameList([$0]).onlyName != nil })
+        {
+            return try groups.included.map(Parsing.group)
+        }
+        return try matches(at: service).map(PolicyScope.node)
+    }
+
+    /// Nil unless the options name all nodes, one group, or one node.
+    func onlyScope(at service: RequestOptions) throws -> PolicyScope? {
+        let selection = try selection
+        if selection.selectsAll { return .everyone }
+        guard node.isEmpty, label.isEmpty, group.count == 1 else {
+            return try Self.onlyNode(of: selection, at: service).map(PolicyScope.node)
+        }
+        let isName = try selection.groups.onlyName != nil || service.watches(.group(group[0]))
+        return isName ? try Parsing.group(group[0]) : nil
+    }
+
+    /// The selected nodes, in order.
+    func matches(at service: RequestOptions) throws -> [NodeIdentity] {
+        var found: Set<NodeIdentity> = []
+        for part in try parts {
+            let nodes =
+                try Self.onlyNode(of: part, at: service).map { [$0] }
+                ?? service.nodes(matching: part, limit: Self.maxMatches + 1)
+            guard !nodes.isEmpty else { throw service.failure(part.noMatch) }
+            found.formUnion(nodes)
+        }
+        guard found.count <= Self.maxMatches else {
+            throw service.failure(
+                "more than \(Self.maxMatches) nodes match \(try selection): use a narrower pattern, or tune a whole --group"
+            )
+        }
+        return found.sorted { $0.description < $1.description }
+    }
+
+    /// One selection for each option that names nodes, or else for each that names groups. Exclusions apply to all of them.
+    private var parts: [NodeSelection] {
+        get throws {
+            func split(_ lists: [String]) -> [[String]] {
+                let exclusions = lists.flatMap { NameList([$0]).excluded }.map { "!\($0)" }
+                let naming = lists.filter { !NameList([$0]).included.isEmpty }
+                return naming.count > 1 ? naming.map { [$0] + exclusions } : [lists]
+            }
+            guard NameList(node).included.isEmpty else {
+                return try split(node).map { try NodeSelection(groups: group, nodes: $0, labels: label) }
+            }
+            return try split(group).map { try NodeSelection(groups: $0, nodes: node, labels: label) }
+        }
+    }
+
+    private static func onlyNode(of selection: NodeSelection, at service: RequestOptions) throws -> NodeIdentity? {
+        guard selection.groups.selectsAll, selection.labels.isEmpty, let text = selection.names.text else { return nil }
+        if selection.names.onlyName != nil { return try NodeName.parse(text).identity(at: service) }
+        // A name such as web/pod[0] looks like a pattern.
+        guard let exact = try? NodeIdentity(writtenAs: text) else { return nil }
+        return try service.watches(.node(exact)) ? exact : nil
+    }
+}
+
+extension NodeSelection {
+    var noMatch: String { "no node matches \(self): 'phi status --all' lists the watched nodes" }
+}
+
+extension RequestOptions {
+    /// False also if this key may only change nodes, and not list them.
+    fileprivate func watches(_ scope: PolicyScope) throws -> Bool {
+        do {
+            return try !nodes(matching: NodeSelection(scope), limit: 1).isEmpty
+        } catch let error as ControlError where error.code == .forbidden {
+            return false
+        }
+    }
+
+    /// Sends one request for each target, and prints the answers. A target that matches no node does not keep the others from changing.
+    func answer<Answer: Codable & Sendable>(
+        _ targets: [NodeTarget], _ request: (NodeTarget) throws -> DetectorRequest,
+        asText line: (Answer) -> String, forSelection: (NodeSelection, SelectionAnswer) -> String
+    ) throws {
+        func send(_ target: NodeTarget) throws {
+            switch target {
+            case .node: try answer(try request(target)) { (answer: Answer) in [line(answer)] }
+            case .all(let selection):
+                try answer(try request(target), defaultTimeout: .seconds(30)) { (answer: SelectionAnswer) in
+                    [forSelection(selection, answer)]
+                }
+            }
+        }
+        var failure: ExitCode?
+        for target in targets {
+            do { try send(target) } catch let status as ExitCode { failure = status }
+        }
+        if let failure { throw failure }
+    }
+}
