@@ -70,8 +70,8 @@ package struct TraceReplay<Model: ArrivalModel> {
             SuspicionEndings(level: question.level, of: levels.count, longSilences: outageJudge == nil ? nil : []))
     }
 
-    /// Runs the trace to its end. A node that falls silent before the end is suspected. The end of the trace itself
-    /// does not count as silence.
+    /// Runs the trace to its end. A node that falls silent before the end is suspected. The end is the last time of
+    /// which the input knows, which may be that of a failed check.
     ///
     /// - Parameter onProgress: Called periodically with the share of the file that was read, or nil if it is unknown.
     @specialized(where Model == AdaptiveModel)
@@ -146,6 +146,9 @@ package struct TraceReplay<Model: ArrivalModel> {
                 Step(
                     node: trace.nodes[row.node], sequence: row.sequence, arrival: row.arrival, phi: phi,
                     deadline: deadline, gap: gap))
+        }
+        if rows > 0, let end = trace.end, end > last {
+            last = advance(to: end, into: &events).nanoseconds
         }
         try emit(&events, to: onEvent)
         names = trace.nodes

@@ -52,7 +52,7 @@ struct GapFinder {
     private var timestampUncertainty: Int64 = 0  // ns
     private var offset: Int64 = 0  // ns, from an instant of the present file to Unix time
     /// The latest time so far; nil before the first file.
-    private var latest: Instant?
+    private(set) var latest: Instant?
     /// The last fresh heartbeat or goodbye, as an instant of its file.
     private var lastArrival: Instant?
 

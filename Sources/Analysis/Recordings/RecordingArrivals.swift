@@ -15,6 +15,7 @@ final class RecordingArrivals: ArrivalSource {
 
     var nodes: [String] { finder.names }
     var share: Double? { reader.share }
+    var end: Int64? { finder.latest?.nanoseconds }
 
     init(path: String) throws(RecordingError) {
         // Listed once: a detector may add files meanwhile.

@@ -4,6 +4,8 @@ package protocol ArrivalSource: AnyObject {
     var nodes: [String] { get }
     /// The share that was read so far, 0 ... 1; nil if the length is unknown, as for a pipe.
     var share: Double? { get }
+    /// After the last item: until when the nodes were observed, in nanoseconds. Nil if only their arrivals show that.
+    var end: Int64? { get }
 
     /// - Returns: Nil at the end.
     func next() throws(TraceError) -> TraceItem?
@@ -66,6 +68,7 @@ package final class TraceFile: ArrivalSource {
 
     package var nodes: [String] { reader.nodes }
     package var share: Double? { reader.share }
+    package var end: Int64? { reader.lastFailedCheck }
     package func next() throws(TraceError) -> TraceItem? {
         if let row = try reader.next() { return .arrival(row) }
         defer { isSummarized = true }

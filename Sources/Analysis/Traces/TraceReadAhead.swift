@@ -7,6 +7,8 @@ package struct TraceReadAhead: ~Copyable {
     package private(set) var nodes: [String] = []
     /// The share of the file that was read so far, 0 ... 1; nil if its length is unknown, as for a pipe.
     package var share: Double? { block.share }
+    /// The same as `ArrivalSource.end`.
+    package var end: Int64? { block.end }
 
     private let source: BlockSource
     private var work = BackgroundWork(name: "phi-trace")
@@ -43,6 +45,7 @@ private struct Block {
     var items: [TraceItem] = []
     var newNodes: [String] = []
     var share: Double?
+    var end: Int64?
     var isLast = false
     /// It follows the items.
     var failure: TraceError?
@@ -57,6 +60,7 @@ private struct Block {
             failure = error
         }
         (newNodes, share, isLast) = (Array(reader.nodes[known...]), reader.share, items.count < capacity)
+        end = reader.end
     }
 }
 

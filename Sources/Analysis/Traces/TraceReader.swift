@@ -57,6 +57,8 @@ package struct TraceReader: ~Copyable {
         return summary
     }
 
+    var lastFailedCheck: Int64? { rows.lastFailedCheck }
+
     /// Reads the next arrival.
     ///
     /// - Returns: Nil at the end.

@@ -13,7 +13,7 @@ package struct Advisor {
         case together =
             "several nodes fall silent at the same moments, so look for a common cause, such as a rack or a switch"
         case tooLong = "the silences are so long or so rare that they are outages; 'phi pause' can excuse planned ones"
-        case mostlySilent = "the node is silent most of the time, so repair the node or its link"
+        case mostlySilent = "the node is silent much of the time, so repair the node or its link"
         case gettingWorse = "the silences get longer and longer, so look for their cause, such as a leak"
         case learned = "Phi has learned the stalls, and the present timeout covers them"
         case unsupported = "this detection algorithm takes no minimum timeout"

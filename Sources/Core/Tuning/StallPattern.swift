@@ -18,11 +18,12 @@ enum StallPattern {
     static let similarity = 2.0
     /// A silence that exceeds both is no stall.
     private static let longestStall = (seconds: 600.0, intervals: 30.0)
-    /// A timeout that exceeds both hides real outages, so it needs `evidenceForLong` times as many silences.
+    /// A timeout that exceeds both hides real outages, so it needs `evidenceForLong` times as many silences. One of half as many
+    /// seconds needs half as many.
     private static let longStall = (seconds: 60.0, intervals: 10.0)
     private static let evidenceForLong = 4
     private static let fairShare = 0.25
-    private static let maxSilentShare = 0.5
+    private static let maxSilentShare = (irregular: 0.33, regular: 0.5)
     /// Times that differ by less than this factor count as equal.
     private static let tolerance = 1.25
 
@@ -32,9 +33,10 @@ enum StallPattern {
     init(_ stalls: [Stall], interval: Double, period: Double) {
         let descending = stalls.sorted { $0.length > $1.length }
         let shares = zip(stalls, stalls.dropFirst()).map { $0.length / ($1.start - $0.start) }
+        let maxShare = Self.isRegular(descending[...]) ? Self.maxSilentShare.regular : Self.maxSilentShare.irregular
         if stalls.count < Self.repeats {
             self = .none
-        } else if stalls.count > Self.repeats, shares.median ?? 0 > Self.maxSilentShare {
+        } else if stalls.count > Self.repeats, shares.median ?? 0 > maxShare {
             self = .mostlySilent
         } else if Self.isGrowing(stalls) {
             self = .gettingWorse
@@ -56,7 +58,9 @@ enum StallPattern {
                 return false
             }
             let isLong = length > max(longStall.seconds, longStall.intervals * interval)
-            let isFrequent = end - first >= (isLong ? evidenceForLong * daily : daily)
+            let isMedium = length > max(longStall.seconds / 2, longStall.intervals * interval)
+            let evidence = isLong ? evidenceForLong : isMedium ? evidenceForLong / 2 : 1
+            let isFrequent = end - first >= evidence * daily
             if isFrequent, Double(end - first) >= fairShare * Double(descending.count) { return true }
             // A few outages may fall at even distances by chance.
             if isLong, end - first < 2 * repeats { return false }

@@ -1,7 +1,10 @@
+import Evaluation
+import Foundation
 import HeartbeatProtocol
 import PhiAccrual
 import TestSupport
 import Testing
+import Traces
 import Tuning
 
 /// Nodes of one group, each with an interval and with silences, in seconds.
@@ -93,13 +96,14 @@ extension PolicyTable {
         }
     }
 
-    @Test(arguments: ["outages", "most of the time", "longer and longer"])
+    @Test(arguments: ["outages", "outage", "much of the time", "longer and longer"])
     func `does not exist for a trouble that it would hide`(trouble: String) throws {
         let starts = Array(stride(from: 300.0, to: 8500, by: 600))
         let silences =
             switch trouble {
             case "outages": [500.0..<800, 3000..<3420, 7500..<8040]
-            case "most of the time": starts.map { $0..<$0 + 540 }
+            case "outage": [500.0..<545, 3000..<3050, 7500..<7555]
+            case "much of the time": starts.map { $0..<$0 + 540 }
             default: starts.map { $0..<$0 + 12 + $0 / 25 }
             }
         let advice = try Fleet(nodes: [(1, silences)]).advice()
@@ -122,5 +126,17 @@ extension PolicyTable {
             of: policies.effectivePolicy(nil, level: 0).policy, atLevel: 0, replacing: try fleet.run().detector)
         risks.examine(in: try fleet.run(under: policies).detector)
         #expect(warning.map { risks.warnings.joined().contains($0) } ?? risks.warnings.isEmpty, "\(risks.warnings)")
+    }
+}
+
+@Suite struct `The only node of a trace` {
+    @Test(arguments: [0, 100]) func `has died if failed checks follow its last heartbeat`(failures: Int) throws {
+        let rows = (0..<200 + failures).map { "\(1_700_000_000 + $0),\($0 < 200 ? "up" : "down")\n" }
+        let path = temporaryPath()
+        defer { unlink(path) }
+        try ("time,status\n" + rows.joined()).write(toFile: path, atomically: false, encoding: .utf8)
+        var replay = TraceReplay<AdaptiveModel>(levels: Level.standard, model: .init())
+        try replay.run(TraceFile(path: path), onStep: { _ in })
+        #expect(replay.findings.deaths.count == min(1, failures))
     }
 }

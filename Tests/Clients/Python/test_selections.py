@@ -58,6 +58,7 @@ def test_all_commands_select_alike(bed, monkeypatch):
         for command in ("status --all", "top --once", "history --availability", "explain"):
             assert numbers(site.phi(f"{command} {form}").stdout) == selected, (command, form)
         assert site.watch(form) == site.watch(f"--members {form}") == selected, form
+        assert "no node matches" not in site.phi(f"tune --what-if=timeout=2h {form}").stderr, form
         site.phi(f"tune timeout=2h {form}")
         assert numbers([name for name in NODES if site.client.tune(node=name)["levels"][0]["policy"] == "timeout=2h"]) == selected, form
         assert site.phi(f"tune {form}").returncode == site.phi(f"tune --unset suspect {form}").returncode == 0, form
@@ -69,6 +70,18 @@ def test_all_commands_select_alike(bed, monkeypatch):
         site.phi(f"forget {form}")
         assert set(site.nodes()) == set("1234") - set(selected), form
         site.start_nodes()
+
+
+def test_a_list_and_a_repeated_option_undo_each_other_and_show_a_typo(bed, monkeypatch):
+    site = Site(bed, monkeypatch)
+    site.phi("pause --group=web --group=db --for=1h")
+    site.phi("resume --group=web,db")
+    site.sender.beat(1, "new", "web")
+    until("the new node", lambda: len(site.client.nodes()) > len(NODES))
+    assert not site.client.nodes(state="paused")
+    status = site.phi("status --group=web,dbb")
+    assert "group dbb" in status.stdout + status.stderr
+    assert site.phi("pause --group=web,dbb --for=1h").returncode == 1
 
 
 def test_incidents_and_receivers_select_alike(bed, monkeypatch):
@@ -89,7 +102,7 @@ def test_a_window_takes_lists_and_a_dead_filter_gets_a_warning(bed, monkeypatch)
     status = site.phi("status --json")
     assert status.returncode == 0
     assert json.loads(status.stdout)["warnings"] == [
-        "the receiver team selects group wbe, which matches no node", "a maintenance window selects group cache, which matches no node"]
+        "the receiver team names group wbe, which matches no node", "a maintenance window names group cache, which matches no node"]
 
 
 def test_only_problems_of_the_selected_nodes_fail_the_status(bed, monkeypatch):

@@ -41,6 +41,7 @@ struct OrderedRows {
 
     var nodes: [String] { isStreamed ? intake.names.names : sortedNames }
     var share: Double? { isStreamed ? bytes.share : intake.sorter.share }
+    var lastFailedCheck: Int64? { intake.lastFailedCheck }
 
     /// - Returns: Nil at the end. Do not call it after that.
     @inline(__always) mutating func next() throws(TraceError) -> RawRow? {

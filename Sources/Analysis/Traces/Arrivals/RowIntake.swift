@@ -5,6 +5,7 @@ struct RowIntake {
     private(set) var names = NodeNames()
     private(set) var plausibility = Plausibility()
     private(set) var dropped: [DropReason: Int] = [:]
+    private(set) var lastFailedCheck: Int64?  // ns
     var sorter: RowSorter
     /// Rows of new nodes that are totals, unless another row follows.
     private var held: [(row: RawRow, line: Int)] = []
@@ -12,6 +13,11 @@ struct RowIntake {
     init(capacity: Int) { sorter = RowSorter(capacity: capacity) }
 
     mutating func drop(_ reason: DropReason) { dropped[reason, default: 0] += 1 }
+
+    mutating func dropFailedCheck(at time: Int64) {
+        drop(.failedCheck)
+        lastFailedCheck = max(time, lastFailedCheck ?? time)
+    }
 
     /// Keeps the arrival for sorting.
     @inline(__always)

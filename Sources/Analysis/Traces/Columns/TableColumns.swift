@@ -51,7 +51,7 @@ struct TableColumns {
             found.arrival = try time.nanoseconds(in: fields)
             if let column = status?.column, status?.isFailure(fields[column]) == true {
                 readable += 1
-                return intake.drop(.failedCheck)
+                return intake.dropFailedCheck(at: found.arrival)
             }
             if let column = sent?.column, !fields[column].isMissingValue {
                 found.sent = try sent?.nanoseconds(in: fields)
@@ -82,7 +82,7 @@ struct TableColumns {
                 let cell = fields[column]
                 let isReading = cell[0] < UInt8(ascii: "A") && !outcomes.hasSuccessValues
                 let fails = isReading ? zeroFails && NumberStyle.wholeNumber(cell) == 0 : outcomes.isFailure(cell)
-                if fails { intake.drop(.failedCheck) } else { try intake.add(found, of: records) }
+                if fails { intake.dropFailedCheck(at: found.arrival) } else { try intake.add(found, of: records) }
             }
         }
     }

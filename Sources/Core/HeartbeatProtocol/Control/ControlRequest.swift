@@ -251,8 +251,11 @@ extension ControlFrame {
         case .tune: return .detector(try tuning())
         case .whatIf:
             guard let policy else { throw missing("policy", "\"policy\": \"mistakes=1/7d\"") }
-            var request = WhatIfRequest(edit: try PolicyEdit(parsing: policy), level: level, scope: try scope())
-            if node == nil, nodes != nil || labels != nil { request.nodes = try selection(labels: labels ?? []) }
+            let isSelection = node == nil && (nodes != nil || labels != nil)
+            let isOneScope = !isSelection || group.map { NameList([$0]).onlyName != nil } == true
+            var request = WhatIfRequest(
+                edit: try PolicyEdit(parsing: policy), level: level, scope: isOneScope ? try scope() : .everyone)
+            if isSelection { request.nodes = try selection(labels: labels ?? []) }
             return .detector(.whatIf(request))
         case .suggest: return .detector(.suggest(try selection(labels: labels ?? [])))
         case .pause:

@@ -45,7 +45,7 @@ package struct TuningEffect: Codable, Hashable, Sendable {
         case isEstimate = "estimate"
     }
 
-    /// Both sides of the trade, such as "no suspicions instead of 8, and no alerts instead of 5. A crash is found after 35 s instead
+    /// Both sides of the trade, such as "no suspicions instead of 8, and no alerts instead of 5. A silent crash is found after 35 s instead
     /// of 15 s."
     package var comparison: String {
         var text = Self.compare(after.suspicions, with: before.suspicions, "suspicion")
@@ -57,7 +57,7 @@ package struct TuningEffect: Codable, Hashable, Sendable {
         else {
             return text
         }
-        return "\(text) A crash is found after \(new)\(new == old ? ", as now" : " instead of \(old)")."
+        return "\(text) A silent crash is found after \(new)\(new == old ? ", as now" : " instead of \(old)")."
     }
 
     private static func compare(_ new: Int, with old: Int, _ noun: String) -> String {

@@ -156,9 +156,9 @@ extension NoticeMessage {
     private static func explainTuning(
         of level: String, for scope: PolicyScope, to policy: Policy?, leaving effective: PolicyTable.EffectivePolicy
     ) -> String {
-        if let policy { return "Policy of level \(level) for \(scope) set to \(policy)." }
+        if let policy { return "Policy of level \(level) for \(scope) set to \(PolicyName.of(policy.description))." }
         return "The policy that 'phi tune' had set for \(scope) at level \(level) is removed; "
-            + "\(effective.policy) (\(effective.origin)) applies now."
+            + "\(PolicyName.of(effective.policy.description)) (\(effective.origin)) applies now."
     }
 
     private static func explainReleaseAtRestart(of group: String?) -> String {

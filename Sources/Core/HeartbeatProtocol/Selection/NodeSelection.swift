@@ -53,7 +53,8 @@ package struct NodeSelection: Hashable, Sendable, CustomStringConvertible {
 
     /// For messages.
     package var description: String {
-        let parts = [groups.text.map { "group \($0)" }, names.text].compactMap(\.self) + labels.map { "label \($0)" }
+        let nodes = names.text.map { groups.selectsAll ? $0 : "node \($0)" }
+        let parts = [groups.text.map { "group \($0)" }, nodes].compactMap(\.self) + labels.map { "label \($0)" }
         return parts.isEmpty ? "all nodes" : parts.joined(separator: ", ")
     }
 

@@ -179,7 +179,11 @@ final class DemoScenario: Sendable {
         let options = [
             "--group", Self.jitteryGroup, "--nodes", "1", "--every", interval, "--jitter", interval, "--loss", "0.3",
         ]
-        let process = try ChildProcess(program, ["swarm", "--to", heartbeats, "--for", limit] + options)
+        // What the swarm says about itself would seem to describe the whole demo.
+        let nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC)
+        defer { close(nowhere) }
+        let process = try ChildProcess(
+            program, ["swarm", "--to", heartbeats, "--for", limit] + options, output: nowhere)
         processes.withLock { $0[Self.jittery] = process }
     }
 

@@ -143,7 +143,8 @@ struct ReplayReport: Encodable {
     private var suspicions: String {
         let raised = "It would have raised \(PolicyCosts.phrase(findings.costs.suspicions, "suspicion"))"
         guard let alerts = findings.costs.alerts, findings.costs.suspicions > 0 else { return "\(raised)." }
-        return "\(raised), of which \(alerts == 0 ? "none" : "\(alerts)") lasted long enough to alert."
+        let limit = findings.deaths.count(where: { !$0.wasRestarted }) > alerts ? " before the input ends" : ""
+        return "\(raised), of which \(alerts == 0 ? "none" : "\(alerts)") lasted long enough to alert\(limit)."
     }
 
     private var limitOfAlerts: String? {

@@ -14,12 +14,13 @@ extension StatusAnswer {
     }
 
     /// A filter may be meant for nodes that are still to come, so this is no problem.
-    func warningsOfFilters(among nodes: [NodesAnswer.Node]) -> [String] {
+    func warningsOfFilters(among nodes: [NodesAnswer.Node], asked: NodeSelection) -> [String] {
         func warnings(of owner: String, _ selection: NodeSelection?) -> [String] {
-            (selection?.partsWithoutMatch(among: nodes) ?? []).map { "\(owner) selects \($0), which matches no node" }
+            (selection?.partsWithoutMatch(among: nodes) ?? []).map { "\(owner) names \($0), which matches no node" }
         }
         return (receivers ?? []).flatMap { warnings(of: "the receiver \($0.name)", $0.selection) }
             + (maintenance ?? []).flatMap { warnings(of: "a maintenance window", $0) }
+            + warnings(of: "the command", asked.containsAny(of: nodes) ? asked : nil)
     }
 }
 
@@ -35,10 +36,14 @@ extension NodeSelection {
             groups.included.map { NodeSelection(groups: [$0]) },
             names.included.map { NodeSelection(names: NameList([$0])) },
         ]
-        return lists.flatMap { items in
-            let unmatched = items.filter { !$0.containsAny(of: nodes) }
-            // If no item matches, the list has matched as one name with a comma.
-            return unmatched.count < items.count ? unmatched : []
-        }
+        let exclusions =
+            groups.excluded.map { NodeSelection(groups: [$0]) }
+            + names.excluded.map { NodeSelection(names: NameList([$0])) }
+        return exclusions.filter { !$0.containsAny(of: nodes) }
+            + lists.flatMap { items in
+                let unmatched = items.filter { !$0.containsAny(of: nodes) }
+                // If no item matches, the list has matched as one name with a comma.
+                return unmatched.count < items.count ? unmatched : []
+            }
     }
 }

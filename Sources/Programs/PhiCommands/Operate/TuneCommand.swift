@@ -68,6 +68,12 @@ struct TuneCommand: ParsableCommand {
                 "found several settings: join those of one level with commas, such as after=7s,within=20s")
         }
         for group in options.group where NameList([group]).onlyName != nil { _ = try Parsing.group(group) }
+        if try setting == nil, unset == nil, whatIf == nil,
+            let time = words.first(where: { (try? Parsing.duration($0)) != nil })
+        {
+            throw ValidationError(
+                "\(time) is no setting: write after=\(time) for a minimum timeout, or --node \(time) for a node")
+        }
         _ = try nodes.selection
     }
 
@@ -80,7 +86,8 @@ struct TuneCommand: ParsableCommand {
             }
         } else if let whatIf {
             var request = WhatIfRequest(edit: whatIf.edit, level: whatIf.level, scope: scope ?? .everyone)
-            if scope == nil { request.nodes = try nodes.selection }
+            // Without names, the detector would take the groups for one name.
+            if scope == nil { request.nodes = try nodes.adding(nodes.node.isEmpty ? ["*"] : []).selection }
             try service.answer(.whatIf(request), defaultTimeout: Self.whatIfTimeout) { (answer: WhatIfAnswer) in
                 answer.sentences
             }

@@ -3,7 +3,7 @@ import CommandSupport
 import HeartbeatProtocol
 import PhiAccrual
 
-// How a selection becomes requests. Each repeated option gets its own request, so that a mistyped one is reported, and so that a later
+// How a selection becomes requests. Each item of a list gets its own request, so that a mistyped one is reported, and so that a later
 // command can undo one of them.
 
 extension SelectionOptions {
@@ -20,7 +20,7 @@ extension SelectionOptions {
     /// - Parameter service: Is asked for the group of a name that has none.
     func targets(at service: RequestOptions) throws -> [NodeTarget] {
         try requireNodes()
-        return try parts.map { try Self.onlyNode(of: $0, at: service).map(NodeTarget.node) ?? .all($0) }
+        return try parts(at: service).map { try Self.onlyNode(of: $0, at: service).map(NodeTarget.node) ?? .all($0) }
     }
 
     /// For `tune`. A group that is named without anything else is one scope, which also covers its later nodes.
@@ -42,14 +42,14 @@ extension SelectionOptions {
         guard node.isEmpty, label.isEmpty, group.count == 1 else {
             return try Self.onlyNode(of: selection, at: service).map(PolicyScope.node)
         }
-        let isName = try selection.groups.onlyName != nil || service.watches(.group(group[0]))
+        let isName = try selection.groups.onlyName != nil || service.watches(NodeSelection(.group(group[0])))
         return isName ? try Parsing.group(group[0]) : nil
     }
 
     /// The selected nodes, in order.
     func matches(at service: RequestOptions) throws -> [NodeIdentity] {
         var found: Set<NodeIdentity> = []
-        for part in try parts {
+        for part in try parts(at: service) {
             let nodes =
                 try Self.onlyNode(of: part, at: service).map { [$0] }
                 ?? service.nodes(matching: part, limit: Self.maxMatches + 1)
@@ -64,19 +64,22 @@ extension SelectionOptions {
         return found.sorted { $0.description < $1.description }
     }
 
-    /// One selection for each option that names nodes, or else for each that names groups. Exclusions apply to all of them.
-    private var parts: [NodeSelection] {
-        get throws {
-            func split(_ lists: [String]) -> [[String]] {
-                let exclusions = lists.flatMap { NameList([$0]).excluded }.map { "!\($0)" }
-                let naming = lists.filter { !NameList([$0]).included.isEmpty }
-                return naming.count > 1 ? naming.map { [$0] + exclusions } : [lists]
+    /// One selection for each item that names nodes, or else for each that names groups. Exclusions apply to all of them.
+    private func parts(at service: RequestOptions) throws -> [NodeSelection] {
+        func split(_ lists: [String], select: ([String]) throws -> NodeSelection) throws -> [NodeSelection] {
+            let items = try lists.flatMap { list in
+                let items = NameList([list]).included
+                guard items.count > 1 else { return NameList([list]).excluded.isEmpty ? [list] : items }
+                let isOneName = try (try? select([NameList.escaping(list)])).map(service.watches) == true
+                return isOneName ? [list] : items
             }
-            guard NameList(node).included.isEmpty else {
-                return try split(node).map { try NodeSelection(groups: group, nodes: $0, labels: label) }
-            }
-            return try split(group).map { try NodeSelection(groups: $0, nodes: node, labels: label) }
+            guard items.count > 1 else { return [try select(lists)] }
+            return try items.map { try select([$0] + NameList(lists).excluded.map { "!\($0)" }) }
         }
+        guard NameList(node).included.isEmpty else {
+            return try split(node) { try NodeSelection(groups: group, nodes: $0, labels: label) }
+        }
+        return try split(group) { try NodeSelection(groups: $0, nodes: node, labels: label) }
     }
 
     private static func onlyNode(of selection: NodeSelection, at service: RequestOptions) throws -> NodeIdentity? {
@@ -84,7 +87,7 @@ extension SelectionOptions {
         if selection.names.onlyName != nil { return try NodeName.parse(text).identity(at: service) }
         // A name such as web/pod[0] looks like a pattern.
         guard let exact = try? NodeIdentity(writtenAs: text) else { return nil }
-        return try service.watches(.node(exact)) ? exact : nil
+        return try service.watches(NodeSelection(.node(exact))) ? exact : nil
     }
 }
 
@@ -94,9 +97,9 @@ extension NodeSelection {
 
 extension RequestOptions {
     /// False also if this key may only change nodes, and not list them.
-    fileprivate func watches(_ scope: PolicyScope) throws -> Bool {
+    fileprivate func watches(_ selection: NodeSelection) throws -> Bool {
         do {
-            return try !nodes(matching: NodeSelection(scope), limit: 1).isEmpty
+            return try !nodes(matching: selection, limit: 1).isEmpty
         } catch let error as ControlError where error.code == .forbidden {
             return false
         }

@@ -82,7 +82,7 @@ extension WatchedFleet {
         guard !hasNodes, sharing?.nodes.hasNodes(in: scope) != true else { return }
         throw ControlError(
             .noMatch,
-            "no node matches \(scope), so nothing was changed: 'phi status --all' lists the watched nodes; "
+            "no node matches \(scope), so nothing was changed for it: 'phi status --all' lists the watched nodes; "
                 + "for nodes to come, set the policy in the configuration")
     }
 
