@@ -52,7 +52,9 @@ extension Tick {
         func times(_ minutes: [Double], _ hours: [Double], _ factors: [Double]) -> [Double] {
             let seconds = (-9...1).flatMap { power in factors.map { $0 * pow(10, Double(power)) } }
             let days = (0...6).flatMap { power in factors.map { $0 * pow(10, Double(power)) } }
-            let all = seconds + minutes.map { $0 * 60 } + hours.map { $0 * 3600 } + days.map { $0 * 86_400 }
+            let all =
+                seconds.filter { $0 < 50 } + minutes.map { $0 * 60 } + hours.map { $0 * 3600 }
+                + days.map { $0 * 86_400 }
             return all.filter { (lower...upper).contains($0) }
         }
         let fine = times([1, 2, 5, 10, 20], [1, 2, 5, 10], [1, 2, 5])

@@ -23,7 +23,7 @@ enum StallPattern {
     private static let longStall = (seconds: 60.0, intervals: 10.0)
     private static let evidenceForLong = 4
     private static let fairShare = 0.25
-    private static let maxSilentShare = (irregular: 0.33, regular: 0.5)
+    private static let maxSilentShare = 0.35
     /// Times that differ by less than this factor count as equal.
     private static let tolerance = 1.25
 
@@ -33,10 +33,9 @@ enum StallPattern {
     init(_ stalls: [Stall], interval: Double, period: Double) {
         let descending = stalls.sorted { $0.length > $1.length }
         let shares = zip(stalls, stalls.dropFirst()).map { $0.length / ($1.start - $0.start) }
-        let maxShare = Self.isRegular(descending[...]) ? Self.maxSilentShare.regular : Self.maxSilentShare.irregular
         if stalls.count < Self.repeats {
             self = .none
-        } else if stalls.count > Self.repeats, shares.median ?? 0 > maxShare {
+        } else if stalls.count > Self.repeats, shares.median ?? 0 > Self.maxSilentShare {
             self = .mostlySilent
         } else if Self.isGrowing(stalls) {
             self = .gettingWorse

@@ -67,9 +67,7 @@ import Testing
     @Test func `leads with one setting for all, and has the default in both tables of policies`() throws {
         let first = try #require(Self.whole.firstRange(of: "<h2>"))
         #expect(Self.whole[first.upperBound...].hasPrefix("One setting for all: Recordings"))
-        let standard = Level.standard[0].policy
-        #expect(
-            Self.whole.contains("<b>default: \(standard)</b>") && Self.whole.contains("<b>\(standard)</b> (default)"))
+        #expect(Self.whole.ranges(of: "<b>default (adaptive, 3.2 to 15 intervals)</b>").count >= 2)
     }
 
     @Test func `stays small`() { #expect(Self.whole.utf8.count < 2 * 120_000) }

@@ -66,7 +66,8 @@ import Traces
         table: MadeTable
     ) {
         let reading = table.read()
-        reading.expect(Beat.all.filter { $0.number < 30 })
+        let isUnknownName = table.testDescription.contains("Befund")
+        reading.expect(Beat.all.filter { $0.number < 30 }, warning: isUnknownName ? "drops 30 rows" : nil)
         #expect(reading.summary?.dropped == [.failedCheck: 30])
         table.read(TraceOptions(statusColumn: "none")).expect()
     }

@@ -61,6 +61,7 @@ def test_all_clients_turn_to_another_detector(bed, monkeypatch, fate):
     nodes["before"].fail()
     expect_commands("before")
     detectors[0].program.send_signal(fate)
+    os.waitid(os.P_PID, detectors[0].program.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
     nodes["during"].fail()
     assert client.status()["epoch"] != epoch and len(client.nodes()) == 3
     assert changes(view, 2) == ["lost before suspected", "lost during suspected"]

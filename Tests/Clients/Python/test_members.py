@@ -49,15 +49,15 @@ def test_a_snapshot_has_the_present_life_and_labels_also_after_a_crash(bed, dete
 def test_a_process_that_outlasts_the_start_of_its_successor_changes_no_labels(bed, detector):
     sender = RawNode(bed, detector)
     with phi.members() as view:
-        sender.beat(1, port="old")
+        sender.beat(1, port="1")
         assert changes(view, 1) == ["joined 1"]
-        sender.beat(2, port="new")
+        sender.beat(2, port="2")
         assert changes(view, 2) == ["lost 1 restarted", "joined 2"]
-        sender.beat(1, port="old")
+        sender.beat(1, port="1")
         for other in "ab":
-            sender.beat(1, other, port="new")
-            assert changes(view, 1) == ["joined 1"]
-        assert {member.labels["port"] for member in view.present} == {"new"}
+            sender.beat(1, other, port="2")
+            assert changes(view, 1) == ["joined 2"]
+        assert {member.labels["port"] for member in view.present} == {"2"}
 
 
 def test_the_living_stay_members_while_the_detector_is_away_and_loses_its_state(detector):

@@ -1,7 +1,8 @@
-import HeartbeatProtocol
 import Incidents
 import PhiAccrual
 import Testing
+
+@testable import HeartbeatProtocol
 
 /// Six nodes in rack 1, and ten in rack 2.
 private func racks() -> Watch {
@@ -168,6 +169,6 @@ private func racks() -> Watch {
 
 extension Incident {
     func concerns(labels: [String: String]) -> Bool {
-        NodeSelection(labels: labels.map { LabelPattern(name: $0, value: $1) }).concerns(self)
+        kind == .blind || labels.allSatisfy { LabelPattern(name: $0, value: $1).concerns(self) }
     }
 }

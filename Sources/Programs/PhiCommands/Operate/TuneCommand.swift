@@ -74,6 +74,10 @@ struct TuneCommand: ParsableCommand {
             throw ValidationError(
                 "\(time) is no setting: write after=\(time) for a minimum timeout, or --node \(time) for a node")
         }
+        if let level = words.first(where: Level.standard.map(\.name).contains) {
+            throw ValidationError(
+                "a level needs its policy, as in \(level)=timeout=5s; for a node, write --node \(level)")
+        }
         _ = try nodes.selection
     }
 

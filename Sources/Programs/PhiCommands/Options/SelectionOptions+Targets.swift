@@ -86,7 +86,7 @@ extension SelectionOptions {
         guard selection.groups.selectsAll, selection.labels.isEmpty, let text = selection.names.text else { return nil }
         if selection.names.onlyName != nil { return try NodeName.parse(text).identity(at: service) }
         // A name such as web/pod[0] looks like a pattern.
-        guard let exact = try? NodeIdentity(writtenAs: text) else { return nil }
+        guard !text.contains("*"), let exact = try? NodeIdentity(writtenAs: text) else { return nil }
         return try service.watches(NodeSelection(.node(exact))) ? exact : nil
     }
 }

@@ -21,14 +21,14 @@ import Testing
         let declarations = try Self.texts(in: "Sources/Core/PhiAccrual", ofType: "swift").flatMap { text in
             text.matches(of: /package struct (\w+): (?:Arrival|Baseline)Model/).map { String($0.output.1) }
         }
-        #expect(declarations.count == 10)
+        #expect(declarations.count == 11)
         #expect(try Self.models(DetectorRegistry.all).sorted() == declarations.sorted())
     }
     @Test func `gives each model and preset a unique name`() {
         #expect(
             DetectorSpec.names == [
                 "adaptive", "normal", "fixed", "logistic", "akka", "pekko", "hazelcast", "exponential", "cassandra",
-                "chitchat", "chen", "bertier", "two-window", "empirical", "self-tuning",
+                "chitchat", "chen", "bertier", "two-window", "empirical", "longest", "self-tuning",
             ])
         #expect(Set(DetectorSpec.names).count == DetectorSpec.names.count)
         for entry in DetectorRegistry.all { #expect(entry.spec.description.split(separator: ",")[0] == entry.name) }
@@ -46,13 +46,14 @@ import Testing
         for model in models { #expect(specializations(detector).count { $0 == model } >= 3, "\(model)") }
     }
 
-    @Test func `gives each compared baseline a place and a sweep of sixty values`() throws {
+    @Test func `gives each compared baseline a place and a sweep of distinct values`() throws {
         #expect(DetectorRegistry.compared.map(\.place) == Array(0..<DetectorRegistry.compared.count))
         #expect(DetectorRegistry.all.filter { $0.place == nil }.map(\.name) == ["adaptive", "self-tuning"])
         for entry in DetectorRegistry.compared {
             let sweep = try #require(entry.sweep(interval: 1e8))
-            #expect(sweep.labels.count == 60 && Set(sweep.labels).count == 60, "\(entry.name)")
-            #expect(sweep.passes.reduce(0) { $0 + $1.policies.count } == 60)
+            let count = entry.name == "longest" ? 30 : 60
+            #expect(sweep.labels.count == count && Set(sweep.labels).count == count, "\(entry.name)")
+            #expect(sweep.passes.reduce(0) { $0 + $1.policies.count } == count)
         }
         #expect(DetectorRegistry.adaptive.sweep(interval: 1e8)?.labels.count == DetectorRegistry.prices.count)
         #expect(DetectorRegistry.baselines.last?.sweep(interval: 1e8) == nil)

@@ -11,7 +11,7 @@ extension SystemTests {
                 let comparison = try bed.phi("compare", "a&b.csv", "--html", "page.html", "--policy", "price=10")
                 #expect(try await comparison.exit() == 0, "\(comparison.errors)")
                 let table = comparison.output.drop { !$0.hasPrefix("ONE SETTING FOR ALL") }.dropFirst().prefix(3)
-                #expect(table.map { $0.prefix(8) } == ["default:", "price=10", "fixed 3x"], "\(comparison.output)")
+                #expect(table.map { $0.prefix(8) } == ["default ", "price=10", "fixed 3x"], "\(comparison.output)")
                 let page = try bed.contents("page.html")
                 #expect(page.hasPrefix("<!DOCTYPE html>") && page.hasSuffix("</html>\n"))
                 #expect(page.contains("<h3>a&amp;b</h3>"))

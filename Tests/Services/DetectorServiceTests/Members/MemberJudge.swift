@@ -8,6 +8,8 @@ struct TrueLife {
     var announcement: NodeAnnouncement
     let start: Instant
     var frozenUntil: Instant
+    /// It is added to the send times, so that each start of a node takes some time without delaying the other nodes.
+    var lead: Int64 = 0
     var isAlive = true
     var wasFrozen = false
 }

@@ -112,6 +112,7 @@ struct MemberWorld {
         now = now + .microseconds(10)
         judge.lives.append(
             TrueLife(announcement: try announcement(of: node, index), start: now, frozenUntil: now + delay))
+        judge.lives[index].lead = 20_000_000 * Int64(judge.lives.count { $0.announcement.identity == node })
         beat(index)
     }
 
@@ -120,7 +121,7 @@ struct MemberWorld {
         return Heartbeat(
             key: life.announcement.key, incarnation: UInt32(start),
             sequence: UInt32(now.nanoseconds / .seconds(1) - start),
-            sent: now.nanoseconds, announcedInterval: .seconds(1))
+            sent: now.nanoseconds + life.lead, announcedInterval: .seconds(1))
     }
 
     private mutating func beat(_ index: Int, _ report: Heartbeat.Report = .alive) {
