@@ -11,7 +11,7 @@ enum { MAX_TOKEN = 32768, CHECKSUM_SIZE = 4, DEFAULT_PORT = 7710 };
 struct invitation {
     char secret[41], server[41];
     char addresses[4096]; /* HOST or HOST:PORT, with commas */
-    bool is_for_nodes;
+    bool may_send, may_read;
 };
 
 static void refuse_invitation(const char *reason) {
@@ -36,25 +36,31 @@ static void parse_token(const char *text, struct invitation *invitation) {
     int purpose = 0;
     if (sscanf((char *)bytes, "%40s %40s %4095s %n", invitation->secret, invitation->server, invitation->addresses, &purpose) != 3)
         refuse_invitation(damaged);
-    invitation->is_for_nodes = strchr((char *)bytes + purpose, '/') != NULL;
+    invitation->may_send = strchr((char *)bytes + purpose, '/') != NULL;
+    invitation->may_read = !invitation->may_send || strstr((char *)bytes + purpose, "\nsubscriber");
 }
 
-/* Returns false if there is no such file, or if it says "none". */
-static bool read_invitation(const char *folder, const char *name, struct invitation *invitation) {
+static bool is_fitting(const struct invitation *invitation, bool is_node) { return is_node ? invitation->may_send : invitation->may_read; }
+
+/* Takes the first token that fits, or else the last one. Returns false if there is no such file, or if it says "none". */
+static bool read_invitation(const char *folder, const char *name, bool is_node, struct invitation *invitation) {
     char path[4096], text[MAX_TOKEN] = "";
     if (!folder) return false;
     snprintf(path, sizeof path, "%s%s", folder, name);
     FILE *file = fopen(path, "r");
     if (!file) return false;
+    char content[MAX_TOKEN] = "";
     size_t size = 0;
-    bool is_comment = false;
-    for (int count = 1, byte; count < MAX_TOKEN && (byte = getc(file)) != EOF; count++) {
-        is_comment = byte == '#' || (is_comment && byte != '\n' && byte != '\r');
-        if (!is_comment && isgraph(byte)) text[size++] = (char)byte;
-    }
+    for (int count = 1, byte; count < MAX_TOKEN && (byte = getc(file)) != EOF; count++)
+        if (isgraph(byte) || byte == '\n' || byte == '\r') content[size++] = (char)byte;
     fclose(file);
+    /* A line with a further token looks like a comment. */
+    for (char *line = strtok(content, "\r\n"); line; line = strtok(NULL, "\r\n"))
+        if (line[0] != '#' || strncmp(line, "#alsophi1_", 10) == 0) strcat(text, line);
     if (strcmp(text, "none") == 0) return false;
-    parse_token(text, invitation);
+    char *token = strtok(text, "#");
+    do parse_token(token ? token : "", invitation);
+    while (!is_fitting(invitation, is_node) && (token = strtok(NULL, "#")));
     return true;
 }
 
@@ -64,8 +70,8 @@ static bool find_invitation(bool is_node, struct invitation *invitation) {
     if (named && *named) {
         if (strcmp(named, "none") == 0) return false;
         if (strstr(named, "phi1_") && !strchr(named, '/')) parse_token(named, invitation);
-        else if (!read_invitation("", named, invitation)) refuse_invitation("PHI_INVITATION is neither a token nor a file with one");
-        if (invitation->is_for_nodes != is_node) refuse_invitation(is_node ? "it is not for nodes" : "it is only for nodes");
+        else if (!read_invitation("", named, is_node, invitation)) refuse_invitation("PHI_INVITATION is neither a token nor a file with one");
+        if (!is_fitting(invitation, is_node)) refuse_invitation(is_node ? "it is not for nodes" : "it is only for nodes");
         return true;
     }
     const char *places[][2] = {
@@ -75,7 +81,7 @@ static bool find_invitation(bool is_node, struct invitation *invitation) {
         {"/etc", "/phi/invitation"},
     };
     for (size_t at = 0; at < sizeof places / sizeof *places; at++)
-        if (read_invitation(places[at][0], places[at][1], invitation) && invitation->is_for_nodes == is_node) return true;
+        if (read_invitation(places[at][0], places[at][1], is_node, invitation) && is_fitting(invitation, is_node)) return true;
     return false;
 }
 

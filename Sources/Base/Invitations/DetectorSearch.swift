@@ -5,11 +5,17 @@ import ZeroMQ
 /// Finds a socket of the detector in the order that all clients share: options, variables, the invitation, and this machine.
 package struct DetectorSearch: Sendable {
     private let socket: DetectorSocket
+    private let node: NodeIdentity?
     private let note: @Sendable (String) -> Void
 
-    /// - Parameter note: Learns why the search ends at this machine although it has joined a detector.
-    package init(for socket: DetectorSocket, note: @escaping @Sendable (String) -> Void = { _ in }) {
+    /// - Parameters:
+    ///   - node: It chooses among several invitations for nodes.
+    ///   - note: Learns why the search ends at this machine although it has joined a detector.
+    package init(
+        for socket: DetectorSocket, node: NodeIdentity? = nil, note: @escaping @Sendable (String) -> Void = { _ in }
+    ) {
         self.socket = socket
+        self.node = node
         self.note = note
     }
 
@@ -24,7 +30,10 @@ package struct DetectorSearch: Sendable {
         let other = beside ?? (socket == .heartbeats ? nil : Self.endpoints(inVariableOf: otherSocket).first)
         // If the other socket is named, this one must not come from an invitation, which may be to another detector.
         if let other { return [neighbour(of: other) ?? DetectorAddress.local.endpoint(socket)] }
-        return (try invitation(noting: note)?.addresses ?? [.local]).map { $0.endpoint(socket) }
+        let invited = try invitation {
+            note("\($0), so the joined detector is not used; trying the detector on this machine")
+        }
+        return (invited?.addresses ?? [.local]).map { $0.endpoint(socket) }
     }
 
     /// The invitation whose keys an endpoint gets if no other key is named. Other detectors on this machine need none.
@@ -38,25 +47,25 @@ package struct DetectorSearch: Sendable {
     /// The first invitation that is meant for this socket.
     package func invitation(noting note: (String) -> Void = { _ in }) throws(InvalidInvitation) -> Invitation? {
         var obstacle: String?
-        func isFitting(_ invitation: Invitation) -> Bool {
-            obstacle = "the invitation only allows this machine to \(invitation.rights)"
-            return invitation.sockets.contains(socket)
+        func choose(among invitations: [Invitation]) -> Invitation? {
+            if let first = invitations.first { obstacle = "the invitation only allows this machine to \(first.rights)" }
+            return invitations.best(for: socket, node: node)
         }
         if let text = environmentValue(InvitationFile.variable)?.trimmedSetting, !text.isEmpty {
             guard text != "none" else { return nil }
-            let isToken = text.contains(Invitation.prefix) && !text.contains("/")
-            let named = try isToken ? Invitation(parsing: text) : InvitationFile(path: text.expandingHome).read()
-            if let named, isFitting(named) { return named }
+            let isToken = text.contains(Invitation.prefix) && (!text.contains("/") || text.contains("phi join "))
+            let named = try isToken ? [Invitation(parsing: text)] : InvitationFile(path: text.expandingHome).read()
+            if let found = choose(among: named) { return found }
         } else {
             for file in InvitationFile.usual where file.exists {
                 guard file.isReadable else {
                     obstacle = obstacle ?? "this user may not read \(file.path), and has not run 'phi join'"
                     continue
                 }
-                if let found = try file.read(), isFitting(found) { return found }
+                if let found = choose(among: try file.read()) { return found }
             }
         }
-        if let obstacle { note("\(obstacle); trying the detector on this machine") }
+        if let obstacle { note(obstacle) }
         return nil
     }
 
@@ -99,8 +108,17 @@ extension Endpoint {
     public static func ofDetector(_ socket: DetectorSocket) throws -> Endpoint { try ofAllDetectors(socket)[0] }
 
     /// The same for all detectors of a cluster. A node must send its heartbeats to each of them.
-    public static func ofAllDetectors(_ socket: DetectorSocket) throws -> [Endpoint] {
-        let search = DetectorSearch(for: socket)
+    public static func ofAllDetectors(_ socket: DetectorSocket) throws -> [Endpoint] { try found(socket, node: nil) }
+
+    /// Where this node sends its heartbeats. If the machine has joined several times, it takes the invitation that covers the node.
+    public static func ofAllDetectors(group: String, node: String) throws -> [Endpoint] {
+        try found(.heartbeats, node: NodeIdentity(group: group, name: node))
+    }
+
+    private static func found(_ socket: DetectorSocket, node: NodeIdentity?) throws -> [Endpoint] {
+        let search = DetectorSearch(for: socket, node: node) {
+            _ = writeAll(Array("phi: \($0)\n".utf8), to: STDERR_FILENO)
+        }
         return try search.endpoints().map { try secured($0, by: search) }
     }
 

@@ -13,12 +13,14 @@ package struct Invitation: Hashable, Sendable {
         case nodes([String])
         case subscriber, `operator`
     }
-    package let address: DetectorAddress
+    package private(set) var address: DetectorAddress
     /// The other detectors of its cluster, which have the same key.
     package var others: [DetectorAddress] = []
     package let server: CurvePublicKey
     package let key: CurveSecretKey
-    package let purpose: Purpose
+    package private(set) var purpose: Purpose
+    /// Whether an invitation for nodes is for a subscriber too.
+    package var alsoSubscribes = false
 
     package init(to address: DetectorAddress, server: CurvePublicKey, key: CurveSecretKey, purpose: Purpose) {
         self.address = address
@@ -30,7 +32,10 @@ package struct Invitation: Hashable, Sendable {
     package var addresses: [DetectorAddress] { [address] + others }
     package var security: Endpoint.Security { .keys(key, server: server) }
     package var patterns: [String] { if case .nodes(let patterns) = purpose { patterns } else { [] } }
-    package var sockets: [DetectorSocket] { patterns.isEmpty ? [.events, .control] : [.heartbeats] }
+    package var sockets: [DetectorSocket] {
+        (patterns.isEmpty ? [] : [.heartbeats]) + (mayRead ? [.events, .control] : [])
+    }
+    private var mayRead: Bool { patterns.isEmpty || alsoSubscribes }
 
     package func covers(_ node: NodeIdentity) -> Bool {
         patterns.contains { fnmatch($0, node.description, FNM_PATHNAME) == 0 }
@@ -39,10 +44,57 @@ package struct Invitation: Hashable, Sendable {
     /// What its holder may do, as the end of a sentence.
     package var rights: String {
         switch purpose {
-        case .nodes(let patterns): "send heartbeats for \(patterns.joined(separator: ", "))"
+        case .nodes(let patterns):
+            "send heartbeats for \(patterns.joined(separator: ", "))" + (alsoSubscribes ? ", and read all events" : "")
         case .subscriber: "read all events and the state of all nodes"
         case .operator: "read everything, tune, pause, forget, record, and make backups"
         }
+    }
+}
+
+// MARK: Several invitations
+
+extension Invitation {
+    /// What remains of this invitation when the machine joins with a newer one. A program uses only one detector, so an invitation
+    /// to another detector replaces all rights of its kind.
+    func remainder(after newer: Invitation) -> Invitation? {
+        let isSameDetector = server == newer.server
+        let keptPatterns = patterns.filter { pattern in
+            !newer.patterns.contains { !isSameDetector || $0 == pattern || fnmatch($0, pattern, FNM_PATHNAME) == 0 }
+        }
+        let keepsReading =
+            mayRead && (!newer.mayRead || isSameDetector && purpose == .operator && newer.purpose != .operator)
+        guard keepsReading || !keptPatterns.isEmpty else { return nil }
+        var rest = self
+        // The detector may have moved.
+        if isSameDetector {
+            rest.address = newer.address
+            rest.others = newer.others
+        }
+        if !patterns.isEmpty { rest.purpose = keptPatterns.isEmpty ? .subscriber : .nodes(keptPatterns) }
+        rest.alsoSubscribes = keepsReading && !keptPatterns.isEmpty
+        return rest
+    }
+}
+
+extension [Invitation] {
+    /// The invitations of a machine after a further join. The first one names the default group of `phi beat`, so a newer one comes
+    /// before an older one only if it has a group in common with it.
+    package func joining(_ newer: Invitation) -> [Invitation] {
+        func groups(of invitation: Invitation) -> Set<Substring> {
+            Set(invitation.patterns.map { $0.prefix { $0 != "/" } })
+        }
+        let position = firstIndex { !groups(of: $0).isDisjoint(with: groups(of: newer)) } ?? count
+        var all = map { $0.remainder(after: newer) }
+        all.insert(newer, at: position)
+        let kept = all.compactMap(\.self)
+        return kept.filter { !$0.patterns.isEmpty } + kept.filter(\.patterns.isEmpty)
+    }
+
+    /// The one that a client of this socket uses.
+    package func best(for socket: DetectorSocket, node: NodeIdentity? = nil) -> Invitation? {
+        let fitting = filter { $0.sockets.contains(socket) }
+        return fitting.first { $0.purpose == .operator || node.map($0.covers) == true } ?? fitting.first
     }
 }
 
@@ -58,12 +110,15 @@ public struct InvalidInvitation: Error, Hashable, Sendable, CustomStringConverti
 extension Invitation {
     package static let prefix = "phi1_"
     package static let maxLength = 8192
+    private static let maxPieces = 256
+    private static let alphabet = Set("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
     private static let checksumSize = 4
     private static let variant = sodium_base64_VARIANT_URLSAFE_NO_PADDING
 
     /// A secret.
     package var token: String {
-        let purposeText = patterns.isEmpty ? "\(purpose)" : patterns.joined(separator: ",")
+        let purposeText =
+            patterns.isEmpty ? "\(purpose)" : patterns.joined(separator: ",") + (alsoSubscribes ? "\nsubscriber" : "")
         let body = Array(
             [key.revealed, server.description, addresses.map(\.description).joined(separator: ","), purposeText].joined(
                 separator: "\n"
@@ -74,19 +129,23 @@ extension Invitation {
         return Self.prefix + String(decoding: text.prefix { $0 != 0 }, as: UTF8.self)
     }
 
-    /// Reads a token. Comment lines, the words `phi join`, and white space do not matter, since mail programs break long lines.
+    /// Reads a token. Comment lines and the text around it do not matter. Chats and mail programs may have broken it into pieces,
+    /// and its checksum shows which piece is the last.
     package init(parsing text: String) throws(InvalidInvitation) {
         guard text.utf8.count <= 2 * Self.maxLength else { throw InvalidInvitation("the text is too long for a token") }
         let lines = text.split(whereSeparator: \.isNewline).filter { !$0.drop(while: \.isWhitespace).hasPrefix("#") }
-        let words = lines.flatMap { $0.split(whereSeparator: \.isWhitespace) }
-        let token = (words.starts(with: ["phi", "join"]) ? words.dropFirst(2) : words[...]).joined()
-        guard token.hasPrefix(Self.prefix) else {
+        let bytes = Array(lines.joined(separator: " ").utf8.filter { $0 != UInt8(ascii: "\\") })
+        guard let start = bytes.firstRange(of: Self.prefix.utf8)?.upperBound else {
             throw InvalidInvitation("this is no token: 'phi invite' prints one, which begins with \(Self.prefix)")
         }
-        guard let body = Self.body(of: String(token.dropFirst(Self.prefix.count))) else {
-            throw InvalidInvitation("the token is cut off or mistyped: copy the whole line that 'phi invite' printed")
+        var token = ""
+        for piece in bytes[start...].split(whereSeparator: { !Self.alphabet.contains($0) }).prefix(Self.maxPieces) {
+            token += String(decoding: piece, as: UTF8.self)
+            guard let body = Self.body(of: token) else { continue }
+            try self.init(body: body)
+            return
         }
-        try self.init(body: body)
+        throw InvalidInvitation("the token is cut off or mistyped: copy the whole line that 'phi invite' printed")
     }
 
     /// A later version may add lines.
@@ -101,6 +160,7 @@ extension Invitation {
         else { throw InvalidInvitation("this version of Phi cannot read the token") }
         self.init(to: address, server: server, key: key, purpose: purpose)
         others = addresses.dropFirst().compactMap(\.self)
+        alsoSubscribes = !patterns.isEmpty && fields.dropFirst(4).first == "subscriber"
     }
 
     /// Nil unless the checksum is right.

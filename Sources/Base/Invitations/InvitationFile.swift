@@ -2,10 +2,13 @@ import Basics
 import Platform
 import ZeroMQ
 
-/// The file in which `phi join` keeps a token.
+/// The file in which `phi join` keeps its tokens.
 package struct InvitationFile: Sendable {
     /// It has a token, the path of such a file, or `none`.
     package static let variable = "PHI_INVITATION"
+    /// It begins the line of each further token. Version 0.5 takes such a line for a comment, and still reads the first token.
+    private static let also = "#also "
+    private static let maxSize = 2 * Invitation.maxLength
     private static let ofSystem = InvitationFile(path: "/etc/phi/invitation")
 
     package let path: String
@@ -33,8 +36,8 @@ package struct InvitationFile: Sendable {
     var exists: Bool { FileStatus(of: path) != nil }
     var isReadable: Bool { access(path, R_OK) == 0 }
 
-    /// Nil if the file says `none`, as the credential of a machine does that has not joined.
-    package func read() throws(InvalidInvitation) -> Invitation? {
+    /// Empty if the file says `none`, as the credential of a machine does that has not joined.
+    package func read() throws(InvalidInvitation) -> [Invitation] {
         // A mistyped token is taken for a path, and must not reach a log.
         guard let status = FileStatus(of: path) else {
             throw InvalidInvitation(
@@ -45,25 +48,33 @@ package struct InvitationFile: Sendable {
             guard let text = readText(of: path, size: 4 * Invitation.maxLength) else {
                 throw InvalidInvitation(lastErrorText)
             }
-            guard text.trimmedSetting != "none" else { return nil }
+            guard text.trimmedSetting != "none" else { return [] }
             guard status.isPrivate else {
                 throw InvalidInvitation("other users have access to it: run 'chmod 600' on it")
             }
-            return try Invitation(parsing: text)
+            var found = [try Invitation(parsing: text)]
+            for line in text.split(whereSeparator: \.isNewline).map({ $0.drop(while: \.isWhitespace) })
+            where line.hasPrefix(Self.also) {
+                found.append(try Invitation(parsing: String(line.dropFirst())))
+            }
+            return found
         } catch {
             throw InvalidInvitation("cannot use the invitation in \(path): \(error)")
         }
     }
 
-    package func write(_ invitation: Invitation) throws(InvalidInvitation) {
+    package func write(_ invitations: [Invitation]) throws(InvalidInvitation) {
         for slash in path.indices.dropFirst() where path[slash] == "/" { mkdir(String(path[..<slash]), 0o755) }
-        let text =
-            "# An invitation to the Phi detector at \(invitation.address). Do not share this file.\n\(invitation.token)\n"
+        let tokens = invitations.map(\.token).joined(separator: "\n" + Self.also)
+        let text = "# The invitations of this machine to a Phi detector. Do not share this file.\n\(tokens)\n"
+        guard text.utf8.count <= Self.maxSize else {
+            throw InvalidInvitation("\(path) has too many invitations: join with one that covers all of their nodes")
+        }
         try replaceFile(at: path, with: text, permissions: 0o600)
     }
 }
 
-/// Replaces a file in one step. The new file never has wider permissions than these.
+/// Replaces a file in one step, which survives a power cut. The new file never has wider permissions than these.
 /// Unless it is private, it keeps the owner and the group of the old one, so that a service can still read it.
 package func replaceFile(at path: String, with text: String, permissions: UInt16) throws(InvalidInvitation) {
     guard FileStatus(of: path)?.isRegular ?? true else {
@@ -81,4 +92,8 @@ package func replaceFile(at path: String, with text: String, permissions: UInt16
         defer { unlink(name) }
         throw InvalidInvitation("cannot write \(path): \(lastErrorText)")
     }
+    let folder = open(path.lastIndex(of: "/").map { String(path[...$0]) } ?? ".", O_RDONLY | O_CLOEXEC)
+    guard folder >= 0 else { return }
+    fsync(folder)
+    close(folder)
 }

@@ -96,6 +96,9 @@ public struct InvalidKey: Error, Hashable, Sendable, CustomStringConvertible {
     fileprivate static let secret = InvalidKey(
         "this is a secret key: use the public one, from the file that ends with .pub")
     fileprivate func inFile(_ path: String) -> InvalidKey {
+        if path.hasPrefix("phi1_") {
+            return InvalidKey("this is the token of an invitation, and no key file: give it to 'phi join'")
+        }
         // A key in place of its file must not reach a log.
         guard (try? Z85.decode(path)) == nil || path.hasSuffix(".key") || path.hasSuffix(".pub") else {
             return InvalidKey("cannot use the key file, whose name looks like a key itself: \(description)")

@@ -12,12 +12,12 @@ package struct FailureReason: Hashable, Sendable {
     package static let maxBytes = 200
 
     package init(_ text: String, of node: NodeIdentity) {
-        (self.node, self.text) = (node, text.escapingControls.prefix(bytes: Self.maxBytes))
+        (self.node, self.text) = (node, text.hidingTokens.escapingControls.prefix(bytes: Self.maxBytes))
     }
 
     /// One line that fits into a reason: the heading, and the end of a program's output, where its error is. Nil if both are empty.
     package static func summary(_ heading: String?, output: String) -> String? {
-        let line = output.withoutTerminalCodes.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        let line = output.withoutTerminalCodes.hidingTokens.split(whereSeparator: \.isWhitespace).joined(separator: " ")
             .escapingControls
         guard !line.isEmpty else { return heading }
         let start = heading.map { $0 + ": " } ?? ""

@@ -16,15 +16,30 @@ package enum Blindness: Hashable, Sendable {
     case missingMember
     /// The votes of a cluster or a quorum give no verdict on some nodes.
     case undecided
+    /// The detector has started without the key, the address, or the role files that known nodes need.
+    case lockout
+    /// Nodes of a group keep being refused.
+    case refusal(group: String)
+    /// Nodes of a group use a key that expires soon.
+    case expiry(group: String)
+
+    /// The subjects of the last three begin with this. They leave the judgement of all other nodes intact.
+    fileprivate static let access = "access/"
 }
 
 extension Incident {
     /// Whether a node could fail unnoticed while it lasts.
-    package var hidesFailures: Bool { kind == .blind && subject != Blindness.missingMember.subject.name }
+    package var hidesFailures: Bool {
+        kind == .blind && subject != Blindness.missingMember.subject.name && !isAboutAccess
+    }
+
+    package var isAboutAccess: Bool { kind == .blind && subject.hasPrefix(Blindness.access) }
 
     /// Whether only the detector that has opened it can know of it.
     package var isAboutOneDetector: Bool {
-        let common: [Blindness] = [.missingMember, .undecided, .hold(group: group)]
+        let common: [Blindness] = [
+            .missingMember, .undecided, .hold(group: group), .refusal(group: group ?? ""), .expiry(group: group ?? ""),
+        ]
         return kind == .blind && !common.contains { $0.subject.name == subject }
     }
 }
@@ -54,6 +69,7 @@ struct BlindSpots: Sendable {
         !spots.contains { subject, spot in
             let harmless: [Blindness] = [.stateStore, .hold(group: subject.group), .missingMember, .undecided, .alone]
             return spot.end == nil && !harmless.contains { $0.subject == subject }
+                && !subject.name.hasPrefix(Blindness.access)
         }
     }
 
@@ -116,7 +132,11 @@ struct BlindSpots: Sendable {
         let subject = Subject(of: incident)
         spots[subject] = Spot(summary: incident.summary, since: now, due: now)
         let summary = "The observer was restarted, and can judge again"
-        end(subject, Finding.End(reason: .recovered, summary: summary), at: now, delay: IncidentTiming.grace)
+        // A refused node tries again only every ten seconds.
+        let isRefusal = subject == Blindness.refusal(group: subject.group ?? "").subject
+        end(
+            subject, Finding.End(reason: .recovered, summary: summary), at: now,
+            delay: isRefusal ? .seconds(60) : IncidentTiming.grace)
     }
 
     private mutating func beginHold(of group: String?, at now: Instant) {
@@ -175,6 +195,9 @@ extension Blindness {
         case .alone: Subject(.blind, "etcd")
         case .missingMember: Subject(.blind, "members")
         case .undecided: Subject(.blind, "undecided")
+        case .lockout: Subject(.blind, Self.access + "lockout")
+        case .refusal(let group): Subject(.blind, Self.access + "refused/\(group)", group: group)
+        case .expiry(let group): Subject(.blind, Self.access + "expiring/\(group)", group: group)
         }
     }
 
@@ -182,7 +205,7 @@ extension Blindness {
     fileprivate func delay(after: Duration) -> Duration {
         switch self {
         case .stateStore, .undecided: .zero
-        case .stalled, .source, .alone: after
+        case .stalled, .source, .alone, .lockout, .refusal, .expiry: after
         case .missingMember: max(after, .seconds(45))
         case .hold, .overload: max(after, min(after * 4, .seconds(60)))
         }
@@ -198,6 +221,9 @@ extension Blindness {
         case .alone: "The detector takes part in its cluster again"
         case .missingMember: "No detector of the cluster is missing any more"
         case .undecided: "The detectors reach a verdict on each node again"
+        case .lockout: "No known node is shut out any more"
+        case .refusal(let group): "No node of group \(group) is refused any more"
+        case .expiry(let group): "The key of group \(group) is no longer in use by a node that is up"
         }
     }
 }

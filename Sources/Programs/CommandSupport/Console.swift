@@ -42,14 +42,7 @@ package enum Console {
     /// Clears the terminal.
     package static func clear() { write(Array("\u{1B}[H\u{1B}[2J".utf8), to: STDOUT_FILENO) }
     /// Prints a message on standard error.
-    package static func note(_ line: String) { passOn(TerminalSafety.text(hidingTokens(in: line) + "\n")) }
-    /// A token that was given to the wrong option must not get into a log.
-    private static func hidingTokens(in line: String) -> String {
-        line.split(separator: "phi1_", omittingEmptySubsequences: false).enumerated().map { index, part in
-            let secret = part.prefix { $0.isLetter || $0.isNumber || "-_".contains($0) }
-            return index > 0 && secret.count > 20 ? "…\(part[secret.endIndex...])" : String(part)
-        }.joined(separator: "phi1_")
-    }
+    package static func note(_ line: String) { passOn(TerminalSafety.text(line.hidingTokens + "\n")) }
     /// Writes the output of a user's command to standard error as it is.
     package static func passOn(_ text: [UInt8]) {
         guard !mayBlock.load(ordering: .relaxed) else { return _ = write(text, to: STDERR_FILENO) }

@@ -23,9 +23,11 @@ package struct KeyOptions: ParsableArguments {
     package static func isInsecure(flag: Bool) -> Bool { flag || environmentValue("PHI_INSECURE")?.asFlag == true }
 
     /// The endpoints of a socket of the detector, with their keys. See `DetectorSearch`.
-    package func endpoints(of socket: DetectorSocket, given: [Endpoint], beside: Endpoint? = nil) throws -> [Endpoint] {
-        let found = try secured(
-            DetectorSearch(for: socket, note: Self.noteOnce).endpoints(given: given, beside: beside), for: socket)
+    package func endpoints(
+        of socket: DetectorSocket, given: [Endpoint], beside: Endpoint? = nil, node: NodeIdentity? = nil
+    ) throws -> [Endpoint] {
+        let search = DetectorSearch(for: socket, node: node, note: Self.noteOnce)
+        let found = try secured(search.endpoints(given: given, beside: beside), by: search)
         guard socket != .heartbeats, given.isEmpty, found.count > 1,
             let best = Self.answeringDetector?.endpoint(socket).address
         else { return found }
@@ -44,20 +46,22 @@ package struct KeyOptions: ParsableArguments {
     }()
 
     /// The same for a command that sends heartbeats, and may bind as well.
-    package func secured(connect: [Endpoint], bind: [Endpoint]) throws -> (connect: [Endpoint], bind: [Endpoint]) {
-        guard !bind.isEmpty else { return (try endpoints(of: .heartbeats, given: connect), []) }
+    package func secured(connect: [Endpoint], bind: [Endpoint], node: NodeIdentity? = nil) throws -> (
+        connect: [Endpoint], bind: [Endpoint]
+    ) {
+        guard !bind.isEmpty else { return (try endpoints(of: .heartbeats, given: connect, node: node), []) }
         let connect = connect.isEmpty ? [] : try DetectorSearch(for: .heartbeats).endpoints(given: connect)
-        let all = try secured(connect + bind, for: .heartbeats)
+        let all = try secured(connect + bind, by: DetectorSearch(for: .heartbeats, node: node))
         return (Array(all[..<connect.count]), Array(all[connect.count...]))
     }
 
-    private func secured(_ endpoints: [Endpoint], for socket: DetectorSocket) throws -> [Endpoint] {
+    private func secured(_ endpoints: [Endpoint], by search: DetectorSearch) throws -> [Endpoint] {
         if keyFile != nil || !servers.serverKey.isEmpty {
             return try servers.secured(
                 endpoints, key: keyFile.map(CurveSecretKey.init(contentsOfFile:)), isInsecure: isInsecure)
         }
         return try endpoints.map { endpoint in
-            let invitation = try DetectorSearch(for: socket).invitation(for: endpoint, isInsecure: isInsecure)
+            let invitation = try search.invitation(for: endpoint, isInsecure: isInsecure)
             return try invitation.map { endpoint.with($0.security) }
                 ?? servers.secured([endpoint], key: nil, isInsecure: isInsecure)[0]
         }

@@ -155,9 +155,10 @@ package struct BeatCommand: AsyncParsableCommand {
     private var invitation: Invitation? { get throws { try DetectorSearch(for: .heartbeats).invitation() } }
     /// Why a job with a program has no name. That must not cost its run.
     private var invalidInvitation: (any Error)? {
-        guard once, statedGroup == nil, program != nil, case .failure(let error) = Result(catching: { try invitation })
-        else { return nil }
-        return error
+        guard once, statedGroup == nil, wholeName == nil, program != nil else { return nil }
+        var obstacle: String?
+        do { _ = try DetectorSearch(for: .heartbeats).invitation { obstacle = $0 } } catch { return error }
+        return obstacle.map(InvalidInvitation.init)
     }
     private var group: String {
         get throws {
@@ -183,16 +184,7 @@ package struct BeatCommand: AsyncParsableCommand {
         }
     }
     private var endpoints: (connect: [Endpoint], bind: [Endpoint]) {
-        get throws { try keys.secured(connect: to, bind: bind) }
-    }
-
-    /// Why the detector will refuse this node, as far as the invitation shows that.
-    private func refusal(of node: NodeIdentity, at detectors: [Endpoint]) -> String? {
-        guard let invitation = try? invitation, detectors.contains(where: { $0.security == invitation.security }),
-            !invitation.covers(node)
-        else { return nil }
-        return "the detector refuses \(node): the invitation only allows this machine to \(invitation.rights); "
-            + "make one with more patterns, and join again"
+        get throws { try keys.secured(connect: to, bind: bind, node: try? identity) }
     }
 
     package init() {}
@@ -273,7 +265,9 @@ package struct BeatCommand: AsyncParsableCommand {
         }
         try connect.reportSecurityProblems(as: .publish)
         let isDelivered = try end.deliver(to: connect, binding: bind, within: .seconds(10))
-        if let problem = isDelivered ? refusal(of: node.identity, at: connect) : Self.noDetector(at: connect + bind) {
+        if let problem = isDelivered
+            ? Invitation.refusal(of: node.identity, at: connect) : Self.noDetector(at: connect + bind)
+        {
             Console.error(problem)
             if status == 0 { status = 2 }
         }
@@ -326,7 +320,7 @@ package struct BeatCommand: AsyncParsableCommand {
         let identity = announcement.identity
         var configuration = HeartbeatPublisher.Configuration(identity: identity, interval: every ?? .seconds(1))
         (configuration.connect, configuration.bind) = try endpoints
-        if let refusal = refusal(of: identity, at: configuration.connect) { Console.note(refusal) }
+        if let refusal = Invitation.refusal(of: identity, at: configuration.connect) { Console.note(refusal) }
         configuration.labels = announcement.labels
         let publisher = try HeartbeatPublisher(configuration)
         for endpoint in publisher.boundEndpoints { Console.note("publishing heartbeats of \(identity) at \(endpoint)") }

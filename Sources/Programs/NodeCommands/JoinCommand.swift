@@ -13,7 +13,7 @@ package struct JoinCommand: ParsableCommand {
         discussion: """
             The command tries the connection, says what this machine may do, and keeps the token in a file that only you can \
             read. All commands and the Python package then find the detector by that file. If the connection fails, the exit \
-            status is 2, and the file stays as it was.
+            status is 2, and the file stays as it was. A further join keeps the rights that the machine has.
 
             The file is ~/.config/phi/invitation. For root, it is /etc/phi/invitation, which the systemd units use too, unless \
             the invitation is for an operator. A container needs no file: set the variable PHI_INVITATION to the token.
@@ -44,16 +44,27 @@ package struct JoinCommand: ParsableCommand {
         let detectors =
             "detector\(invitation.others.isEmpty ? "" : "s") at \(invitation.addresses.map(\.description).joined(separator: ", "))"
         let file = output.map { InvitationFile(path: $0.expandingHome) } ?? .place(for: invitation)
-        let former = try? file.read()
-        try file.write(invitation)
+        let former = (try? file.read()) ?? []
+        let all = former.joining(invitation).filter { $0 == invitation || !isRefused($0) }
+        try file.write(all)
         Console.print("Joined the \(detectors). This machine may \(invitation.rights).")
         Console.print("The invitation is in \(file.path).")
-        if let former, former != invitation {
-            Console.print("It replaces one to \(former.rights) at \(former.address).")
+        for kept in all where kept != invitation { Console.print("It may still \(kept.rights).") }
+        for replaced in former where !all.contains(replaced) {
+            Console.print(
+                "It replaces one to \(replaced.rights) at \(replaced.address). Restart the programs that use it.")
         }
         let next =
             invitation.patterns.isEmpty ? "phi status" : "phi beat" + (invitation.group == nil ? " --group GROUP" : "")
         if output == nil { Console.print("Next: \(next)") }
+    }
+
+    private func isRefused(_ invitation: Invitation) -> Bool {
+        let isReader = invitation.patterns.isEmpty
+        let endpoint = invitation.address.endpoint(isReader ? .control : .heartbeats).with(invitation.security)
+        let trial = TrialHandshake(as: isReader ? .dealer : .publish, with: endpoint, within: .seconds(2))
+        if case .failed(let failure) = trial { return failure.cause == .notAdmitted }
+        return false
     }
 
     private var text: String {
@@ -122,6 +133,15 @@ extension Invitation {
     }
 
     private static func isLiteral(_ part: String) -> Bool { !part.contains { "*?[\\".contains($0) } }
+
+    /// Why the detector will refuse this node, as far as the machine's invitations show that.
+    static func refusal(of node: NodeIdentity, at detectors: [Endpoint]) -> String? {
+        guard let invitation = try? DetectorSearch(for: .heartbeats, node: node).invitation(),
+            detectors.contains(where: { $0.security == invitation.security }), !invitation.covers(node)
+        else { return nil }
+        return "the detector refuses \(node): the invitation only allows this machine to \(invitation.rights); "
+            + "make one with more patterns, and join again"
+    }
 
     /// That of the first pattern; nil if it has a wildcard.
     var group: String? { parts.first.flatMap { Self.isLiteral($0.group) ? $0.group : nil } }

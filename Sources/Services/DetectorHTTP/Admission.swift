@@ -3,6 +3,7 @@ import HeartbeatProtocol
 import PhiConfiguration
 import ReceivingService
 import Roles
+import Synchronization
 
 /// Decides who may make a request: by its bearer token (RFC 6750), and by the site that made a browser send it. No token reaches a log.
 struct Admission: Sendable {
@@ -39,14 +40,15 @@ struct Admission: Sendable {
         }
         if need == .nothing { return nil }
         // It came through a proxy, or from a page whose name was pointed at this machine (DNS rebinding). Both need a token.
-        let isFromOutside =
-            isLoopback
-            && request.authority.map { (HTTPAddress($0) ?? HTTPAddress($0 + ":80"))?.isLoopback != true } == true
+        let hasOtherHost =
+            request.authority.map { (HTTPAddress($0) ?? HTTPAddress($0 + ":80"))?.isLoopback != true } == true
+        let isFromOutside = isLoopback && (hasOtherHost || needsTokenBehindProxy(request))
         if isFromOutside, !hasTokens {
-            throw refusal(
-                .forbidden,
-                "the header Host names another machine: use localhost or 127.0.0.1, or make a token with 'phi keygen --token NAME'"
-            )
+            let cause =
+                hasOtherHost
+                ? "the header Host names another machine: use localhost or 127.0.0.1, or"
+                : "a proxy has forwarded the request:"
+            throw refusal(.forbidden, "\(cause) \(adviceOnTokens)")
         }
         if Self.isFromOtherSite(request, needing: need) {
             throw refusal(.forbidden, "a page of another site sent the request: open the detector's own page")
@@ -57,7 +59,7 @@ struct Admission: Sendable {
             if need == .token, !hasTokens {
                 throw refusal(
                     .unauthorized,
-                    "a change needs a token, and the detector has none: make one with 'phi keygen --token NAME', and set --roles"
+                    "a change needs a token, and the detector has none: \(adviceOnTokens)"
                 )
             }
             guard need == .token || isFromOutside || !isLoopback && !access.settings.isInsecure else { return nil }
@@ -79,6 +81,29 @@ struct Admission: Sendable {
             throw refusal(.forbidden, by: holder.name, "the token needs the right 'read' in the file 'tokens'")
         }
         return holder
+    }
+
+    private var adviceOnTokens: String {
+        let place =
+            access.settings.areRolesOnlyForListen
+            ? "keys/roles/tokens in the state directory" : "the file 'tokens' of --roles"
+        return "make a token with 'phi keygen --token NAME', and add its line to \(place)"
+    }
+
+    /// A proxy may pass on the client's `Host`, so that header alone does not show a local request.
+    private func needsTokenBehindProxy(_ request: HTTPRequest) -> Bool {
+        let isForwarded = request.headerFields.contains { field in
+            let name = field.name.canonicalName
+            return name.hasPrefix("x-forwarded-") || ["forwarded", "x-real-ip", "via"].contains(name)
+        }
+        guard isForwarded, !access.settings.isInsecure else { return false }
+        if access.key != nil || access.settings.roles != nil { return true }
+        if !access.hasWarnedOfProxy.exchange(true, ordering: .relaxed) {
+            let warning =
+                "A proxy forwards HTTP requests. Whoever it lets through can read all states and send pings: \(adviceOnTokens)."
+            access.audit.record(AccessNotice(.insecure, warning))
+        }
+        return false
     }
 
     /// Browsers say so in `Sec-Fetch-Site` (W3C, “Fetch Metadata Request Headers”), which is also right behind a proxy. Without TLS they

@@ -5,7 +5,10 @@ import ZeroMQ
 
 /// Checks that each key publishes only for its own nodes. A detector cannot: it sees the key of the relay.
 struct RelayGate {
+    private let access: AccessControl
     private var gate: PublisherGate
+    /// The refused nodes whose reasons were passed on, and when.
+    private var explained: [NodeKey: Instant] = [:]
     /// Each node's name, and the number of the key that announced it. Most heartbeats have no name.
     private var nodes: [NodeKey: (name: NodeIdentity, key: Int)] = [:]
     /// About 50 MB.
@@ -15,6 +18,7 @@ struct RelayGate {
     init?(_ access: AccessControl) {
         guard let gate = PublisherGate(access) else { return nil }
         self.gate = gate
+        self.access = access
     }
 
     mutating func admits(_ message: borrowing Message, of node: NodeKey) throws(MalformedHeartbeat) -> Bool {
@@ -29,8 +33,20 @@ struct RelayGate {
         guard gate.admits(peer, for: node, known: name, announced: announced, address: message.property("Peer-Address"))
         else { return false }
         nodes[node] = name.map { ($0, peer.key) }
+        explained[node] = nil
         if nodes.count > Self.maxNodes { makeRoom() }
         return true
+    }
+
+    /// What to tell the detectors about a refused message, so that the node's alert has the reason. Nil if another sender only
+    /// claims the node's name, or if they were told a moment ago.
+    mutating func reason(forRefusing message: borrowing Message, of node: NodeKey, at now: Instant) -> FailureReason? {
+        guard let name = nodes[node]?.name, let peer = Peer(of: message),
+            explained[node].map({ now - $0 > .seconds(1) }) ?? true,
+            let reason = access.reasonForRefusal(of: name, with: peer)
+        else { return nil }
+        explained[node] = now
+        return FailureReason("it is refused by its relay, because \(reason)", of: name)
     }
 
     /// Forgets a tenth of the names, first those of the keys that have most: a key that invents nodes harms only its own. A node that
@@ -38,7 +54,8 @@ struct RelayGate {
     private mutating func makeRoom() {
         let byKey = Dictionary(grouping: nodes.keys) { nodes[$0]?.key }
         for node in byKey.values.sorted(by: { $0.count > $1.count }).joined().prefix(Self.maxNodes / 10) {
-            nodes[node] = nil
+            if let name = nodes.removeValue(forKey: node)?.name { _ = access.forget(name) }
+            explained[node] = nil
             gate.forget(node)
         }
     }

@@ -134,7 +134,7 @@ struct RelayRun: ~Copyable {
                 if let frame = SideFrame(decoding: bytes) { return frame.node.key }
                 return try HeartbeatFrame.decode(bytes).heartbeat.key
             }
-            if try gate?.admits(message, of: key) == false { return }
+            if try gate?.admits(message, of: key) == false { return explainRefusal(of: key, at: now) }
         } catch { return malformed.dropped(for: error, at: now, logger: logger) }
         counts.heartbeats += 1
         // Copied: a long frame that is forwarded as it is keeps 8 KiB of libzmq's memory in use while it is pending.
@@ -148,6 +148,13 @@ struct RelayRun: ~Copyable {
             } else {
                 counts.detectors[index].slow += 1
             }
+        }
+    }
+
+    private mutating func explainRefusal(of key: NodeKey, at now: Instant) {
+        guard let frame = gate?.reason(forRefusing: message, of: key, at: now)?.frame else { return }
+        for sender in senders where sender.isSubscribed && sender.wants(key) {
+            _ = frame.withUnsafeBytes { try? sender.send($0) }
         }
     }
 

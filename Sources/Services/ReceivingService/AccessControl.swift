@@ -14,9 +14,16 @@ package final class AccessControl: Sendable {
     package let key: CurveSecretKey?
     package let audit: AuditTrail
     package let problems = ProblemBoard()
+    package let senders: KnownSenders
+    package let hasWarnedOfProxy = Atomic(false)
+    /// That of the key with which invited machines are met.
+    package let listenFingerprint: String?
+    let keyFingerprint: String?
+    let serverFingerprints: Set<String>
+    private let listenKey: CurveSecretKey?
     private let previousKey: CurveSecretKey?
     /// Locked while files are read, so no thread that serves peers waits for it.
-    private let folder: Mutex<RoleFolder?>
+    private let folder: Mutex<RoleSources?>
     private let current = Mutex((rules: AccessRules(), problems: [String]()))
     private let changes = Atomic(0)
     private let revocations = Atomic(0)
@@ -26,7 +33,7 @@ package final class AccessControl: Sendable {
 
     /// For a service without keys, on this machine only.
     package static var localOnly: AccessControl {
-        AccessControl(SecuritySettings(), keys: (nil, nil), nil, Logger(label: "phi.access"))
+        AccessControl(SecuritySettings(), keys: (nil, nil, nil), nil, Logger(label: "phi.access"))
     }
 
     /// Reads the keys and the role files.
@@ -35,11 +42,15 @@ package final class AccessControl: Sendable {
         if let mistake = settings.mistake { throw InvalidSecurity(mistake) }
         let read = CurveSecretKey.init(contentsOfFile:)
         let (keys, folder) = try (
-            (settings.key.map(read), settings.previousKey.map(read)), settings.roles.map(RoleFolder.init)
+            (settings.key.map(read), settings.previousKey.map(read), settings.listenKey.map(read)),
+            RoleSources(settings)
         )
-        if settings.key == nil, let folder, folder.files.contains(where: { !$0.hasHashes && !$1.lines.isEmpty }) {
+        // A start without `listen` only shuts out the invited machines, which is a problem of its own.
+        if settings.key == nil, let folder,
+            folder.files.contains(where: { !$0.hasHashes && !$1.lines.allSatisfy(\.isInvited) })
+        {
             throw InvalidSecurity(
-                "the role files in \(folder.path.escapingControls) list keys, but this service has none: add --key or security.key"
+                "the role files in \(settings.roles?.escapingControls ?? "") list keys, but this service has none: add --key or security.key"
             )
         }
         self.init(settings, keys: keys, folder, logger)
@@ -51,8 +62,12 @@ package final class AccessControl: Sendable {
                         ? "Running with --insecure: every peer that reaches a port can read, forge heartbeats, and change policies."
                         : "Running with --insecure: HTTP needs no token."))
         }
+        if listenFingerprint != keyFingerprint, let file = settings.listenKey {
+            logger.warning(
+                "listen keeps the key that its invitations expect: delete \(file) to use security.key there too")
+        }
         guard let folder else { return }
-        current.withLock { $0.rules.apply(folder.files, at: Self.now) }
+        current.withLock { $0.rules.apply(folder.files, revoked: folder.revoked, at: Self.now) }
         let loop = EventLoop(until: try WakeUp())
         _ = try SocketThread(name: "phi-roles", owning: loop) { [weak self] loop in
             var loop = loop
@@ -61,10 +76,16 @@ package final class AccessControl: Sendable {
     }
 
     private init(
-        _ settings: SecuritySettings, keys: (CurveSecretKey?, CurveSecretKey?), _ folder: RoleFolder?, _ logger: Logger
+        _ settings: SecuritySettings, keys: (CurveSecretKey?, CurveSecretKey?, CurveSecretKey?), _ folder: RoleSources?,
+        _ logger: Logger
     ) {
         (self.settings, key, previousKey, audit) = (settings, keys.0, keys.1, AuditTrail(logger: logger))
         self.folder = Mutex(folder)
+        listenKey = keys.2 ?? keys.0
+        listenFingerprint = listenKey?.publicKey.fingerprint
+        keyFingerprint = keys.0?.publicKey.fingerprint
+        serverFingerprints = Set([keys.0, keys.1, keys.2].compactMap { $0?.publicKey.fingerprint })
+        senders = KnownSenders(inState: settings.state, logger: logger)
     }
 
     package var rules: AccessRules { current.withLock { $0.rules } }
@@ -84,7 +105,8 @@ package final class AccessControl: Sendable {
     package func secured(_ endpoints: [Endpoint], as port: ServicePort) -> [Endpoint] {
         endpoints.map { endpoint in
             var key = settings.previousEndpoints.contains(endpoint) ? previousKey : key
-            if settings.isKeyOnlyForListen, settings.listen?.endpoints.contains(endpoint) != true { key = nil }
+            if settings.isKeyOnlyForListen { key = nil }
+            if settings.listen?.endpoints.contains(endpoint) == true { key = listenKey }
             var secured = endpoint.with(key.map { .server($0, domain: port.rawValue) } ?? withoutKeys)
             secured.fileMode = settings.ipcMode
             return secured
@@ -105,17 +127,11 @@ package final class AccessControl: Sendable {
 
     /// Reads the role files now.
     package func reload() {
-        problems.forgetRefusals()
+        problems.removeRefusals()
         update(readingAll: true)
     }
 
-    /// The refused senders, the keys that expire soon, and what others have put on the board.
-    package var presentProblems: [Problem] {
-        problems.present(at: MonotonicClock.now)
-            + rules.warningsOfExpiry(at: Self.now).map { Problem(.expiringKey, $0) }
-    }
-
-    private static var now: Timestamp { Timestamp(unixNanoseconds: WallClock.now) }
+    static var now: Timestamp { Timestamp(unixNanoseconds: WallClock.now) }
 
     private func update(readingAll: Bool) {
         folder.withLock { folder in
@@ -126,7 +142,7 @@ package final class AccessControl: Sendable {
             } else if old.rules.validity.contains(now.unixNanoseconds) {
                 return
             }
-            new.rules.apply(folder?.files ?? [:], at: now)
+            new.rules.apply(folder?.files ?? [:], revoked: folder?.revoked ?? [], at: now)
             current.withLock { $0 = new }
             changes.add(1, ordering: .releasing)
             if new.rules.hidesTopics(after: old.rules) { revocations.add(1, ordering: .releasing) }

@@ -51,16 +51,20 @@ package final class Authenticator: Sendable {
         }
         guard key != unreported.bytes else { return refusal }
         let (name, source) = (rules[number]?.name ?? fingerprint(of: key), address?.description ?? "localhost")
-        let reason = rules[number]?.lapse ?? "no role file admits it there"
+        let isRevoked = rules.revoked.contains(fingerprint(of: key))
+        let reason = rules[number]?.lapse ?? (isRevoked ? "it was revoked" : "no role file admits it there")
         access.audit.refuse(
             .handshake, by: name, at: source,
             "Refused key \(name) from \(source) at the port for \(port.rawValue): \(reason).")
         guard port == .heartbeats else { return refusal }
         // All programs on this machine share its address, so that says nothing about a sender.
-        let node = address?.isLoopback == false ? access.problems.node(at: source) : nil
-        if node != nil || number != nil {
+        let node = access.senders.book.withLock {
+            $0.node(behind: fingerprint(of: key), at: source, isAddressShared: address?.isLoopback != false)
+        }
+        if node != nil || number != nil && !isRevoked {
             access.problems.noteRefusal(
                 of: address?.isLoopback == false ? .address(source) : .key(name), key: fingerprint(of: key),
+                behind: node,
                 at: MonotonicClock.now,
                 "a sender at \(source)\(node.map { ", the address of \($0)," } ?? "") is refused: it has the key \(name), and \(reason)"
             )

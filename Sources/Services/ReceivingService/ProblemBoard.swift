@@ -11,12 +11,18 @@ package final class ProblemBoard: Sendable {
         case address(String)
     }
     private struct Refusal {
-        let problem: Problem
+        var text: String
+        var node: NodeIdentity?
         let first: Instant
         var last: Instant
         var attempts = 1
+        /// An operator has forgotten the node, whose sender goes on trying.
+        var isDismissed = false
         /// The key, if it was refused at a handshake.
         let key: String?
+
+        /// One run of a job reports twice, and one report tries for ten seconds.
+        var isRepeated: Bool { attempts >= 3 && last - first >= .seconds(15) }
 
         /// A nightly job must still be listed in the morning. A sender that tried again and again, and then stopped, is gone.
         var end: Instant {
@@ -30,10 +36,7 @@ package final class ProblemBoard: Sendable {
     private struct State {
         var lasting: [Problem.Kind: Problem] = [:]
         var refusals: [Sender: Refusal] = [:]
-        /// A node that was admitted from each address.
-        var nodes: [String: NodeIdentity] = [:]
     }
-    private static let maxAddresses = 20_000
 
     private let state = Mutex(State())
 
@@ -45,14 +48,20 @@ package final class ProblemBoard: Sendable {
     }
 
     /// Only for the holder of a key that is or was listed, or for the address of such a holder. Strangers are no problem.
-    package func noteRefusal(of sender: Sender, key: String? = nil, at now: Instant, _ text: @autoclosure () -> String)
-    {
+    /// - Parameter behind: The node that a key or an address stands for. Without a node, only repeated attempts are a problem.
+    package func noteRefusal(
+        of sender: Sender, key: String? = nil, behind: NodeIdentity? = nil, at now: Instant,
+        _ text: @autoclosure () -> String
+    ) {
+        let node: NodeIdentity? = if case .node(let identity) = sender { identity } else { behind }
         state.withLock { state in
             if let known = state.refusals[sender], known.end > now {
                 // The frames of one report count once.
                 guard now - known.last >= .milliseconds(500) else { return }
                 state.refusals[sender]?.last = now
                 state.refusals[sender]?.attempts += 1
+                state.refusals[sender]?.node = node
+                state.refusals[sender]?.text = text()
                 return
             }
             if state.refusals.count >= Problem.maxOfKind,
@@ -62,41 +71,61 @@ package final class ProblemBoard: Sendable {
                 guard oldest.value.end <= now || now - oldest.value.first >= .seconds(1) else { return }
                 state.refusals[oldest.key] = nil
             }
-            let node: NodeIdentity? =
-                switch sender {
-                case .node(let identity): identity
-                case .address(let address): state.nodes[address]
-                case .key: nil
-                }
-            state.refusals[sender] = Refusal(
-                problem: Problem(.refusedSender, text(), about: node), first: now, last: now, key: key)
+            state.refusals[sender] = Refusal(text: text(), node: node, first: now, last: now, key: key)
         }
     }
 
-    package func noteAdmission(of node: NodeIdentity, from address: String?) {
+    package func noteAdmission(of node: NodeIdentity) {
         state.withLock { state in
-            if !state.refusals.isEmpty { state.refusals[.node(node)] = nil }
-            guard let address, state.nodes[address] == nil, state.nodes.count < Self.maxAddresses else { return }
-            state.nodes[address] = node
+            guard !state.refusals.isEmpty else { return }
+            state.refusals = state.refusals.filter { _, refusal in
+                let isCorrectedGroup = refusal.node?.name == node.name && refusal.key == nil && !refusal.isRepeated
+                return refusal.node != node && !isCorrectedGroup
+            }
         }
     }
 
-    /// The machine has joined again, or its key is listed again.
+    /// A key is listed again. Another key from the same address may be another program, so a known node must be admitted itself.
     func noteHandshake(of key: @autoclosure () -> String, from address: String) {
         state.withLock { state in
             guard !state.refusals.isEmpty else { return }
             let key = key()
-            state.refusals = state.refusals.filter { $0.key != .address(address) && $0.value.key != key }
+            state.refusals = state.refusals.filter {
+                ($0.key != .address(address) || $0.value.node != nil) && $0.value.key != key
+            }
         }
     }
 
-    func node(at address: String) -> NodeIdentity? { state.withLock { $0.nodes[address] } }
+    func removeRefusals() { state.withLock { $0.refusals = [:] } }
 
-    func forgetRefusals() { state.withLock { $0.refusals = [:] } }
+    /// - Returns: Whether there were any.
+    package func forgetRefusals(of isChosen: (NodeIdentity?) -> Bool) -> Bool {
+        state.withLock { state in
+            let chosen = state.refusals.filter { isChosen($0.value.node) }
+            for (sender, refusal) in chosen {
+                if refusal.isRepeated {
+                    state.refusals[sender]?.isDismissed = true
+                } else {
+                    state.refusals[sender] = nil
+                }
+            }
+            return !chosen.isEmpty
+        }
+    }
+
+    /// The nodes that keep trying, with the texts of their problems.
+    package func repeatedRefusals(at now: Instant) -> [NodeIdentity: String] {
+        let refusals = state.withLock { $0.refusals.values.filter { $0.end > now && !$0.isDismissed && $0.isRepeated } }
+        return Dictionary(
+            refusals.compactMap { refusal in refusal.node.map { ($0, refusal.text) } }, uniquingKeysWith: min)
+    }
 
     package func present(at now: Instant) -> [Problem] {
-        state.withLock { Array($0.lasting.values) + $0.refusals.values.filter { $0.end > now }.map(\.problem) }.sorted {
-            $0.text < $1.text
+        let state = state.withLock { $0 }
+        let refusals = state.refusals.values.filter {
+            $0.end > now && !$0.isDismissed && ($0.node != nil || $0.isRepeated)
         }
+        let problems = Array(state.lasting.values) + refusals.map { Problem(.refusedSender, $0.text, about: $0.node) }
+        return problems.sorted { $0.text < $1.text }
     }
 }

@@ -59,17 +59,18 @@ package struct PublisherGate: Sendable {
         for name in [known ?? announced, announced ?? known] where !holder.rights.mayPublish(for: name) {
             access.audit.refuse(
                 name == nil ? .unnamed : .heartbeat, by: holder.name, Self.refusal(of: holder, for: name))
-            guard let name else { return false }
-            let reason =
-                holder.lapse
-                ?? (holder.rights.nodes.isEmpty ? "it was revoked" : "it is not allowed to send for this node")
+            // A machine whose key was removed, and whose node was forgotten, is a stranger.
+            guard let name, known != nil || !holder.rights.nodes.isEmpty || holder.lapse != nil else { return false }
             access.problems.noteRefusal(
                 of: .node(name), at: MonotonicClock.now,
-                "\(name) is refused: it has the key \(holder.name), and \(reason)")
+                "\(name) is refused: \(rules.objection(to: holder.fingerprint, named: holder.name, sendingFor: name) ?? "")"
+                    + (known == nil ? "; if the name was a mistake, 'phi forget' ends this" : "")
+            )
             return false
         }
         if let name = known ?? announced {
-            access.problems.noteAdmission(of: name, from: address.flatMap { InternetAddress($0)?.description })
+            let source = address.flatMap { InternetAddress($0)?.description } ?? "localhost"
+            access.noteAdmission(of: name, with: holder, from: source, isWatched: known != nil)
         }
         guard let known else { return true }
         if let last = checked[node.rawValue] { reportChange(to: peer, at: address, after: last, node, known) }

@@ -1,4 +1,5 @@
 import HeartbeatProtocol
+import PhiAccrual
 
 /// Who may do what at one time. A value that is given role files and the time.
 package struct AccessRules: Sendable {
@@ -8,6 +9,11 @@ package struct AccessRules: Sendable {
         package var rights = Rights()
         /// Why one of its lines does not apply at this time; nil if all do.
         package var lapse: String?
+        package var fingerprint = ""
+        /// When the first of its lines expires, in Unix nanoseconds.
+        package var expiry = Int64.max
+
+        package var isInvited: Bool { name.hasPrefix("\(InvitedKeys.marker) ") }
 
         /// Stands for the sender of a message that has no key.
         package static let nobody = Holder(name: "none")
@@ -27,20 +33,39 @@ package struct AccessRules: Sendable {
     /// The time in which no line starts or expires, in Unix nanoseconds.
     package private(set) var validity = Int64.min..<Int64.max
 
-    /// The lines that will expire, the earliest first.
-    private var expiries: [(name: String, time: Int64)] = []
+    /// The holders of the keys, tokens, and secrets that have a line.
+    private var listed: [String: Holder] = [:]
+    package private(set) var revoked: Set<String> = []
+
+    /// The holders that will expire, the earliest first, and when the warning of that begins.
+    private var expiries: [(holder: Holder, warnsFrom: Int64)] = []
 
     private static let timeToWarn: Int64 = 7 * 86_400_000_000_000  // ns
 
     package init() {}
 
-    /// A sentence for each key or token that expires within a week.
-    package func warningsOfExpiry(at now: Timestamp) -> [String] {
-        expiries.prefix(Problem.maxOfKind).filter { $0.time - now.unixNanoseconds < Self.timeToWarn }.map {
-            name, time in
-            "the key \(name) expires in \((max(0, Double(time - now.unixNanoseconds)) / 1e9).spokenDuration): replace it, or revoke it"
-        }
+    /// The keys and tokens that expire soon.
+    package func expiring(at now: Timestamp) -> [Holder] {
+        expiries.filter { $0.warnsFrom <= now.unixNanoseconds }.map(\.holder)
     }
+
+    /// Why this key, token, or secret may not send for a node, as a clause; nil if it may.
+    package func objection(to fingerprint: String, named name: String, sendingFor node: NodeIdentity) -> String? {
+        if revoked.contains(fingerprint) { return "its key \(name) was revoked" }
+        guard let holder = listed[fingerprint] else { return "no role file lists its key \(name)" }
+        let target = holder.rights.pinged
+        if holder.rights.mayPublish(for: node) || target?.group == node.group && target?.node ?? node.name == node.name
+        {
+            return nil
+        }
+        return holder.lapse.map { "its key \(name) is not valid: \($0)" }
+            ?? "its key \(name) is not allowed to send for it"
+    }
+
+    /// The holder, if its line has expired or has not started.
+    package func lapsed(_ fingerprint: String) -> Holder? { listed[fingerprint].flatMap { $0.lapse == nil ? nil : $0 } }
+
+    package func knows(_ fingerprint: String) -> Bool { listed[fingerprint] != nil || revoked.contains(fingerprint) }
 
     package var hasTokens: Bool { !tokens.isEmpty }
     package func number(of key: [UInt8]) -> Int? { numbers[key] }
@@ -49,13 +74,12 @@ package struct AccessRules: Sendable {
     package subscript(pingSecret secret: String) -> Holder? { pings[BearerToken(secret).hash] }
 
     /// Replaces all rights with those of these files.
-    package mutating func apply(_ files: [Role: RoleFile], at now: Timestamp) {
-        (holders, tokens, pings, validity) = (holders.map { Holder(name: $0.name) }, [], [:], Int64.min..<Int64.max)
-        let ending = files.values.flatMap(\.lines).filter {
-            $0.validity.contains(now.unixNanoseconds) && $0.validity.upperBound < .max
-        }
-        expiries = Dictionary(ending.map { ($0.name, $0.validity.upperBound) }, uniquingKeysWith: min).map { ($0, $1) }
-        expiries.sort { ($0.time, $0.name) < ($1.time, $1.name) }
+    package mutating func apply(_ files: [Role: RoleFile], revoked: Set<String> = [], at now: Timestamp) {
+        (holders, tokens, pings, validity) = (
+            holders.map { Holder(name: $0.name, fingerprint: $0.fingerprint) }, [], [:], Int64.min..<Int64.max
+        )
+        self.revoked = revoked
+        listed = [:]
         for role in Role.allCases {
             for line in files[role]?.lines ?? [] {
                 for change in [line.validity.lowerBound, line.validity.upperBound] {
@@ -63,13 +87,31 @@ package struct AccessRules: Sendable {
                         to: change > now.unixNanoseconds ? Int64.min..<change : change..<Int64.max)
                 }
                 var holder = Holder(name: line.name, lapse: line.lapse(in: role, at: now))
-                if holder.lapse == nil { holder.rights = line.rights }
+                holder.fingerprint = fingerprint(of: line.credential)
+                if revoked.contains(holder.fingerprint) { continue }
+                if holder.lapse == nil {
+                    holder.rights = line.rights
+                    holder.expiry = line.validity.upperBound
+                }
                 switch role {
                 case .tokens: tokens.append((line.credential, holder))
                 case .pings: pings[line.credential] = holder
                 case .publishers, .watchers, .operators, .peers: add(holder, line.credential)
                 }
+                listed[holder.fingerprint] = self[numbers[line.credential]] ?? holder
             }
+        }
+        planWarnings(at: now.unixNanoseconds)
+    }
+
+    /// A short invitation for a reader is meant to end, so its warning takes at most a quarter of the time for which it is known.
+    private mutating func planWarnings(at now: Int64) {
+        let planned = Dictionary(expiries.map { ($0.holder, $0.warnsFrom) }, uniquingKeysWith: min)
+        let ending = listed.values.filter { $0.expiry < .max }.sorted { ($0.expiry, $0.name) < ($1.expiry, $1.name) }
+        expiries = ending.map { holder in
+            let isReader = holder.isInvited && holder.rights.nodes.isEmpty
+            let lead = isReader ? min(Self.timeToWarn, holder.expiry.subtractingSaturated(now) / 4) : Self.timeToWarn
+            return (holder, planned[holder] ?? holder.expiry.subtractingSaturated(lead))
         }
     }
 
@@ -79,6 +121,7 @@ package struct AccessRules: Sendable {
             return holders.append(holder)
         }
         holders[number].rights.formUnion(holder.rights)
+        holders[number].expiry = min(holders[number].expiry, holder.expiry)
         (holders[number].name, holders[number].lapse) = (holder.name, holder.lapse ?? holders[number].lapse)
     }
 

@@ -22,6 +22,7 @@ package struct BearerToken: Sendable {
         return (0..<32).map { UInt8(digits[2 * $0] << 4 | digits[2 * $0 + 1]) }
     }
 
+    package var fingerprint: String { Roles.fingerprint(of: hash) }
     var hash: [UInt8] { sha256(Array(text.utf8)) }
 
     /// What belongs to its hash. It compares all hashes, each in constant time.

@@ -11,50 +11,76 @@ package struct InvitedKeys: ~Copyable {
         package let name: String
         /// Of the key, as logs and events show it.
         package let fingerprint: String
-        /// Patterns of nodes, `subscriber`, or `operator`.
-        package let purpose: String
+        /// Patterns of nodes, `subscriber`, or `operator`, with commas.
+        package fileprivate(set) var purpose: String
         package let expires: Timestamp?
-        /// The name of its role file, and its line there.
-        package let line: String
+        /// The name of its role file, and its line there. A node that also subscribes has a second such line.
+        package fileprivate(set) var line: String
         fileprivate let key: String
     }
-    private static let marker = "invited"
+    static let marker = "invited"
     private static let roles = [Role.publishers, .operators]
 
-    private let folder: String
+    /// New lines go into the first one.
+    private let folders: [String]
+    private let revocations: Revocations
     private let lock: Int32
 
     /// - Parameter waits: Whether to wait while another program uses the files. Otherwise it throws.
-    package init(in folder: String, waits: Bool = true) throws {
+    init(in folders: [String], _ revocations: Revocations, waits: Bool = true) throws {
+        let folder = folders[0]
         let lock = open(folder, O_RDONLY | O_CLOEXEC)
         guard lock >= 0, flock(lock, waits ? LOCK_EX : LOCK_EX | LOCK_NB) == 0 else {
             defer { if lock >= 0 { close(lock) } }
             throw InvalidSecurity("cannot open \(folder): \(lastErrorText)")
         }
-        self.folder = folder
+        self.folders = folders
+        self.revocations = revocations
         self.lock = lock
     }
     deinit { close(lock) }
 
     /// - Throws: If one of their role files is invalid, because the detector would then ignore each change of it.
     package func entries() throws -> [Entry] {
-        try Self.roles.flatMap { try entries(in: text(of: $0), as: $0) }
+        let revoked = try revocations.read()
+        var entries: [Entry] = []
+        var positions: [String: Int] = [:]
+        for role in Self.roles {
+            var seen = revoked
+            for path in folders.map({ "\($0)/\(role.rawValue)" }) {
+                for entry in try Self.entries(in: RoleFolder.text(of: path), as: role, at: path)
+                where seen.insert(entry.fingerprint).inserted {
+                    if let position = positions[entry.fingerprint] {
+                        entries[position].purpose += "," + entry.purpose
+                        entries[position].line += "\n" + entry.line
+                    } else {
+                        positions[entry.fingerprint] = entries.count
+                        entries.append(entry)
+                    }
+                }
+            }
+        }
+        return entries
     }
 
-    /// Adds the `line` of another detector's entry. It does nothing unless that is one invitation, for the key with this fingerprint.
+    /// Adds the `line` of another detector's entry. It leaves out what is no invitation for the key with this fingerprint.
     package func add(line: String, fingerprint: String) throws {
-        let text = String(line.drop { $0 != " " }.dropFirst())
-        guard let role = Self.roles.first(where: { line.hasPrefix("\($0.rawValue) ") }),
-            !text.contains(where: \.isNewline),
-            (try? entries(in: text, as: role).map(\.fingerprint)) == [fingerprint]
-        else { return }
-        try edit(role) { $0.append(text) }
+        for role in Self.roles {
+            let start = "\(role.rawValue) "
+            guard let found = line.split(whereSeparator: \.isNewline).first(where: { $0.hasPrefix(start) }) else {
+                continue
+            }
+            let text = String(found.dropFirst(start.count))
+            if (try? Self.entries(in: text, as: role, at: "").map(\.fingerprint)) == [fingerprint] {
+                try edit(role) { $0.append(text) }
+            }
+        }
     }
 
-    private func entries(in text: String, as role: Role) throws -> [Entry] {
+    private static func entries(in text: String, as role: Role, at path: String) throws -> [Entry] {
         let file: RoleFile
         do { file = try RoleFile(parsing: text, as: role, canFilter: true) } catch {
-            throw InvalidSecurity("\(folder)/\(role.rawValue):\(error.number): \(error.reason); nothing was changed")
+            throw InvalidSecurity("\(path):\(error.number): \(error.reason); nothing was changed")
         }
         let texts = Self.lines(in: text)
         return file.lines.compactMap { line -> Entry? in
@@ -85,32 +111,30 @@ package struct InvitedKeys: ~Copyable {
             }
         let expiry = expiring.map { " expires=\($0.description.prefix(19))Z" } ?? ""
         try edit(role) { $0.append("\(invitation.key.publicKey) \(rights)\(expiry) \(Self.marker) \(name)") }
+        if invitation.alsoSubscribes {
+            try edit(.operators) { $0.append("\(invitation.key.publicKey) read\(expiry) \(Self.marker) \(name)") }
+        }
         return name
     }
 
     /// Also removes the lines that someone has added for its key by hand.
     package func revoke(_ entry: Entry) throws {
-        for role in Role.allCases where !role.hasHashes {
-            try edit(role) { $0.removeAll { $0.drop(while: \.isWhitespace).hasPrefix(entry.key) } }
+        try revocations.add([entry.fingerprint])
+        for folder in folders {
+            for role in Role.allCases where !role.hasHashes {
+                try edit(role, in: folder) { $0.removeAll { $0.drop(while: \.isWhitespace).hasPrefix(entry.key) } }
+            }
         }
-    }
-
-    private func text(of role: Role) throws -> String {
-        let path = "\(folder)/\(role.rawValue)"
-        guard let text = FileStatus(of: path).map({ readText(of: path, size: $0.size) }) ?? "" else {
-            throw InvalidSecurity("cannot read \(path): \(lastErrorText)")
-        }
-        return text
     }
 
     private static func lines(in text: String) -> [String] {
         text.split(omittingEmptySubsequences: false) { ["\n", "\r", "\r\n"].contains($0) }.map(String.init)
     }
 
-    private func edit(_ role: Role, _ change: (inout [String]) -> Void) throws {
-        let path = "\(folder)/\(role.rawValue)"
+    private func edit(_ role: Role, in folder: String? = nil, _ change: (inout [String]) -> Void) throws {
+        let path = "\(folder ?? folders[0])/\(role.rawValue)"
         let status = FileStatus(of: path)
-        var lines = Self.lines(in: try text(of: role))
+        var lines = Self.lines(in: try RoleFolder.text(of: path))
         if lines.last == "" { lines.removeLast() }
         let before = lines
         change(&lines)

@@ -6,32 +6,76 @@ import ZeroMQ
 /// The directory `keys` in a state directory. A detector with `listen` keeps its key and its role files there, and leaves what
 /// `phi invite` needs to know.
 package struct KeyFolder {
-    private let state: String
-    private var path: String { "\(state)/keys" }
+    let state: String
+    var path: String { "\(state)/keys" }
     private var listenFile: String { "\(path)/listen" }
+    /// It exists if the last start had no `listen`.
+    private var closedFile: String { "\(path)/closed" }
+    var ownRoles: String { "\(path)/roles" }
+    package var ownKeyFile: String { "\(path)/detector.key" }
+    package var revocations: Revocations { Revocations(inState: state) }
+    package var isClosed: Bool { FileStatus(of: closedFile) != nil }
 
     package init(inState state: String) { self.state = state }
 
     /// Makes what is missing.
     /// - Returns: The settings with a key and role files. Those that they name themselves stay.
     package func prepare(_ stated: SecuritySettings) throws -> SecuritySettings {
-        guard let address = stated.listen else { return stated }
         var settings = stated
-        for slash in path.indices.dropFirst() where path[slash] == "/" { mkdir(String(path[..<slash]), 0o700) }
-        mkdir(path, 0o700)
-        if stated.roles == nil { mkdir("\(path)/roles", 0o755) }
-        let keyFile = stated.key ?? "\(path)/detector.key"
-        if stated.key == nil, FileStatus(of: keyFile) == nil, errno == ENOENT {
-            try replaceFile(at: keyFile, with: CurveSecretKey().fileText(name: "detector"), permissions: 0o600)
+        settings.state = state
+        try AccessArchive.adoptRestored(in: self)
+        guard let address = stated.listen else {
+            if FileStatus(of: listenFile) != nil { try? update(closedFile, to: "") }
+            return settings
         }
-        settings.key = keyFile
-        settings.roles = stated.roles ?? "\(path)/roles"
+        makeFolders()
+        unlink(closedFile)
+        if stated.key == nil, FileStatus(of: ownKeyFile) == nil, errno == ENOENT {
+            try replaceFile(at: ownKeyFile, with: CurveSecretKey().fileText(name: "detector"), permissions: 0o600)
+        }
+        let roles = Self.absolute(stated.roles ?? ownRoles)
+        settings.key = stated.key ?? ownKeyFile
+        settings.roles = stated.roles ?? ownRoles
         settings.isKeyOnlyForListen = stated.key == nil
         settings.areRolesOnlyForListen = stated.roles == nil
-        let key = try CurveSecretKey(contentsOfFile: keyFile).publicKey
+        if roles != Self.absolute(ownRoles), FileStatus(of: ownRoles) != nil { settings.rolesOfState = ownRoles }
+        if let key = stated.key, hasInvitationsToOwnKey, !isExpectedByInvitedNodes(keyIn: key) {
+            settings.listenKey = ownKeyFile
+        }
+        // Invitations that are missing in other role files were not revoked, as a cluster would conclude from this file.
+        if let former = try? read().roles, ![roles, Self.absolute(ownRoles)].contains(Self.absolute(former)) {
+            unlink("\(path)/shared")
+        }
+        let key = try CurveSecretKey(contentsOfFile: settings.listenKey ?? stated.key ?? ownKeyFile).publicKey
         try update("\(path)/detector.pub", to: key.fileText(name: "detector"))
-        try update(listenFile, to: "\(address)\n\(stated.roles.map(Self.absolute) ?? "roles")\n")
+        try update(listenFile, to: "\(address)\n\(stated.roles == nil ? "roles" : roles)\n")
         return settings
+    }
+
+    func makeFolders() {
+        for slash in ownRoles.indices.dropFirst() where ownRoles[slash] == "/" {
+            mkdir(String(ownRoles[..<slash]), 0o700)
+        }
+        mkdir(ownRoles, 0o755)
+    }
+
+    var ownKey: CurvePublicKey? { try? CurveSecretKey(contentsOfFile: ownKeyFile).publicKey }
+
+    private func isExpectedByInvitedNodes(keyIn file: String) -> Bool {
+        guard let key = try? CurveSecretKey(contentsOfFile: file).publicKey.fingerprint else { return false }
+        return (try? SenderBook.Stored.read(inState: state))?.nodes.values.contains {
+            $0.listen != nil && $0.server == key
+        } == true
+    }
+
+    private var hasInvitationsToOwnKey: Bool {
+        ownKey != nil && ownKey == (try? read().key) && (try? invitations().entries().isEmpty) == false
+    }
+
+    /// - Parameter waits: Whether to wait while another program uses the files. Otherwise it throws.
+    package func invitations(waits: Bool = true) throws -> InvitedKeys {
+        let roles = try read().roles
+        return try InvitedKeys(in: roles == ownRoles ? [roles] : [roles, ownRoles], revocations, waits: waits)
     }
 
     /// What the detector has left at its last start.

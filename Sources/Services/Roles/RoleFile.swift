@@ -33,10 +33,19 @@ package struct RoleFile: Hashable, Sendable {
         var validity = Int64.min..<Int64.max  // Unix ns
         /// Its comment and fingerprint, for logs and events.
         var name = ""
+
+        package var isInvited: Bool { name.hasPrefix("\(InvitedKeys.marker) ") }
     }
     package private(set) var lines: [Line] = []
 
     package init() {}
+
+    func overridden(by other: RoleFile) -> RoleFile {
+        let replaced = Set(other.lines.map(\.credential))
+        var merged = other
+        merged.lines += lines.filter { !replaced.contains($0.credential) }
+        return merged
+    }
 
     /// - Parameter canFilter: Whether the service can limit a subscriber to some topics.
     /// - Throws: The first line that is wrong.

@@ -61,6 +61,21 @@ package struct RoleFolder: Sendable {
         return warnings
     }
 
+    /// The text of a file about access; empty if it is missing.
+    static func text(of path: String) throws(InvalidSecurity) -> String {
+        guard let status = FileStatus(of: path) else {
+            if errno == ENOENT { return "" }
+            throw InvalidSecurity("cannot read \(path): \(lastErrorText)")
+        }
+        guard status.isRegular, status.size <= maxSize else {
+            throw InvalidSecurity("\(path) must be a file of at most 32 MiB")
+        }
+        guard let text = readText(of: path, size: status.size) else {
+            throw InvalidSecurity("cannot read \(path): \(lastErrorText)")
+        }
+        return text
+    }
+
     private func path(of role: Role) -> String { "\(path)/\(role.rawValue)" }
     private var statuses: [FileStatus?] { Role.allCases.map { FileStatus(of: path(of: $0)) } }
 

@@ -21,6 +21,12 @@ package struct SecuritySettings: Hashable, Sendable {
     package internal(set) var isKeyOnlyForListen = false
     /// The same for the role files.
     package internal(set) var areRolesOnlyForListen = false
+    /// The state directory of a detector.
+    package internal(set) var state: String?
+    /// The role files of the state directory, if they apply beside `roles`.
+    package internal(set) var rolesOfState: String?
+    /// The file with the key that the invitations expect at `listen`, if that is not `key`.
+    package internal(set) var listenKey: String?
 
     package init() {}
 

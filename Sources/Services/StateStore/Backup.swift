@@ -15,9 +15,10 @@ package struct BackupError: Error, CustomStringConvertible {
 /// Another format needs another name for this table.
 ///
 /// A detector of a cluster has a second state store in the subfolder `cluster`, with the common verdicts. Its backup is inside the
-/// first one, in the rows `cluster/0`, `cluster/1`, and so on.
+/// first one, in the rows `cluster/0`, `cluster/1`, and so on. The row `access_1` has the JSON of an `AccessArchive`.
 package enum Backup {
     private static let table = "backup_2"
+    private static let accessRow = "access_1"
     private static let unsealedTable = "backup_1"
     /// Incidents come first, so that the ledgers of the receivers know of every alert for them. The file `id` is random, and
     /// tells the folder of a backup from a new one that a detector has made in its place. Only the subfolder `cluster` has the last two.
@@ -36,6 +37,8 @@ package enum Backup {
         package var formerDatabase: String?
         /// Whether the backup was made of this folder. What the folder knows about alerts is then newer, and has stayed.
         package var hasKeptAlerts: Bool
+        /// What the backup knows about keys; nil if nothing.
+        package var access: [UInt8]?
     }
 
     // MARK: Making
@@ -43,7 +46,9 @@ package enum Backup {
     /// Copies a state store that is in use. The service goes on writing meanwhile.
     ///
     /// - Returns: The copy. It has no name, so its space is free again when it is closed.
-    package static func make(of store: StateStore, journal: StateStore? = nil) throws -> ReadableFile {
+    package static func make(of store: StateStore, journal: StateStore? = nil, access: [UInt8]? = nil) throws
+        -> ReadableFile
+    {
         let inner = try journal.map { try make(of: $0) }
         let folder = store.folder.path
         // It must not be ahead of the events in the copy.
@@ -63,6 +68,9 @@ package enum Backup {
                 guard let contents = try name == "position" ? position : file.read() else { continue }
                 try database.run("INSERT INTO \(table) VALUES (?, ?)", [.text(name), .bytes(contents)])
             }
+            if let access {
+                try database.run("INSERT INTO \(table) VALUES (?, ?)", [.text(accessRow), .bytes(access)])
+            }
             for offset in stride(from: 0, to: inner?.size ?? 0, by: rowSize) {
                 guard let part = inner?.bytes(at: offset, upTo: rowSize) else {
                     throw BackupError("cannot read the copy of the cluster's history: \(lastErrorText)")
@@ -75,6 +83,24 @@ package enum Backup {
         try BackupSeal.append(to: path)
         guard let file = ReadableFile(path: path) else { throw BackupError("cannot read \(path): \(lastErrorText)") }
         return file
+    }
+
+    /// Changes what a finished backup knows about keys.
+    package static func changeAccess(in path: String, _ change: ([UInt8]) throws -> [UInt8]) throws {
+        let withoutKeys = BackupError(
+            "the backup knows of no key: the detector needs --listen, and version 0.6 or later")
+        guard try BackupSeal.remove(from: path) else { throw withoutKeys }
+        let database = try Database(path: path)
+        try database.write { database in
+            let query = "SELECT contents FROM \(table) WHERE name = ?"
+            guard let access = try database.value(of: query, [.text(accessRow)], { Array($0.content(at: 0)) }) else {
+                throw withoutKeys
+            }
+            try database.run(
+                "UPDATE \(table) SET contents = ? WHERE name = ?", [.bytes(change(access)), .text(accessRow)])
+        }
+        database.close()
+        try BackupSeal.append(to: path)
     }
 
     /// The copy has no write-ahead log, so it is one file.
@@ -130,7 +156,8 @@ package enum Backup {
         let hadDatabase = FileStatus(of: folder.database) != nil
         let former = try folder.setAside(as: .replaced, at: unixMilliseconds)
         guard rename(new, folder.database) == 0 else { throw BackupError("cannot write to \(path): \(lastErrorText)") }
-        return Restoration(formerDatabase: hadDatabase ? former : nil, hasKeptAlerts: keepsAlerts)
+        return Restoration(
+            formerDatabase: hadDatabase ? former : nil, hasKeptAlerts: keepsAlerts, access: files[accessRow])
     }
 
     private static func writeInnerBackup(in database: Database, to path: String) throws {
@@ -175,12 +202,13 @@ package enum Backup {
                     throw BackupError("it is damaged or incomplete: its end is missing or was changed")
                 }
                 var files: [String: [UInt8]] = [:]
-                for (name, _) in alertFiles {
+                for name in alertFiles.map(\.key) + [accessRow] {
                     let query = "SELECT contents FROM \(table) WHERE name = ?"
                     files[name] = try database.value(of: query, [.text(name)]) { Array($0.content(at: 0)) }
                 }
                 if table == Self.table { try writeInnerBackup(in: database, to: inner) }
-                try database.execute("DROP TABLE \(table)")
+                // The free pages would carry a secret key into later backups.
+                try database.execute("PRAGMA secure_delete = ON; DROP TABLE \(table)")
                 return files
             }
         } catch let error as DatabaseError where StoreDamage.explains(error) {

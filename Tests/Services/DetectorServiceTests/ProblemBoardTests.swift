@@ -1,7 +1,8 @@
 import HeartbeatProtocol
 import PhiAccrual
-import ReceivingService
 import Testing
+
+@testable import ReceivingService
 
 @Suite struct `A refused sender` {
     private let board = ProblemBoard()
@@ -22,15 +23,35 @@ import Testing
         for index in 0..<30 {
             board.noteRefusal(of: .node(try NodeIdentity(group: "typo", name: "\(index)")), at: at(0), "typo")
         }
-        for second in 60..<70 { board.noteRefusal(of: .address("192.0.2.2"), key: "k", at: at(second), "nightly") }
+        for second in 60..<70 {
+            board.noteRefusal(
+                of: .address("192.0.2.2"), key: "k", behind: try NodeIdentity(group: "jobs", name: "dump"),
+                at: at(second), "nightly")
+        }
         #expect(board.present(at: at(86_400)).contains { $0.text == "nightly" })
+    }
+
+    @Test func `stays listed beside another program of its machine, until it is forgotten`() throws {
+        let node = try NodeIdentity(group: "web", name: "a")
+        for second in stride(from: 0, to: 200, by: 10) {
+            board.noteRefusal(of: .address("192.0.2.2"), key: "k", behind: node, at: at(second), "refused")
+            board.noteHandshake(of: "other", from: "192.0.2.2")
+            if second == 100 { #expect(board.forgetRefusals { $0 == node }) }
+            #expect(board.repeatedRefusals(at: at(second)).isEmpty != (20..<100).contains(second))
+        }
+    }
+
+    @Test func `leaves the list when its mistyped group is corrected`() throws {
+        board.noteRefusal(of: .node(try NodeIdentity(group: "job", name: "a")), at: at(0), "refused")
+        board.noteAdmission(of: try NodeIdentity(group: "jobs", name: "a"))
+        #expect(board.present(at: at(1)).isEmpty)
     }
 
     @Test func `cannot fill the list, and leaves it once it is admitted`() throws {
         let nodes = try (0..<1000).map { try NodeIdentity(group: "web", name: "\($0)") }
         for node in nodes { board.noteRefusal(of: .node(node), at: at(0), "refused") }
         #expect(board.present(at: at(1)).count == Problem.maxOfKind)
-        for node in nodes { board.noteAdmission(of: node, from: nil) }
+        for node in nodes { board.noteAdmission(of: node) }
         #expect(board.present(at: at(1)).isEmpty)
     }
 }

@@ -1,3 +1,4 @@
+import Foundation
 import Invitations
 import PhiAccrual
 import Testing
@@ -26,6 +27,26 @@ import ZeroMQ
                 let error = #expect(throws: InvalidInvitation.self) { try Invitation(parsing: text) }
                 #expect(error?.description.contains(token.prefix(9)) == false)
             }
+        }
+    }
+
+    @Test func `is chosen from a file as in Python`() throws {
+        struct Vector: Decodable {
+            let file: String
+            let sends: String?
+            let reads: String?
+        }
+        let vectors = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(
+            path: "../../Clients/invitations.json")
+        let path = NSTemporaryDirectory() + UUID().uuidString
+        defer { unlink(path) }
+        for vector in try JSONDecoder().decode([Vector].self, from: Data(contentsOf: vectors)) {
+            try replaceFile(at: path, with: vector.file, permissions: 0o600)
+            let all = try InvitationFile(path: path).read()
+            let found = [
+                all.best(for: .heartbeats, node: try NodeIdentity(group: "web", name: "a")), all.best(for: .control),
+            ]
+            #expect(found.map { $0.map { $0.patterns.first ?? "\($0.purpose)" } } == [vector.sends, vector.reads])
         }
     }
 

@@ -1,5 +1,6 @@
 """Turns arguments and variables into endpoints with their keys, and refuses what `phi` refuses."""
 import ipaddress
+import logging
 import os
 import re
 from collections.abc import Sequence
@@ -89,13 +90,14 @@ def feed_addresses(events: str | None, control: str | None) -> list[tuple[str, s
     return [(found[0][0], found[1][0])]
 
 
-def secured(names: Sequence[str], key: KeyPath | None, server_key: ServerKeys | None, insecure: bool | None, for_nodes: bool = True) -> list[Endpoint]:
+def secured(names: Sequence[str], key: KeyPath | None, server_key: ServerKeys | None, insecure: bool | None, for_nodes: bool = True,
+            node: str = "") -> list[Endpoint]:
     """An argument that is None is taken from its variable. Without a key, the invitation's keys apply."""
     key = _variable("PHI_KEY") if key is None else key
     if not key or isinstance(key, str) and _SWITCHES.get(key.lower()) is False:
         if server_key:
             raise ValueError("server_key needs key: make one with 'phi keygen NAME'")
-        return _without_own_key(names, insecure, for_nodes)
+        return _without_own_key(names, insecure, for_nodes, node)
     server_key = _variable("PHI_SERVER_KEY") if server_key is None else server_key
     if not server_key:
         raise ValueError("key needs server_key or PHI_SERVER_KEY: name the public key of the other side, such as detector.pub")
@@ -137,20 +139,24 @@ def _endpoints_in(variable: str) -> str:
     return text
 
 
+def _warn_of_fallback(obstacle: str) -> None:
+    logging.getLogger("phi_detector").warning("%s, so the joined detector is not used; trying the detector on this machine", obstacle)
+
+
 def _fallback(variable: str, beside: str | None) -> str:
     """If the other socket is named, this one must not come from an invitation, which may be to another detector."""
     if other := beside or _endpoints_in(_OTHER_SOCKET.get(variable, "")):
         return _neighbour(other, variable) or "127.0.0.1"
-    invited = invitation.find(for_nodes=variable == "PHI_HEARTBEATS")
+    invited = invitation.find(for_nodes=variable == "PHI_HEARTBEATS", note=_warn_of_fallback)
     hosts = invited.addresses if invited else []
     return ",".join(_completed(host, "PHI_HEARTBEATS", variable) or host for host in hosts) or "127.0.0.1"
 
 
-def _with_invitation(endpoint: Endpoint, insecure: bool, for_nodes: bool) -> Endpoint:
+def _with_invitation(endpoint: Endpoint, insecure: bool, for_nodes: bool, node: str) -> Endpoint:
     """Other detectors on this machine need no keys, and a damaged invitation does not concern them."""
     needs_keys = endpoint.is_remote and not insecure
     try:
-        invited = invitation.find(for_nodes)
+        invited = invitation.find(for_nodes, node)
     except ValueError:
         if needs_keys:
             raise
@@ -161,11 +167,11 @@ def _with_invitation(endpoint: Endpoint, insecure: bool, for_nodes: bool) -> End
     return endpoint
 
 
-def _without_own_key(names: Sequence[str], insecure: bool | None, for_nodes: bool) -> list[Endpoint]:
+def _without_own_key(names: Sequence[str], insecure: bool | None, for_nodes: bool, node: str) -> list[Endpoint]:
     if insecure is None:
         text = _variable("PHI_INSECURE").lower()
         insecure = _SWITCHES.get(text, text == "1")
-    endpoints = [_with_invitation(Endpoint(name), insecure, for_nodes) for name in names]
+    endpoints = [_with_invitation(Endpoint(name), insecure, for_nodes, node) for name in names]
     for endpoint in endpoints:
         if endpoint.is_remote and not insecure and not endpoint.secret_key:
             raise ValueError(

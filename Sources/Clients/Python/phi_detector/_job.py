@@ -179,7 +179,7 @@ def job(
         ValueError: If a name, a label, an endpoint, or a key is invalid.
     """
     try:
-        endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure)
+        endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure, node=f"{group}/{node}")
     except InvalidInvitation as error:
         log_about(f"{group}/{node}", logging.ERROR, f"{error} (the job runs without being reported)")
         endpoints = []

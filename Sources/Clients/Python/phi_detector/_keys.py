@@ -52,7 +52,7 @@ def _looks_like_key(path: str) -> bool:
 
 
 def _invalid(path: str, reason: str) -> ValueError:
-    name = ", whose name looks like a key itself" if _looks_like_key(path) else f" {path!r}"
+    name = ", whose name looks like a key itself" if _looks_like_key(path) or "phi1_" in path else f" {path!r}"
     return ValueError(f"cannot use the key file{name}: {reason}")
 
 

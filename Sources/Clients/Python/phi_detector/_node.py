@@ -212,7 +212,7 @@ class Node(Publisher):
         key: KeyPath | None = None, server_key: ServerKeys | None = None, insecure: bool | None = None,
     ) -> None:
         interval = checked_interval("min_interval", min_interval)
-        endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure)
+        endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure, node=f"{group}/{node}")
         super().__init__(Plan(group, node, *_checked(group, node, labels, endpoints), interval, follows_work=True), process, sigterm)
 
     def beat(self) -> None:
@@ -248,7 +248,7 @@ def heartbeat(
     Raises:
         ValueError: If a name, a label, the interval, an endpoint, or a key is invalid.
     """
-    endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure)
+    endpoints = secured(addresses(to, "PHI_HEARTBEATS"), key, server_key, insecure, node=f"{group}/{node}")
     plan = Plan(
         group, node, *_checked(group, node, labels, endpoints), checked_interval("every", every), follows_work=False,
         pulse_timeout=None if pulse_timeout is None else checked_interval("pulse_timeout", pulse_timeout), watches_loop=watch_loop)

@@ -5,13 +5,16 @@ import PhiAccrual
 import PhiClient
 import Platform
 import PlatformFoundation
+import Roles
+import StateStore
+import ZeroMQ
 
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
         abstract: "Copy the state of a running detector to a file.",
         discussion: """
-            The file has the detector's state, but not its keys: what it has learned, its history, tuned policies, pauses, \
+            The file has the detector's state: what it has learned, its history, role files, tuned policies, pauses, \
             incidents, and what its receivers were told. The detector goes on working meanwhile, and needs room for one more \
             copy of its state on its disk. An earlier file is replaced only when the new one is complete.
 
@@ -22,6 +25,11 @@ struct BackupCommand: ParsableCommand {
 
     @Argument(help: "The file to write; '-' is standard output.")
     var file: String
+    @Option(
+        help: ArgumentHelp(
+            "Add the detector's secret key from this file, such as STATE/keys/detector.key. The backup is then a secret.",
+            valueName: "file"))
+    var includeKey: String?
     @OptionGroup var service: RequestOptions
 
     private struct Summary: Encodable {
@@ -30,7 +38,9 @@ struct BackupCommand: ParsableCommand {
     }
 
     func run() throws {
+        let key = try includeKey.map { try CurveSecretKey(contentsOfFile: $0.expandingHome) }
         if file == "-" {
+            guard key == nil else { throw ValidationError("--include-key needs a file to write, and not '-'") }
             guard !Console.isTerminal else {
                 throw ValidationError("a backup is not text: name a file, or redirect the output")
             }
@@ -50,10 +60,15 @@ struct BackupCommand: ParsableCommand {
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK else {
             throw ValidationError("another 'phi backup' is writing \(file.escapingControls)")
         }
-        let size: Int
+        var size: Int
         do {
             guard ftruncate(descriptor, 0) == 0 else { throw CannotWrite(path: file, code: errno) }
             size = try fetch(into: descriptor)
+            if let key {
+                guard fchmod(descriptor, 0o600) == 0 else { throw CannotWrite(path: file, code: errno) }
+                try include(key, in: partial)
+                size = FileStatus(of: partial)?.size ?? size
+            }
             guard fsync(descriptor) == 0 || errno == EINVAL, rename(partial, target) == 0 else {
                 throw CannotWrite(path: file, code: errno)
             }
@@ -63,6 +78,15 @@ struct BackupCommand: ParsableCommand {
         }
         if service.json { return Console.print(try WireJSON.encode(Summary(file: file, bytes: size))) }
         Console.print("wrote \(file.escapingControls) (\(counted(size, "byte")))")
+    }
+
+    /// The detector never sends its key, so the right to make backups is no right to impersonate it.
+    private func include(_ key: CurveSecretKey, in path: String) throws {
+        try Backup.changeAccess(in: path) { json in
+            var archive = try WireJSON.decode(AccessArchive.self, from: json)
+            try archive.include(key)
+            return try WireJSON.encode(archive)
+        }
     }
 
     /// - Returns: The size of the backup, in bytes.

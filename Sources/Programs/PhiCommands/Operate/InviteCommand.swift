@@ -30,7 +30,7 @@ struct InviteCommand: ParsableCommand {
             "A group, a node such as web/web-1, or a pattern such as 'jobs/web-*'. The first is the default of 'phi beat'."
     )
     var nodes: [String] = []
-    @Flag(help: "Invite a subscriber, which may read events and the state of nodes.")
+    @Flag(help: "Invite a subscriber, which may read events and the state of nodes. It can be a node too.")
     var subscriber = false
     @Flag(
         name: .customLong("operator"),
@@ -48,8 +48,10 @@ struct InviteCommand: ParsableCommand {
             "The name or address at which others reach the detector (repeatable; default: that of --listen, and those of its cluster).",
             valueName: "host[:port]"))
     var address: [String] = []
-    @Flag(help: "List the invitations. Their tokens are not kept.")
+    @Flag(help: "List the invitations, and the nodes that use them. Their tokens are not kept.")
     var list = false
+    @Flag(help: "With --list: print JSON, which names all nodes.")
+    var json = false
     @Option(help: ArgumentHelp("Revoke the invitation with this name or key.", valueName: "name"))
     var revoke: String?
     @Option(
@@ -63,9 +65,10 @@ struct InviteCommand: ParsableCommand {
     }
 
     func validate() throws {
-        guard [!patterns.isEmpty, subscriber, isOperator, list, revoke != nil].count(where: \.self) == 1 else {
+        guard [!patterns.isEmpty || subscriber, isOperator, list, revoke != nil].count(where: \.self) == 1 else {
             throw ValidationError("name some nodes, or use one of --subscriber, --operator, --list, and --revoke")
         }
+        if json, !list { throw ValidationError("--json needs --list") }
         if list || revoke != nil, name != nil || expires != nil || !address.isEmpty {
             throw ValidationError("--name, --expires, and --address are for a new invitation")
         }
@@ -88,11 +91,16 @@ struct InviteCommand: ParsableCommand {
     }
 
     func run() throws {
-        let folder = KeyFolder(inState: (state ?? environmentValue("PHI_STATE") ?? "/var/lib/phi").expandingHome)
+        let path = (state ?? environmentValue("PHI_STATE") ?? "/var/lib/phi").expandingHome
+        let folder = KeyFolder(inState: path)
         let detector = try folder.read()
-        let keys = try InvitedKeys(in: detector.roles)
-        if list { return show(try keys.entries()) }
-        if let revoke { return try self.revoke(revoke, in: keys) }
+        let keys = try folder.invitations()
+        if folder.isClosed {
+            Console.error(
+                "the detector last started without --listen, so no invitation works: add --listen \(detector.address)")
+        }
+        if list { return try InvitationUsers(inState: path).show(keys.entries(), asJSON: json) }
+        if let revoke { return try self.revoke(revoke, in: keys, InvitationUsers(inState: path)) }
 
         let role: Invitation.Purpose = subscriber ? .subscriber : .operator
         let stated = address.compactMap { DetectorAddress($0, defaultPort: detector.address.port) }
@@ -100,6 +108,7 @@ struct InviteCommand: ParsableCommand {
             to: stated.first ?? detector.address,
             server: detector.key,
             key: try CurveSecretKey(), purpose: patterns.isEmpty ? role : .nodes(patterns))
+        invitation.alsoSubscribes = subscriber && !patterns.isEmpty
         invitation.others =
             stated.isEmpty ? folder.clusterAddresses.filter { $0 != detector.address } : Array(stated.dropFirst())
         guard invitation.token.count <= Invitation.maxLength else {
@@ -118,20 +127,15 @@ struct InviteCommand: ParsableCommand {
         Console.note(
             "This token is a secret: whoever has it can \(invitation.rights). 'phi invite --revoke \(given)\(state.map { " --state \($0)" } ?? "")' ends that."
         )
+        if let end {
+            Console.note(
+                "It expires at \(TimeText(isUTC: false, today: .now).format(end)), also for the machines that have joined by then."
+            )
+        }
         Console.print("phi join \(invitation.token)")
     }
 
-    private func show(_ entries: [InvitedKeys.Entry]) {
-        guard !entries.isEmpty else { return Console.note("there are no invitations") }
-        let times = TimeText(isUTC: false, today: .now)
-        let rows = entries.map { entry in
-            let end = entry.expires.map { times.format($0) + ($0 < .now ? " (expired)" : "") }
-            return [entry.name, entry.fingerprint, entry.purpose, end ?? "never"]
-        }
-        for line in aligned([["NAME", "KEY", "FOR", "EXPIRES"]] + rows) { Console.print(line) }
-    }
-
-    private func revoke(_ name: String, in keys: borrowing InvitedKeys) throws {
+    private func revoke(_ name: String, in keys: borrowing InvitedKeys, _ users: InvitationUsers) throws {
         let entries = try keys.entries()
         guard let entry = entries.first(where: { $0.name == name || $0.fingerprint == name }) else {
             Console.error("no invitation has this name or key: 'phi invite --list' shows them")
@@ -140,6 +144,9 @@ struct InviteCommand: ParsableCommand {
         try keys.revoke(entry)
         Console.print(
             "Revoked \(entry.name) (\(entry.fingerprint)). The detector refuses its key within a few seconds.")
+        if let living = users.living(with: entry) {
+            Console.print("That cuts off \(living). Join again on their machines, and restart them.")
+        }
         let alike = entries.filter { $0.purpose == entry.purpose && $0.fingerprint != entry.fingerprint }.map(\.name)
         if !alike.isEmpty {
             Console.print("These invitations have the same rights, and stay: \(alike.joined(separator: ", ")).")

@@ -1,7 +1,9 @@
 import ArgumentParser
 import CommandSupport
 import EventLoop
+import HeartbeatProtocol
 import PhiAccrual
+import Roles
 import StateStore
 
 struct RestoreCommand: ParsableCommand {
@@ -28,12 +30,20 @@ struct RestoreCommand: ParsableCommand {
 
     func run() throws {
         let restoration: Backup.Restoration
+        let advice: [String]
         do {
             restoration = try Backup.restore(file, into: state, at: UInt64(max(0, WallClock.now / 1_000_000)))
+            let archive = try restoration.access.map { try WireJSON.decode(AccessArchive.self, from: $0) }
+            advice =
+                try archive?.restore(into: KeyFolder(inState: state))
+                ?? [
+                    "The backup knows of no keys. If machines have joined the detector, it also needs its directory 'keys'."
+                ]
         } catch {
             throw Failure(description: "cannot restore \(file.escapingControls): \(error)")
         }
-        Console.print("Restored \(file.escapingControls) into \(state.escapingControls). Start the detector now.")
+        Console.print("Restored \(file.escapingControls) into \(state.escapingControls).")
+        for sentence in advice { Console.print(sentence.escapingControls) }
         if let former = restoration.formerDatabase {
             Console.print("The earlier state store is now \(former.escapingControls).")
         }

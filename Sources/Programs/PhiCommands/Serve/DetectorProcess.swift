@@ -42,6 +42,7 @@ struct DetectorProcess {
         let stated = configuration.security
         access = try AccessControl(
             configuration.state.map { try KeyFolder(inState: $0).prepare(stated) } ?? stated, logger: logger)
+        for lockout in access.lockouts { logger.error("\(lockout)") }
     }
 
     /// Runs until SIGTERM or SIGINT.
@@ -73,6 +74,7 @@ struct DetectorProcess {
             services: services.compactMap(\.self), gracefulShutdownSignals: [.sigterm, .sigint],
             logger: configuration.log.format.logger(label: "phi.life", level: .error)
         ).run()
+        access.senders.save(at: nil)
         logger.info("stopped")
     }
 
@@ -126,7 +128,7 @@ extension ClusterLink {
     fileprivate func state(_ effective: EffectiveConfiguration, _ access: AccessControl) {
         var common = effective.commonSettings
         // An invitation has one key for all detectors.
-        if access.settings.listen != nil { common["security.key"] = [access.status.key ?? ""] }
+        if access.settings.listen != nil { common["security.key"] = [access.listenFingerprint ?? ""] }
         settings.withLock { $0 = common.mapValues { String(DurableFiles.fingerprint($0).prefix(8)) } }
     }
 }

@@ -41,7 +41,8 @@ struct SharedInvitations {
     }
 
     private func reconcile(with view: ClusterView) throws -> [SharedChange] {
-        let keys = try InvitedKeys(in: folder.read().roles, waits: false)
+        let keys = try folder.invitations(waits: false)
+        let revoked = try folder.revocations.read()
         let local = Dictionary(try keys.entries().map { ($0.fingerprint, $0) }) { first, _ in first }
         var remote: Set<String> = []
         for case .invitation(let fingerprint) in view.records.keys { remote.insert(fingerprint) }
@@ -59,7 +60,7 @@ struct SharedInvitations {
             }
         }
         for fingerprint in remote where local[fingerprint] == nil {
-            if common.contains(fingerprint) {
+            if common.contains(fingerprint) || revoked.contains(fingerprint) {
                 changes.append(.remove(.invitation(fingerprint: fingerprint)))
             } else if case .invitation(_, let line)? = view.record(.invitation(fingerprint: fingerprint)) {
                 try keys.add(line: line, fingerprint: fingerprint)

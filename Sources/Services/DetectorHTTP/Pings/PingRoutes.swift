@@ -1,4 +1,5 @@
 import DetectorService
+import EventLoop
 import HTTPTypes
 import HeartbeatProtocol
 import HummingbirdCore
@@ -40,7 +41,14 @@ struct PingRoutes: Sendable {
         let holder = target == nil ? try holder(of: request, from: address) : nil
         let asked = try url.request(for: target, body: body, agent: request.headerFields[.userAgent])
         var isNew = false
-        if let ping = asked.ping { isNew = try await deliver(ping, of: holder, from: address) }
+        if let ping = asked.ping {
+            isNew = try await deliver(ping, of: holder, from: address)
+            if let sender = holder ?? url.secret.flatMap({ access.rules[pingSecret: $0] }) {
+                access.noteAdmission(of: ping.node.identity, with: sender, from: nil, isWatched: true)
+            } else {
+                access.noteAdmissionWithoutKey(of: ping.node.identity)
+            }
+        }
         if let problem = asked.problem {
             throw ControlError(
                 .malformed, url.dialect == .native ? "\(problem) (the ping counts without this parameter)" : problem)
@@ -52,6 +60,8 @@ struct PingRoutes: Sendable {
     private func deliver(_ ping: Ping, of holder: AccessRules.Holder?, from address: String?) async throws -> Bool {
         if let holder, !holder.rights.mayPublish(for: ping.node.identity) {
             let reason = "the token needs a pattern that covers \(ping.node.identity) in the file 'tokens'"
+            access.problems.noteRefusal(
+                of: .node(ping.node.identity), at: MonotonicClock.now, "\(ping.node.identity) is refused: \(reason)")
             throw refusal(.forbidden, by: holder.name, at: address, reason)
         }
         let (phase, monitor) = detector.state.withLock { $0 }
@@ -75,6 +85,7 @@ struct PingRoutes: Sendable {
         if let target = holder?.rights.pinged { return target }
         let reason =
             holder?.lapse ?? "unknown secret: add the line of 'phi keygen --ping' to the file 'pings' of --roles"
+        access.noteRefusal(of: BearerToken(secret))
         _ = refusal(.notFound, by: holder?.name, at: address, reason)
         throw Failure(.notFound, .unknownNode, "not found")
     }
@@ -82,7 +93,14 @@ struct PingRoutes: Sendable {
     /// - Returns: Nil if the request needs no token, and has none.
     private func holder(of request: HTTPRequest, from address: String?) throws(Failure) -> AccessRules.Holder? {
         let need: Admission.Need = request.headerFields[.authorization] != nil && admission.hasTokens ? .token : .read
-        if let holder = try admission.admit(request, needing: need, from: address) { return holder }
+        do {
+            if let holder = try admission.admit(request, needing: need, from: address) { return holder }
+        } catch {
+            if let token = request.headerFields[.authorization]?.split(separator: " ").last {
+                access.noteRefusal(of: BearerToken(String(token)))
+            }
+            throw error
+        }
         // Any site can make a browser load a URL, also by a redirect, after which the request seems to come from no site.
         let language = request.headerFields[.acceptLanguage]
         guard ["Sec-Fetch-Site", "Origin", "Referer"].allSatisfy({ request[field: $0] == nil }), language ?? "*" == "*"

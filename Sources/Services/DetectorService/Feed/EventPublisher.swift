@@ -73,7 +73,7 @@ struct EventPublisher: ~Copyable {
         started = links.now
         nextBeacon = started
         members = MemberRequests(levels: levels.map(\.name))
-        backups = BackupSource(clock: links.clocks.monotonic)
+        backups = BackupSource(clock: links.clocks.monotonic, access: links.access)
         counter = FeedCounter(feed, at: started)
         operatorLog = OperatorLog(logger: links.logger)
         self.store = store

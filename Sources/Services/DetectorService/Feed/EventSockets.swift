@@ -124,7 +124,6 @@ struct EventSockets: ~Copyable {
         }
         if control.skipper.isSkipping { return .unanswerable }
         guard try control.receive(into: &message) != nil else { return nil }
-        let address = message.property("Peer-Address")
         message.count(in: &received)
         var frames = [message.bytes]
         while message.hasMore {
@@ -134,6 +133,8 @@ struct EventSockets: ~Copyable {
             message.count(in: &received)
             frames.append(message.bytes)
         }
+        // The first frame is made by the socket, and may lack the properties of the peer.
+        let address = message.property("Peer-Address")
         return Self.request(in: frames, from: address, access.sender(of: message), outbox)
     }
 

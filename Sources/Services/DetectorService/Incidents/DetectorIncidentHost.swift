@@ -2,6 +2,7 @@ import HeartbeatProtocol
 import Incidents
 import Notifications
 import PhiAccrual
+import ReceivingService
 
 /// Connects the `IncidentLoop` of a detector with the other threads of its service.
 struct DetectorIncidentHost: IncidentHost {
@@ -19,6 +20,21 @@ struct DetectorIncidentHost: IncidentHost {
         if let cluster { follow(cluster, at: now) }
         let isStalled = silence > IncidentReport.maxBeaconAge
         return [.blindness(.source("the detector"), isStalled ? "The detector publishes no events" : nil)]
+            + checkAccess(at: now)
+    }
+
+    private func checkAccess(at now: Instant) -> [IncidentTracker.Input] {
+        links.access.senders.save(at: now)
+        let former = link.report.accessAlerts.withLock { $0 }
+        let present = links.access.alerts(after: former, at: now)
+        link.report.accessAlerts.withLock { $0 = Set(present.keys) }
+        return former.union(present.keys).map { alert in
+            switch alert {
+            case .lockout: .blindness(.lockout, present[alert])
+            case .refusal(let group): .blindness(.refusal(group: group), present[alert])
+            case .expiry(let group): .blindness(.expiry(group: group), present[alert])
+            }
+        }
     }
 
     private func follow(_ cluster: ClusterLink, at now: Instant) {

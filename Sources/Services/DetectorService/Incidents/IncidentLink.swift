@@ -3,6 +3,7 @@ import HeartbeatProtocol
 import Incidents
 import Notifications
 import PhiAccrual
+import ReceivingService
 import Synchronization
 
 /// What the other threads of a service exchange with `IncidentLoop`. None of them waits for it.
@@ -59,6 +60,7 @@ final class IncidentReport: Sendable {
     static let maxBeaconAge: Duration = .seconds(5)
 
     let waitingRequests = Atomic(0)
+    let accessAlerts = Mutex<Set<AccessAlert>>([])
     private let all = Mutex<[Incident]?>(nil)
     private let listed = Mutex(OpenIncidents())
     private let lastJudgement: Mutex<Instant>

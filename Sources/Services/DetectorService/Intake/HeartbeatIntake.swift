@@ -169,6 +169,7 @@ struct HeartbeatIntake: ~Copyable {
                 let id = Connections.ConnectionID(socket: index, descriptor: descriptor)
                 if !connections.isKnown(heartbeat.key, at: id) {
                     connections.note(heartbeat.key, at: id, address: message.property("Peer-Address"))
+                    noteIfWithoutKey(fleet.detector.identity(of: heartbeat.key))
                 }
             }
             // A goodbye from an unknown node needs no slot.
@@ -178,6 +179,10 @@ struct HeartbeatIntake: ~Copyable {
             if error == .unknownFlags, readSideFrame(from: index, hasKeys: hasKeys, for: &fleet) { return }
             malformed.dropped(for: error, at: links.now, logger: links.logger)
         }
+    }
+
+    private func noteIfWithoutKey(_ node: NodeIdentity?) {
+        if let node, Peer(of: message) == nil { links.access.noteAdmissionWithoutKey(of: node) }
     }
 
     /// The connection of the present message.
@@ -194,6 +199,7 @@ struct HeartbeatIntake: ~Copyable {
             return try NodeAnnouncement(decoding: tail, key: heartbeat.key)
         }
         if hasKeys, !isAuthorized(for: node.key, announced: node.identity, in: &fleet) { return }
+        noteIfWithoutKey(node.identity)
         let reason =
             reasons.last { $0.node == node.identity }?.text
             ?? fleet.failures.text(beforeReportOf: node.identity, at: links.now)

@@ -176,9 +176,12 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     /// Passes the events so far to the publisher, and then a reply. A client may rely on it: what follows from its request is
     /// persisted first.
     private mutating func publish(reply: EventPublisherInput? = nil) {
-        if let batch = fleet.dequeueEvents(at: links.now) {
+        if var batch = fleet.dequeueEvents(at: links.now) {
             for case .transition(let transition) in batch.events {
                 learnedState?.note(transition)
+                if let refusal = links.access.note(transition.to, on: transition.node) {
+                    batch.failures[transition.node] = refusal
+                }
                 log.warnOfShortMaximum(transition, in: fleet)
                 guard transition.to == .forgotten else { continue }
                 log.warnOfRetention(transition, in: fleet)

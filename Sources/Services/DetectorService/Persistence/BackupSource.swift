@@ -3,6 +3,8 @@ import HeartbeatProtocol
 import PhiAccrual
 import Platform
 import PlatformFoundation
+import ReceivingService
+import Roles
 import StateStore
 import Synchronization
 
@@ -15,6 +17,7 @@ final class BackupSource: Sendable {
         var lastUse: Instant
     }
     private let clock: LoopClock
+    private let access: AccessControl
     private let current = Mutex<Copy?>(nil)
     private let thread = BackgroundThread()
 
@@ -25,7 +28,10 @@ final class BackupSource: Sendable {
     /// After this time, a new backup may take its place, because its client was probably interrupted.
     private static let timeAbandoned: Duration = .seconds(3)
 
-    init(clock: LoopClock) { self.clock = clock }
+    init(clock: LoopClock, access: AccessControl) {
+        self.clock = clock
+        self.access = access
+    }
 
     /// - Parameter id: Nil begins a new copy.
     func answer(copy id: Timestamp?, from offset: Int, of writer: StoreWriter?, journal: StoreWriter? = nil)
@@ -62,8 +68,11 @@ final class BackupSource: Sendable {
         let id = Timestamp(unixNanoseconds: WallClock.now)
         current.withLock { $0 = Copy(id: id, lastUse: clock.now) }
         do throws(ControlError) {
-            try thread.run { [journal = journal?.store] in
-                Result { try Backup.make(of: store, journal: journal) }.mapError(Self.refusal)
+            try thread.run { [access, journal = journal?.store] in
+                Result {
+                    let archive = try AccessArchive(of: access.settings, senders: access.senders.stored)
+                    return try Backup.make(of: store, journal: journal, access: archive.map { try WireJSON.encode($0) })
+                }.mapError(Self.refusal)
             } then: { [self] file in
                 current.withLock { $0 = Copy(id: id, file: file, lastUse: clock.now) }
             }

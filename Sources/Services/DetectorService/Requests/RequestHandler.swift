@@ -120,6 +120,9 @@ struct RequestHandler {
         case .resume(.all(let selection)):
             longRequests.append(BulkChange(action: .resume, selection: selection, sink: sink))
         case .forget(.all(let selection)):
+            _ = links.access.problems.forgetRefusals {
+                selection.contains(group: $0?.group, node: $0?.name, labels: [:])
+            }
             longRequests.append(BulkChange(action: .forget, selection: selection, sink: sink))
         case .resume(.node(let identity)):
             _ = try fleet.status(of: identity, at: now)

@@ -1,5 +1,6 @@
 import HeartbeatProtocol
 import PhiAccrual
+import ReceivingService
 
 /// A request about one node that the detector may not watch, although the node still counts as down.
 struct UnwatchedNodeRequest {
@@ -11,6 +12,7 @@ struct UnwatchedNodeRequest {
     private let node: NodeIdentity
     /// Nil unless the detector has dropped the node while it was down.
     private let dropped: DroppedNode?
+    private let access: AccessControl
 
     /// Nil for any other request.
     init?(_ request: DetectorRequest, _ links: ServiceLinks) {
@@ -31,6 +33,7 @@ struct UnwatchedNodeRequest {
         default: return nil
         }
         dropped = links.downNodes.dropped[node]
+        access = links.access
     }
 
     /// Nil if the request takes its usual way.
@@ -41,11 +44,13 @@ struct UnwatchedNodeRequest {
         if case .explain = action, let answer = fleet.explain(foreign: node, at: now) {
             return .explanation(answer, of: node, to: sink)
         }
+        let wasRefused = if case .forget = action { access.forget(node) } else { false }
         let common = fleet.sharing?.nodes[NodeKey(of: node)]
         guard let dropped = common.flatMap({ fleet.unwatched($0, at: now) }) ?? dropped else {
             guard case .forget = action else { return nil }
             // A subscriber may have an alert for a node that the detector has lost with its state.
             fleet.report(.forgotten, of: node, labels: [:])
+            if wasRefused { return .answer(ForgetAnswer(node: node.description), to: sink) }
             throw ControlError(
                 .unknownNode,
                 "unknown node \(node): 'phi status' lists the watched nodes. If a subscriber still has an alert for it, that ends now"

@@ -18,6 +18,11 @@ extension SystemTests {
             try await TestBed.run("receivers/join", parts: ["rights", "mistakes"])
         }
 
+        @Test(.tags(.slow), arguments: ["histories", "roles", "alerts", "relays"])
+        func `hears them, or tells why not`(part: String) async throws {
+            try await TestBed.run("receivers/keys", parts: [part])
+        }
+
         @Test(.tags(.slow)) func `lists lasting faults, and refuses a damaged backup`() async throws {
             try await TestBed.run("receivers/join", parts: ["lasting", "backups"])
         }

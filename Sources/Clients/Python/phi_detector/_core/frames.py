@@ -19,6 +19,7 @@ _LONG_FORM = 2
 _REASON = 8
 _PING = 16
 _START = 32
+_TOKEN = re.compile(r"phi1_[\w-]{21,}")
 _CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 
 
@@ -98,7 +99,7 @@ class Announcement:
 
     def reason_frame(self, reason: str) -> bytes:
         """Says why the node failed. Any text is accepted, since the caller is already handling an error."""
-        text = _CONTROLS.sub(" ", reason).encode(errors="replace")[:MAX_REASON].decode(errors="ignore")
+        text = _CONTROLS.sub(" ", _TOKEN.sub("phi1_…", reason)).encode(errors="replace")[:MAX_REASON].decode(errors="ignore")
         return self._head(Heartbeat(0, 0, 0, 0), _LONG_FORM | _REASON) + self._with_labels({"reason": text})
 
     def is_selected_by(self, prefix: bytes) -> bool:

@@ -189,7 +189,7 @@ def backups(run):
 
 
 def proxies(run):
-    """the manual's recipes for Caddy and nginx let no request through without a secret"""
+    """the manual's recipes for Caddy and nginx, and Debian's settings for nginx, let no request through without a secret"""
     detector, _ = listening(run, kind=HTTPDetector)
     machine = Machine(run, "monitor")
     machine.call("phi keygen --token browser >> fleet/keys/roles/tokens")
@@ -199,11 +199,13 @@ def proxies(run):
     call("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=phi.example.org", "-addext", "subjectAltName=DNS:phi.example.org",
          "-keyout", folder / "key", "-out", folder / "crt")
     recipes = dict(re.findall(r"```text about=(\S+)\n(.*?)```", MANUAL.replace("127.0.0.1:7780", detector.address), re.DOTALL))
-    ports = [free_port(), free_port()]
+    ports = [free_port(), free_port(), free_port()]
     site = recipes["Caddyfile"].replace(" {", f":{ports[0]} {{\nbind 127.0.0.1\ntls crt key")
     (folder / "Caddyfile").write_text("{\nadmin off\nauto_https off\nservers {\nprotocols h1\n}\n}\n" + site)
     machine.start(f"env HOME={folder} caddy run --config Caddyfile")
     server = f"listen 127.0.0.1:{ports[1]} ssl; ssl_certificate crt; ssl_certificate_key key; {recipes['nginx.conf']}"
+    usual = f"location / {{ proxy_pass http://{detector.address}; include /etc/nginx/proxy_params; }}"
+    server += f"}} server {{ listen 127.0.0.1:{ports[2]} ssl; ssl_certificate crt; ssl_certificate_key key; {usual}"
     folders = "".join(f"{kind}_temp_path temp; " for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     (folder / "nginx.conf").write_text(f"daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {folders}server {{ {server} }} }}")
     machine.start(f"/usr/sbin/nginx -p {folder} -c nginx.conf -e stderr")
@@ -228,4 +230,5 @@ def proxies(run):
     assert [node["node"] for node in detector.get("nodes")["nodes"]] == ["a"]
 
 
-Run(__doc__).main(manual, rights, mistakes, lasting, backups, proxies)
+if __name__ == "__main__":
+    Run(__doc__).main(manual, rights, mistakes, lasting, backups, proxies)

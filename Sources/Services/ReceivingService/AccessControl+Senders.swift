@@ -1,0 +1,154 @@
+import EventLoop
+import HeartbeatProtocol
+import PhiAccrual
+import Roles
+
+/// What an alert about access is about.
+package enum AccessAlert: Hashable, Sendable {
+    case lockout
+    case refusal(group: String)
+    case expiry(group: String)
+}
+
+/// A machine that has joined is heard, or a person is told the true reason. A mistake that is not repeated, and a stranger, alert no one.
+extension AccessControl {
+    private var entrance: Entrance {
+        Entrance(rules, servers: serverFingerprints, listen: settings.listen?.description, listenKey: listenFingerprint)
+    }
+
+    private func survey(at now: Instant) -> Entrance.Survey {
+        let version = version
+        return senders.survey(at: entrance, version: version, now: now)
+    }
+
+    // MARK: What happens to nodes
+
+    /// - Parameter address: Nil for a ping over HTTP.
+    package func noteAdmission(
+        of node: NodeIdentity, with holder: AccessRules.Holder, from address: String?, isWatched: Bool
+    ) {
+        var record = SenderBook.Record(of: holder)
+        if let address {
+            record.address = address
+            record.server = holder.isInvited ? listenFingerprint : keyFingerprint
+            record.listen = holder.isInvited ? settings.listen?.description : nil
+        }
+        senders.book.withLock { $0.noteAdmission(of: node, record, isWatched: isWatched) }
+        problems.noteAdmission(of: node)
+    }
+
+    /// The node was heard at an endpoint that needs no key, so its former key no longer matters.
+    package func noteAdmissionWithoutKey(of node: NodeIdentity) {
+        senders.book.withLock { if $0.records[node] != nil { $0.forget(node) } }
+    }
+
+    /// - Returns: The reason, if the node is suspected and refused.
+    package func note(_ verdict: Verdict, on node: NodeIdentity) -> String? {
+        guard verdict == .suspected else {
+            if verdict == .forgotten { _ = forget(node) }
+            if verdict.isUp || verdict == .left {
+                senders.book.withLock { $0.note(verdict == .left ? .left : .up, of: node) }
+            }
+            return nil
+        }
+        let reason = reasonForRefusal(of: node)
+        senders.book.withLock { $0.note(reason == nil ? .down : .refused, of: node) }
+        return reason.map { "it is refused, because \($0)" }
+    }
+
+    private func reasonForRefusal(of node: NodeIdentity) -> String? {
+        guard let record = senders.book.withLock({ $0.records[node] }), record.state != .down else { return nil }
+        let entrance = entrance
+        return senders.book.withLock { entrance.obstacle(for: node, in: $0) }?.reason
+    }
+
+    /// Why a key is refused for a node; nil unless the node has used this very key.
+    package func reasonForRefusal(of node: NodeIdentity, with peer: Peer) -> String? {
+        senders.book.withLock { $0.records[node]?.key } == rules[peer.key]?.fingerprint
+            ? reasonForRefusal(of: node) : nil
+    }
+
+    /// A secret or a token was refused. That is a problem only if a node has used it.
+    package func noteRefusal(of token: BearerToken) {
+        let user = senders.book.withLock { $0.node(behind: token.fingerprint, at: nil, isAddressShared: true) }
+        let entrance = entrance
+        guard let user, let reason = senders.book.withLock({ entrance.obstacle(for: user, in: $0) })?.reason else {
+            return
+        }
+        problems.noteRefusal(of: .node(user), at: MonotonicClock.now, "\(user) is refused: \(reason)")
+    }
+
+    /// - Returns: Whether anything was known about the node.
+    package func forget(_ node: NodeIdentity) -> Bool {
+        let wasKnown = senders.book.withLock { book in
+            defer { book.forget(node) }
+            return book.records[node] != nil
+        }
+        return problems.forgetRefusals { $0 == node } || wasKnown
+    }
+
+    // MARK: What people are told
+
+    package var presentProblems: [Problem] {
+        let now = MonotonicClock.now
+        let survey = survey(at: now)
+        let seen = problems.present(at: now)
+        let unseen = survey.refused.filter { node, _ in !seen.contains { $0.node == node.description } }.prefix(
+            Problem.maxOfKind)
+        let expiring = rules.expiring(at: Self.now).prefix(Problem.maxOfKind).map { holder in
+            let time = max(0, holder.expiry - Self.now.unixNanoseconds).seconds.spokenDuration
+            return Problem(.expiringKey, "the key \(holder.name) expires in \(time): replace it, or revoke it")
+        }
+        let refused = unseen.map { Problem(.refusedSender, "\($0) is refused: \($1)", about: $0) }.sorted {
+            $0.text < $1.text
+        }
+        return lockouts.map { Problem(.refusedSender, $0) } + seen + refused + expiring
+    }
+
+    /// A sentence for each way in which the detector's start has shut out known nodes.
+    package var lockouts: [String] {
+        survey(at: MonotonicClock.now).lockedOut.map { cause, nodes in
+            let first = nodes.map(\.description).min() ?? ""
+            let others = nodes.count > 1 ? " and \(counted(nodes.count - 1, "other node"))" : ""
+            return "known nodes are refused (\(first)\(others)), because \(cause)"
+        }.sorted()
+    }
+
+    /// The summary of each alert that is due.
+    /// - Parameter open: Those of the last call.
+    package func alerts(after open: Set<AccessAlert>, at now: Instant) -> [AccessAlert: String] {
+        let survey = survey(at: now)
+        let rules = rules
+        var alerts: [AccessAlert: String] = [:]
+        alerts[.lockout] = lockouts.first.map { $0.prefix(1).uppercased() + $0.dropFirst() }
+        for holder in rules.expiring(at: Self.now).reversed() {
+            let time = Timestamp(unixNanoseconds: holder.expiry).description.prefix(19).replacing("T", with: " ")
+            for group in survey.users[holder.fingerprint, default: [:]].keys {
+                alerts[.expiry(group: group)] =
+                    "The key \(holder.name) expires at \(time) UTC, and nodes of group \(group) still use it: give them a new one, and restart them"
+            }
+        }
+        // A job is not suspected before its next run, so the warning must outlast the expiry.
+        for (key, groups) in survey.users {
+            guard let holder = rules.lapsed(key) else { continue }
+            for group in groups.keys where open.contains(.expiry(group: group)) {
+                alerts[.expiry(group: group)] =
+                    "The key \(holder.name) has expired, and nodes of group \(group) still use it: give them a new one"
+            }
+        }
+        var refused = Dictionary(uniqueKeysWithValues: survey.refused.map { ($0, "\($0) is refused: \($1)") })
+        for (node, text) in problems.repeatedRefusals(at: now) where refused[node] == nil {
+            let state = senders.book.withLock { $0.records[node]?.state }
+            // If a node that is up can still get in, the refused sender is another one.
+            if state == .up ? reasonForRefusal(of: node) != nil : state != .refused { refused[node] = text }
+        }
+        for (group, nodes) in Dictionary(grouping: refused.keys, by: \.group) {
+            // The alert of a single node names the refusal already.
+            let isTold = nodes.count == 1 && survey.refused[nodes[0]] != nil && !open.contains(.refusal(group: group))
+            guard !isTold, let text = nodes.compactMap({ refused[$0] }).min() else { continue }
+            alerts[.refusal(group: group)] =
+                "Phi does not hear \(counted(nodes.count, "node")) of group \(group): \(text)"
+        }
+        return alerts
+    }
+}

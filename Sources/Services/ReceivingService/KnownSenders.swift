@@ -1,0 +1,63 @@
+import Logging
+import PhiAccrual
+import Roles
+import Synchronization
+
+/// The `SenderBook` of a service, for all its threads, with its file and its last survey.
+package final class KnownSenders: Sendable {
+    private struct Pass {
+        var revisions: [Int]
+        var next = Instant(nanoseconds: .min)
+    }
+    /// Saving and surveying take longer with more nodes, and are then repeated less often.
+    private static let restPerNode = Duration.microseconds(500)
+
+    package let book: Mutex<SenderBook>
+    private let state: String?
+    private let logger: Logger
+    private let saved = Mutex(Pass(revisions: [0]))
+    private let surveyed = Mutex((pass: Pass(revisions: []), survey: Entrance.Survey()))
+
+    init(inState state: String?, logger: Logger) {
+        var stored: SenderBook.Stored?
+        do { stored = try state.map(SenderBook.Stored.read) } catch {
+            logger.warning("the detector learns anew which key each node uses: \(error)")
+        }
+        book = Mutex(SenderBook(stored))
+        self.state = state
+        self.logger = logger
+    }
+
+    package var stored: SenderBook.Stored { book.withLock { $0 }.stored }
+
+    /// - Parameter now: Nil saves the changes without a rest.
+    package func save(at now: Instant?) {
+        guard let state else { return }
+        saved.withLock { pass in
+            let revision = book.withLock { $0.revision }
+            guard pass.revisions != [revision], now ?? pass.next >= pass.next else { return }
+            let stored = stored
+            var rest = Self.restPerNode * stored.nodes.count
+            do {
+                try stored.write(inState: state)
+                pass.revisions = [revision]
+            } catch {
+                logger.warning("cannot save which key each node uses: \(error)")
+                rest = .seconds(60)
+            }
+            if let now { pass.next = now + rest }
+        }
+    }
+
+    func survey(at entrance: Entrance, version: Int, now: Instant) -> Entrance.Survey {
+        surveyed.withLock { last in
+            let revisions = [book.withLock { $0.revision }, version]
+            guard revisions != last.pass.revisions, now >= last.pass.next else { return last.survey }
+            let book = book.withLock { $0 }
+            last = (
+                Pass(revisions: revisions, next: now + Self.restPerNode * book.records.count), entrance.survey(book)
+            )
+            return last.survey
+        }
+    }
+}
