@@ -8,9 +8,12 @@ package final class KnownSenders: Sendable {
     private struct Pass {
         var revisions: [Int]
         var next = Instant(nanoseconds: .min)
+        /// How many passes in a row were due as soon as their rest was over.
+        var repeats = 0
     }
     /// Saving and surveying take longer with more nodes, and are then repeated less often.
     private static let restPerNode = Duration.microseconds(500)
+    private static let maxRepeats = 120
 
     package let book: Mutex<SenderBook>
     private let state: String?
@@ -45,7 +48,10 @@ package final class KnownSenders: Sendable {
                 logger.warning("cannot save which key each node uses: \(error)")
                 rest = .seconds(60)
             }
-            if let now { pass.next = now + rest }
+            guard let now else { return }
+            // A node that is heard through two relays changes its record all the time, which must not wear out the disk.
+            pass.repeats = pass.next + .seconds(2) > now ? pass.repeats + 1 : 0
+            pass.next = now + (pass.repeats > Self.maxRepeats ? max(rest, .seconds(300)) : rest)
         }
     }
 
