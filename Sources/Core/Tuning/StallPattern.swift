@@ -19,7 +19,7 @@ enum StallPattern {
     /// A silence that exceeds both is no stall.
     private static let longestStall = (seconds: 600.0, intervals: 30.0)
     /// A timeout that exceeds both hides real outages, so it needs `evidenceForLong` times as many silences. One of half as many
-    /// seconds needs half as many.
+    /// seconds needs two more silences.
     private static let longStall = (seconds: 60.0, intervals: 10.0)
     private static let evidenceForLong = 4
     private static let fairShare = 0.25
@@ -58,8 +58,8 @@ enum StallPattern {
             }
             let isLong = length > max(longStall.seconds, longStall.intervals * interval)
             let isMedium = length > max(longStall.seconds / 2, longStall.intervals * interval)
-            let evidence = isLong ? evidenceForLong : isMedium ? evidenceForLong / 2 : 1
-            let isFrequent = end - first >= evidence * daily
+            let needed = isLong ? evidenceForLong * daily : isMedium ? daily + 2 : daily
+            let isFrequent = end - first >= needed
             if isFrequent, Double(end - first) >= fairShare * Double(descending.count) { return true }
             // A few outages may fall at even distances by chance.
             if isLong, end - first < 2 * repeats { return false }
