@@ -131,7 +131,7 @@ extension AccessControl {
         // A job is not suspected before its next run, so the warning must outlast the expiry.
         for (key, groups) in survey.users {
             guard let holder = rules.lapsed(key) else { continue }
-            for group in groups.keys where open.contains(.expiry(group: group)) {
+            for group in groups.keys {
                 alerts[.expiry(group: group)] =
                     "The key \(holder.name) has expired, and nodes of group \(group) still use it: give them a new one"
             }

@@ -22,6 +22,12 @@ package struct RoleFolder: Sendable {
         guard problems.isEmpty else { throw InvalidSecurity(problems.joined(separator: "\n")) }
     }
 
+    /// Takes the valid files. The folder counts as changed, so the next reading reports the others.
+    init(toleratingProblemsAt path: String) {
+        self.path = path
+        if !read().isEmpty { lastRead = [] }
+    }
+
     /// Whether a file has changed since it was read, but not since the last call: a program may be in the middle of writing it.
     package mutating func hasSettledChange() -> Bool {
         let present = statuses

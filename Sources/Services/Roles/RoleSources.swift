@@ -9,7 +9,9 @@ package struct RoleSources: Sendable {
 
     /// Nil without role files.
     package init?(_ settings: SecuritySettings) throws(InvalidSecurity) {
-        for case let path? in [settings.rolesOfState, settings.roles] { folders.append(try RoleFolder(at: path)) }
+        // Version 0.5 ignored these files beside stated ones, so an error in them must not prevent the start.
+        if let path = settings.rolesOfState { folders.append(RoleFolder(toleratingProblemsAt: path)) }
+        if let path = settings.roles { folders.append(try RoleFolder(at: path)) }
         if folders.isEmpty { return nil }
         revocations = settings.state.map(Revocations.init)
         try readRevocations()

@@ -18,7 +18,7 @@ extension SystemTests {
             try await TestBed.run("receivers/join", parts: ["rights", "mistakes"])
         }
 
-        @Test(.tags(.slow), arguments: ["histories", "roles", "alerts", "relays"])
+        @Test(.tags(.slow), arguments: ["histories", "roles", "alerts", "restarts", "relays"])
         func `hears them, or tells why not`(part: String) async throws {
             try await TestBed.run("receivers/keys", parts: [part])
         }

@@ -202,6 +202,19 @@ def alerts(run):
     until("the end of all problems", lambda: not site.problems())
 
 
+def restarts(run):
+    """a restart keeps the alert for a job whose key has expired, and survives an invalid role file that --roles once hid"""
+    site = Site(run)
+    Machine(run, "node").call(f"phi join {token_in(site.invite('jobs'))}; phi beat --once --node a --every 1d")
+    until("the job", lambda: site.users() == {"jobs": ["jobs/a"]})
+    site.detector.program.stop()
+    site.monitor.call("mkdir -m 700 roles; cd fleet/keys/roles; sed -i 's/ invited/ expires=2001-01-01&/' publishers; echo wrong > watchers")
+    site.detector.line.append("--roles=roles")
+    site.detector.start()
+    site.await_alert("has expired, and nodes of group jobs")
+    until("the invalid file", lambda: "watchers:1" in str(site.problems()))
+
+
 def relays(run):
     """a relay tells the detector why it refuses a node"""
     site = Site(run, "--level=suspect=timeout=10s")
@@ -216,4 +229,4 @@ def relays(run):
     site.await_alert("web/a is down: it is refused by its relay")
 
 
-Run(__doc__).main(histories, roles, alerts, relays)
+Run(__doc__).main(histories, roles, alerts, restarts, relays)
