@@ -24,9 +24,9 @@ public struct HandshakeFailure: Error, Hashable, Sendable, CustomStringConvertib
         case .keyUnexpected:
             "\(endpoint) uses no keys, but this program has one: give the service a key, or remove --key and PHI_KEY here"
         case .wrongServerKey:
-            "wrong server key for \(endpoint): check that --server-key is the public key of that service, and that this is the right port"
+            "wrong server key for \(endpoint): check that --server-key is the public key of that service, and that this is the right port; with an invitation, ask 'phi status' at the detector"
         case .notAdmitted:
-            "\(endpoint) does not admit this key, or is overloaded: look at its log, and add the key to a role file"
+            "\(endpoint) does not admit this key, or is overloaded: look at its log, and add the key to a role file, or join with a new invitation"
         }
     }
 }

@@ -89,9 +89,6 @@ extension Timestamp {
     func earlier(by time: Duration) -> Timestamp {
         Timestamp(unixNanoseconds: unixNanoseconds.subtractingSaturated(time.nanoseconds))
     }
-
-    /// Such as `2026-01-31 23:59:59 UTC`.
-    package var forPeople: String { String(description.prefix(19)).replacing("T", with: " ") + " UTC" }
 }
 
 extension Duration {

@@ -84,10 +84,7 @@ struct Admission: Sendable {
     }
 
     private var adviceOnTokens: String {
-        let place =
-            access.settings.areRolesOnlyForListen
-            ? "keys/roles/tokens in the state directory" : "the file 'tokens' of --roles"
-        return "make a token with 'phi keygen --token NAME', and add its line to \(place)"
+        "make a token with 'phi keygen --token NAME', and add its line to \(access.settings.place(of: .tokens))"
     }
 
     /// A proxy may pass on the client's `Host`, so that header alone does not show a local request.

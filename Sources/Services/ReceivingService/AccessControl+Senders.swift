@@ -34,7 +34,7 @@ extension AccessControl {
             record.listen = holder.isInvited ? settings.listen?.description : nil
         }
         senders.book.withLock { $0.noteAdmission(of: node, record, isWatched: isWatched) }
-        problems.noteAdmission(of: node)
+        problems.noteAdmission(of: node, holder: holder.fingerprint)
     }
 
     /// The node was heard at an endpoint that needs no key, so its former key no longer matters.
@@ -43,9 +43,15 @@ extension AccessControl {
     }
 
     /// - Returns: The reason, if the node is suspected and refused.
-    package func note(_ verdict: Verdict, on node: NodeIdentity) -> String? {
+    package func note(_ transition: Transition) -> String? {
+        let node = transition.node
+        let verdict = transition.to
         guard verdict == .suspected else {
-            if verdict == .forgotten { _ = forget(node) }
+            if verdict == .forgotten {
+senders.book.withLock { $0.forget(node) }
+// Only an operator dismisses a refusal. The end of retention has a cause.
+if transition.evidence.cause == nil { _ = problems.forgetRefusals { $0 == node } }
+}
             if verdict.isUp || verdict == .left {
                 senders.book.withLock { $0.note(verdict == .left ? .left : .up, of: node) }
             }
@@ -58,6 +64,10 @@ extension AccessControl {
 
     private func reasonForRefusal(of node: NodeIdentity) -> String? {
         guard let record = senders.book.withLock({ $0.records[node] }), record.state != .down else { return nil }
+        return obstacle(for: node)
+    }
+
+    private func obstacle(for node: NodeIdentity) -> String? {
         let entrance = entrance
         return senders.book.withLock { entrance.obstacle(for: node, in: $0) }?.reason
     }
@@ -71,10 +81,7 @@ extension AccessControl {
     /// A secret or a token was refused. That is a problem only if a node has used it.
     package func noteRefusal(of token: BearerToken) {
         let user = senders.book.withLock { $0.node(behind: token.fingerprint, at: nil, isAddressShared: true) }
-        let entrance = entrance
-        guard let user, let reason = senders.book.withLock({ entrance.obstacle(for: user, in: $0) })?.reason else {
-            return
-        }
+        guard let user, let reason = obstacle(for: user) else { return }
         problems.noteRefusal(of: .node(user), at: MonotonicClock.now, "\(user) is refused: \(reason)")
     }
 
@@ -118,14 +125,20 @@ extension AccessControl {
     /// - Parameter open: Those of the last call.
     package func alerts(after open: Set<AccessAlert>, at now: Instant) -> [AccessAlert: String] {
         let survey = survey(at: now)
+        var alerts = expiryAlerts(in: survey)
+        alerts.merge(refusalAlerts(in: survey, after: open, at: now)) { first, _ in first }
+        alerts[.lockout] = lockouts.first.map { $0.prefix(1).uppercased() + $0.dropFirst() }
+        return alerts
+    }
+
+    private func expiryAlerts(in survey: Entrance.Survey) -> [AccessAlert: String] {
         let rules = rules
         var alerts: [AccessAlert: String] = [:]
-        alerts[.lockout] = lockouts.first.map { $0.prefix(1).uppercased() + $0.dropFirst() }
         for holder in rules.expiring(at: Self.now).reversed() {
-            let time = Timestamp(unixNanoseconds: holder.expiry).description.prefix(19).replacing("T", with: " ")
+            let time = Timestamp(unixNanoseconds: holder.expiry).forPeople
             for group in survey.users[holder.fingerprint, default: [:]].keys {
                 alerts[.expiry(group: group)] =
-                    "The key \(holder.name) expires at \(time) UTC, and nodes of group \(group) still use it: give them a new one, and restart them"
+                    "The key \(holder.name) expires at \(time), and nodes of group \(group) still use it: give them a new one, and restart them"
             }
         }
         // A job is not suspected before its next run, so the warning must outlast the expiry.
@@ -136,6 +149,11 @@ extension AccessControl {
                     "The key \(holder.name) has expired, and nodes of group \(group) still use it: give them a new one"
             }
         }
+        return alerts
+    }
+
+    private func refusalAlerts(in survey: Entrance.Survey, after open: Set<AccessAlert>, at now: Instant) -> [AccessAlert: String] {
+        var alerts: [AccessAlert: String] = [:]
         var refused = Dictionary(uniqueKeysWithValues: survey.refused.map { ($0, "\($0) is refused: \($1)") })
         for (node, text) in problems.repeatedRefusals(at: now) where refused[node] == nil {
             let state = senders.book.withLock { $0.records[node]?.state }

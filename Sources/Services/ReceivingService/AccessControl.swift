@@ -64,7 +64,7 @@ package final class AccessControl: Sendable {
         }
         if listenFingerprint != keyFingerprint, let file = settings.listenKey {
             logger.warning(
-                "listen keeps the key that its invitations expect: delete \(file) to use security.key there too")
+                "listen keeps the key in \(file), because the machines that have joined expect it")
         }
         guard let folder else { return }
         current.withLock { $0.rules.apply(folder.files, revoked: folder.revoked, at: Self.now) }

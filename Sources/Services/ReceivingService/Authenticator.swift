@@ -63,7 +63,7 @@ package final class Authenticator: Sendable {
         }
         if node != nil || number != nil && !isRevoked {
             access.problems.noteRefusal(
-                of: address?.isLoopback == false ? .address(source) : .key(name), key: fingerprint(of: key),
+                of: .key(fingerprint(of: key), at: source),
                 behind: node,
                 at: MonotonicClock.now,
                 "a sender at \(source)\(node.map { ", the address of \($0)," } ?? "") is refused: it has the key \(name), and \(reason)"

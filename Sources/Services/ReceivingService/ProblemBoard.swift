@@ -1,5 +1,6 @@
 import HeartbeatProtocol
 import PhiAccrual
+import Platform
 import Synchronization
 
 /// Keeps the problems that show only in single moments, such as a refusal, for as long as they probably last. Any thread may use it.
@@ -7,8 +8,8 @@ package final class ProblemBoard: Sendable {
     /// Who is refused.
     package enum Sender: Hashable, Sendable {
         case node(NodeIdentity)
-        case key(String)
-        case address(String)
+        /// The fingerprint of a key that was refused at a handshake, and its address.
+        case key(String, at: String)
     }
     private struct Refusal {
         var text: String
@@ -18,8 +19,9 @@ package final class ProblemBoard: Sendable {
         var attempts = 1
         /// An operator has forgotten the node, whose sender goes on trying.
         var isDismissed = false
-        /// The key, if it was refused at a handshake.
-        let key: String?
+        let isAtHandshake: Bool
+        /// The fingerprint of the valid key with which a name was refused.
+        let holder: String?
 
         /// One run of a job reports twice, and one report tries for ten seconds.
         var isRepeated: Bool { attempts >= 3 && last - first >= .seconds(15) }
@@ -29,7 +31,7 @@ package final class ProblemBoard: Sendable {
             let day = Duration.seconds(25 * 3600)
             // One report of a job tries for ten seconds.
             return last
-                + (attempts < 3 || last - first < .seconds(15) && key != nil
+                + (attempts < 3 || last - first < .seconds(15) && isAtHandshake
                     ? day : min(day, max(.seconds(60), (last - first) / (attempts - 1) * 3)))
         }
     }
@@ -50,7 +52,7 @@ package final class ProblemBoard: Sendable {
     /// Only for the holder of a key that is or was listed, or for the address of such a holder. Strangers are no problem.
     /// - Parameter behind: The node that a key or an address stands for. Without a node, only repeated attempts are a problem.
     package func noteRefusal(
-        of sender: Sender, key: String? = nil, behind: NodeIdentity? = nil, at now: Instant,
+        of sender: Sender, holder: String? = nil, behind: NodeIdentity? = nil, at now: Instant,
         _ text: @autoclosure () -> String
     ) {
         let node: NodeIdentity? = if case .node(let identity) = sender { identity } else { behind }
@@ -71,15 +73,16 @@ package final class ProblemBoard: Sendable {
                 guard oldest.value.end <= now || now - oldest.value.first >= .seconds(1) else { return }
                 state.refusals[oldest.key] = nil
             }
-            state.refusals[sender] = Refusal(text: text(), node: node, first: now, last: now, key: key)
+            let isAtHandshake = if case .key = sender { true } else { false }
+state.refusals[sender] = Refusal(text: text(), node: node, first: now, last: now, isAtHandshake: isAtHandshake, holder: holder)
         }
     }
 
-    package func noteAdmission(of node: NodeIdentity) {
+    package func noteAdmission(of node: NodeIdentity, holder: String) {
         state.withLock { state in
             guard !state.refusals.isEmpty else { return }
             state.refusals = state.refusals.filter { _, refusal in
-                let isCorrectedGroup = refusal.node?.name == node.name && refusal.key == nil && !refusal.isRepeated
+                let isCorrectedGroup = refusal.node?.name == node.name && refusal.holder == holder && !refusal.isRepeated
                 return refusal.node != node && !isCorrectedGroup
             }
         }
@@ -90,8 +93,10 @@ package final class ProblemBoard: Sendable {
         state.withLock { state in
             guard !state.refusals.isEmpty else { return }
             let key = key()
-            state.refusals = state.refusals.filter {
-                ($0.key != .address(address) || $0.value.node != nil) && $0.value.key != key
+            state.refusals = state.refusals.filter { sender, refusal in
+guard case .key(let refusedKey, let refusedAddress) = sender else { return true }
+let isReplaced = refusedAddress == address && refusal.node == nil && InternetAddress(address)?.isLoopback == false
+return refusedKey != key && !isReplaced
             }
         }
     }

@@ -62,7 +62,7 @@ package struct PublisherGate: Sendable {
             // A machine whose key was removed, and whose node was forgotten, is a stranger.
             guard let name, known != nil || !holder.rights.nodes.isEmpty || holder.lapse != nil else { return false }
             access.problems.noteRefusal(
-                of: .node(name), at: MonotonicClock.now,
+                of: .node(name), holder: holder.fingerprint, at: MonotonicClock.now,
                 "\(name) is refused: \(rules.objection(to: holder.fingerprint, named: holder.name, sendingFor: name) ?? "")"
                     + (known == nil ? "; if the name was a mistake, 'phi forget' ends this" : "")
             )

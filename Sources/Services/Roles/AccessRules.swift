@@ -58,7 +58,7 @@ package struct AccessRules: Sendable {
         {
             return nil
         }
-        return holder.lapse.map { "its key \(name) is not valid: \($0)" }
+        return holder.lapse.map { "its key \(name) does not apply now (\($0))" }
             ?? "its key \(name) is not allowed to send for it"
     }
 

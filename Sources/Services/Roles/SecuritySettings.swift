@@ -30,6 +30,11 @@ package struct SecuritySettings: Hashable, Sendable {
 
     package init() {}
 
+    /// Where a user finds a role file, for advice.
+    package func place(of role: Role) -> String {
+        areRolesOnlyForListen ? "keys/roles/\(role.rawValue) in the state directory" : "the file '\(role.rawValue)' of --roles"
+    }
+
     /// Why the settings do not fit together; nil if they do.
     package var mistake: String? {
         if key != nil, roles == nil {

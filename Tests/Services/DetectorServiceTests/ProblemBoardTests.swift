@@ -25,7 +25,7 @@ import Testing
         }
         for second in 60..<70 {
             board.noteRefusal(
-                of: .address("192.0.2.2"), key: "k", behind: try NodeIdentity(group: "jobs", name: "dump"),
+                of: .key("k", at: "192.0.2.2"), behind: try NodeIdentity(group: "jobs", name: "dump"),
                 at: at(second), "nightly")
         }
         #expect(board.present(at: at(86_400)).contains { $0.text == "nightly" })
@@ -34,7 +34,7 @@ import Testing
     @Test func `stays listed beside another program of its machine, until it is forgotten`() throws {
         let node = try NodeIdentity(group: "web", name: "a")
         for second in stride(from: 0, to: 200, by: 10) {
-            board.noteRefusal(of: .address("192.0.2.2"), key: "k", behind: node, at: at(second), "refused")
+            board.noteRefusal(of: .key("k", at: "192.0.2.2"), behind: node, at: at(second), "refused")
             board.noteHandshake(of: "other", from: "192.0.2.2")
             if second == 100 { #expect(board.forgetRefusals { $0 == node }) }
             #expect(board.repeatedRefusals(at: at(second)).isEmpty != (20..<100).contains(second))
@@ -42,8 +42,10 @@ import Testing
     }
 
     @Test func `leaves the list when its mistyped group is corrected`() throws {
-        board.noteRefusal(of: .node(try NodeIdentity(group: "job", name: "a")), at: at(0), "refused")
-        board.noteAdmission(of: try NodeIdentity(group: "jobs", name: "a"))
+        board.noteRefusal(of: .node(try NodeIdentity(group: "job", name: "a")), holder: "k", at: at(0), "refused")
+        board.noteAdmission(of: try NodeIdentity(group: "jobs", name: "a"), holder: "another")
+#expect(board.present(at: at(1)).count == 1)
+board.noteAdmission(of: try NodeIdentity(group: "jobs", name: "a"), holder: "k")
         #expect(board.present(at: at(1)).isEmpty)
     }
 
@@ -51,7 +53,18 @@ import Testing
         let nodes = try (0..<1000).map { try NodeIdentity(group: "web", name: "\($0)") }
         for node in nodes { board.noteRefusal(of: .node(node), at: at(0), "refused") }
         #expect(board.present(at: at(1)).count == Problem.maxOfKind)
-        for node in nodes { board.noteAdmission(of: node) }
+        for node in nodes { board.noteAdmission(of: node, holder: "k") }
         #expect(board.present(at: at(1)).isEmpty)
+    }
+
+    @Test func `is listed although another one at its address was forgotten`() throws {
+        for (index, name) in ["a", "b"].enumerated() {
+            let node = try NodeIdentity(group: "web", name: name)
+            for second in [0, 10, 20] {
+                board.noteRefusal(of: .key(name, at: "192.0.2.2"), behind: node, at: at(30 * index + second), "refused")
+            }
+            #expect(board.present(at: at(30 * index + 20)).map(\.node) == ["web/\(name)"])
+            #expect(board.forgetRefusals { $0 == node })
+        }
     }
 }

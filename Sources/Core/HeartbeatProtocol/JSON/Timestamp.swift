@@ -94,3 +94,8 @@ extension Timestamp: LosslessStringConvertible, Codable {
         try container.encode(description)
     }
 }
+
+extension Timestamp {
+    /// Such as `2026-01-31 23:59:59 UTC`.
+    package var forPeople: String { String(description.prefix(19)).replacing("T", with: " ") + " UTC" }
+}

@@ -179,7 +179,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
         if var batch = fleet.dequeueEvents(at: links.now) {
             for case .transition(let transition) in batch.events {
                 learnedState?.note(transition)
-                if let refusal = links.access.note(transition.to, on: transition.node) {
+                if let refusal = links.access.note(transition) {
                     batch.failures[transition.node] = refusal
                 }
                 log.warnOfShortMaximum(transition, in: fleet)

@@ -215,6 +215,27 @@ def restarts(run):
     until("the invalid file", lambda: "watchers:1" in str(site.problems()))
 
 
+def advice(run):
+    """no node is lost by what the errors of a detector advise"""
+    site = History(run)
+    for option, file, path in (("--token you", "tokens", "/api/v1/status"), ("--ping cron/b", "pings", "/ping/" + "a" * 22)):
+        assert site.fetch(path, Host="phi.example.org") >= 400
+        site.detector.program.line(f"keys/roles/{file} in the state directory")
+        site.monitor.call(f"phi keygen {option} >> fleet/keys/roles/{file}")
+        site.check()
+    check = f"phi detect --check-config --state fleet --listen {site.address}"
+    assert "phi keygen --init DIR" in site.monitor.call(f"{check} --key other.key", None)
+    site.monitor.call("phi keygen --init made")
+    for options in (["--roles=made/roles"], ["--roles=made/roles", "--key=made/detector.key"], ["--insecure"], []):
+        site.restart(line=[*site.line, *options])
+        site.check()
+    site.restart(meanwhile="rm -r fleet/keys")
+    site.check(lockout="let the machines join again")
+    for name in site.machines:
+        site.join(name)
+    site.check()
+
+
 def relays(run):
     """a relay tells the detector why it refuses a node"""
     site = Site(run, "--level=suspect=timeout=10s")
@@ -229,4 +250,4 @@ def relays(run):
     site.await_alert("web/a is down: it is refused by its relay")
 
 
-Run(__doc__).main(histories, roles, alerts, restarts, relays)
+Run(__doc__).main(histories, roles, alerts, restarts, advice, relays)
