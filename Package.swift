@@ -41,7 +41,7 @@ let base: [Target] = [
     // What differs between operating systems.
     .module(.base, "Platform", ["CLinux", "PlainText"], folder: "Platform/System"),
     .target(name: "CRandomFill", path: "Sources/Base/Platform/CRandomFill"),
-    .target(name: "CWorkerPriority", path: "Sources/Base/Platform/CWorkerPriority"),
+    .target(name: "CReplacements", path: "Sources/Base/Platform/CReplacements"),
     .module(.base, "PlatformFoundation", folder: "Platform/Foundation"),
     .module(.base, "CivilTime", ["Basics", "Platform"], settings: .computing),
     .module(.base, "ZeroMQ", ["CRandomFill", "CZeroMQ", "Platform"]),
@@ -214,8 +214,8 @@ let programs: [Target] = [
             "Prober", "Probes", "ReceivingService", "Recordings", "Roles", "Simulation", "StateStore", "Traces",
             "Watching", "ZeroMQ", .argumentParser, .logging, .serviceLifecycle, .unixSignals,
         ], settings: .cold),
-    .program("phi", ["CommandSupport", "CWorkerPriority", "PhiCommands"]),
-    .program("phi-beat", ["Basics", "CommandSupport", "CWorkerPriority", "NodeCommands", .argumentParser]),
+    .program("phi", ["CommandSupport", "CReplacements", "PhiCommands"]),
+    .program("phi-beat", ["Basics", "CommandSupport", "CReplacements", "NodeCommands", .argumentParser]),
 ]
 
 // Only ZeroMQTests, EventLoopTests, HeartbeatRelayTests, DetectorServiceTests, and SystemTests use real sockets.

@@ -24,9 +24,10 @@ package enum Soak: String, CaseIterable, Sendable {
     case kills  // kills a detector with persistent state again and again, in the middle of its work: 3 or 50 times
     case leaders  // kills, freezes, and cuts off leaders and detectors, and restores etcd: in one round, or in 40
     case lossy  // drops the packets of each kind of connection; in full also measures lossy links beside Serf
+    case machine  // follows the manual under a real systemd in two QEMU guests; it needs root, and has no short form
     case metrics  // lets Prometheus and hostile clients use HTTP; in full also with a stall, and with 100,000 nodes
     case names  // watches 5,000 nodes whose names are ever new for 30 minutes, or 300 for 15 s
-    case packages  // installs, runs, upgrades, and purges the Debian packages: in an empty folder, or in a new system
+    case packages  // inspects the Debian packages, and runs the wheel: in an empty folder, or in a new system
     case page  // checks the API against its schema; in full also the page with 100,000 nodes, listeners, and a flood
     case pings  // floods a detector of 20 or 1,000 nodes with pings from wrk; in full also their rate beside /livez
     case probes  // probes 200 targets, or 5,000 for ten minutes and ZooKeeper, etcd, and Redis while they are killed

@@ -1,25 +1,27 @@
-# A detector, a node, and Prometheus at http://127.0.0.1:9090. First make the keys, in this directory:
-#   phi keygen --init keys && phi keygen --token keys/prometheus >> keys/roles/tokens
-#   sudo chown 10001 keys/detector.key keys/publisher.key && sudo chown 65534 keys/prometheus.token
+# A detector, a node, and Prometheus at http://127.0.0.1:9090. Start them with these commands, in this directory:
+#   docker compose up --wait detector
+#   docker compose exec -T detector phi invite web | sudo install -m 600 -o 10001 /dev/stdin invitation
+#   phi keygen --token prometheus | docker compose exec -T detector tee -a /var/lib/phi/keys/roles/tokens
+#   sudo chown 65534 prometheus.token
+#   docker compose up --detach
+# This file is checked against the schema of Compose, but has not run in a container engine.
 services:
   detector:
     image: phi:0.6.0
     build: {context: ../.., dockerfile: examples/containers/Dockerfile}
     environment:
-      PHI_HEARTBEATS: tcp://*:7710
+      PHI_LISTEN: detector
       PHI_HTTP: 0.0.0.0:7780
-      PHI_KEY: /run/secrets/detector.key
-      PHI_ROLES: /etc/phi/roles
-    secrets: [detector.key]
-    volumes: ["state:/var/lib/phi", "./keys/roles:/etc/phi/roles:ro"]
+    volumes: ["state:/var/lib/phi"]
     restart: unless-stopped
 
   node:
     image: phi:0.6.0
     pull_policy: never
-    command: [phi-beat, --to, "tcp://detector:7710", --group, web, --node, web-1]
-    environment: {PHI_KEY: /run/secrets/publisher.key, PHI_SERVER_KEY: /run/secrets/detector.pub}
-    secrets: [publisher.key, detector.pub]
+    command: [phi-beat, --group, web, --node, web-1]
+    environment: {PHI_INVITATION: /run/secrets/invitation}
+    secrets: [invitation]
+    restart: unless-stopped
     healthcheck: {disable: true}
     depends_on: [detector]
 
@@ -41,10 +43,8 @@ configs:
           static_configs: [{targets: ["detector:7780"]}]
 
 secrets:
-  detector.key: {file: keys/detector.key}
-  detector.pub: {file: keys/detector.pub}
-  publisher.key: {file: keys/publisher.key}
-  prometheus.token: {file: keys/prometheus.token}
+  invitation: {file: invitation}
+  prometheus.token: {file: prometheus.token}
 
 volumes:
   state:

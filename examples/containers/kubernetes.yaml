@@ -1,18 +1,18 @@
-# A detector, and a web server whose sidecar sends heartbeats. Push the image to your registry first, and name it below. Make the keys:
-#   phi keygen --init keys && phi keygen --token keys/prometheus >> keys/roles/tokens
-#   kubectl create configmap phi-roles --from-file keys/roles
-#   kubectl create secret generic phi-detector --from-file keys/detector.key
-#   kubectl create secret generic phi-publisher --from-file keys/publisher.key --from-file keys/detector.pub
-#   kubectl create secret generic phi-prometheus --from-file keys/prometheus.token
+# A detector, and a web server whose sidecar sends heartbeats. Push the image to your registry first, and name it below. After you have applied this file,
+# invite the sidecars, which wait for this secret:
+#   kubectl exec deployment/phi -- phi invite web | kubectl create secret generic phi-invitation --from-file=token=/dev/stdin
+# For the live page (kubectl port-forward service/phi 7780) and for Prometheus, make a token:
+#   phi keygen --token prometheus | kubectl exec -i deployment/phi -- tee -a /var/lib/phi/state/keys/roles/tokens
+#   kubectl create secret generic phi-prometheus --from-file prometheus.token
+# This file is checked against the schemas of Kubernetes, but has not run in a cluster.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: phi}
 data:
   phi.yaml: |
-    heartbeats: tcp://*:7710
+    # The name of the service, which the invitations get.
+    listen: phi
     http: 0.0.0.0:7780
-    security: {key: /run/keys/detector.key, roles: /run/roles}
-    state: /var/lib/phi/state
     # Pods get new names, so dead ones never return.
     retention: 1h
 ---
@@ -36,10 +36,12 @@ spec:
     spec:
       # Otherwise the service "phi" sets variables such as PHI_PORT, which the detector reports as unknown settings.
       enableServiceLinks: false
-      securityContext: {runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      # With the default policy, each mount would make the secret key readable for the group.
+      securityContext: {runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: phi
           image: phi:0.6.0
+          env: [{name: PHI_STATE, value: /var/lib/phi/state}]
           ports:
             - {name: heartbeats, containerPort: 7710}
             - {name: http, containerPort: 7780}
@@ -52,13 +54,9 @@ spec:
           volumeMounts:
             - {name: configuration, mountPath: /etc/phi}
             - {name: state, mountPath: /var/lib/phi}
-            - {name: keys, mountPath: /run/keys}
-            - {name: roles, mountPath: /run/roles}
       volumes:
         - {name: configuration, configMap: {name: phi}}
         - {name: state, persistentVolumeClaim: {claimName: phi}}
-        - {name: keys, secret: {secretName: phi-detector, defaultMode: 288}}  # 0440
-        - {name: roles, configMap: {name: phi-roles}}
 ---
 apiVersion: v1
 kind: Service
@@ -80,8 +78,6 @@ spec:
   template:
     metadata: {labels: {app: web}}
     spec:
-      securityContext: {fsGroup: 10001}
-      volumes: [{name: keys, secret: {secretName: phi-publisher, defaultMode: 288}}]
       containers:
         - name: web
           image: nginx:1.28
@@ -90,9 +86,7 @@ spec:
           image: phi:0.6.0
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: PHI_KEY, value: /run/keys/publisher.key}
-            - {name: PHI_SERVER_KEY, value: /run/keys/detector.pub}
-          volumeMounts: [{name: keys, mountPath: /run/keys}]
+            - {name: PHI_INVITATION, valueFrom: {secretKeyRef: {name: phi-invitation, key: token}}}
           # Heartbeats begin when the server answers, and end with a failure report when it no longer does.
           # The container runs on, because its end would take the pod out of service.
           command:
@@ -103,6 +97,6 @@ spec:
               trap 'kill $! 2>/dev/null; wait; exit 0' TERM
               while sleep 1; do
                 $check || continue
-                phi-beat --to tcp://phi:7710 --group web --node "$POD" --while "while $check; do sleep 1; done; sleep 1; exit 1" &
+                phi-beat --group web --node "$POD" --while "while $check; do sleep 1; done; sleep 1; exit 1" &
                 wait
               done

@@ -103,8 +103,8 @@ def platform_tag(*files: Path) -> str:
     def newest(prefix: str) -> int:
         return max(map(int, re.findall(rf" {re.escape(prefix)}(\d+)", needed)), default=0)
 
-    # Systems with glibc 2.35 have the libstdc++ of GCC 12. A later one is certain only on systems as new as this one.
-    for_libstdcxx = 35 if newest("GLIBCXX_3.4.") <= 30 else int(platform.libc_ver()[1].split(".")[1])
+    # Systems with glibc 2.34 have the libstdc++ of GCC 11, and those with 2.35 that of GCC 12. A later one is certain only on systems as new as this one.
+    for_libstdcxx = {29: 34, 30: 35}.get(max(29, newest("GLIBCXX_3.4.")), int(platform.libc_ver()[1].split(".")[1]))
     return f"manylinux_2_{max(newest('GLIBC_2.'), for_libstdcxx)}_{platform.machine()}"
 
 

@@ -1,4 +1,4 @@
-"""Installs the Debian packages into an empty root, runs them as their units say, upgrades, removes, and purges them. Installs and
+"""Installs the Debian packages into an empty root, inspects them, and purges them. machine.py runs their units. Installs and
 runs the wheel. With --dist FOLDER, it tests the packages there, and builds none.
 
 The short form uses 'dpkg --root' and this machine's libraries. The full form uses new systems from debootstrap, and needs root.
@@ -8,27 +8,19 @@ Programs of a debug build use Swift's libraries where the toolchain has them. to
 import argparse
 import functools
 import gzip
-import json
 import os
 import re
-import shlex
 import shutil
 import sys
 import tempfile
-import threading
-from collections.abc import Callable
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from debian_root import DebianRoot
-from harness import free_port, until
-from live import ROOT, Notifications, Run, call, get, require
+from live import ROOT, Run, call, require
 from packaged.certificates import check_certificates
 from packaged.image import check_image
 from packaged.wheel import Installation, check_contents, check_demo, check_process, check_removal, check_time_zones
-
-SERVICES = ["phi-relay", "phi-probe", "phi-watch"]
 
 
 @functools.cache
@@ -74,59 +66,6 @@ class Machine:
                                   "--force-confold,depends,script-chrootless,not-root", f"--{action}", *packages))
 
 
-class Unit:
-    """Does what systemd does with the lines of a unit, for the instance "web" on the host "web-1"."""
-
-    def __init__(self, machine, name):
-        self.machine, self.systemd = machine, Notifications()
-        self.text = (machine.root / "lib/systemd/system" / name).read_text().replace("%i", "web").replace("%l", "web-1")
-        self.environment = self.values("Environment") + [f"{name}={value}" for name, value in self.systemd.environment.items()]
-        for file in self.values("EnvironmentFile"):
-            if not file.startswith("-"):
-                self.environment += shlex.split((machine.root / file[1:]).read_text().replace("\\\n", ""), comments=True)
-        for name in self.values("StateDirectory"):
-            (machine.root / "var/lib" / name).mkdir(exist_ok=True)
-        self.perform("ExecStartPre")
-        self.program = machine.run.start(*self.command(*self.values("ExecStart")))
-        self.environment.append(f"MAINPID={self.program.pid}")
-        self.notifies = self.values("Type") == ["notify"]
-        if self.notifies:
-            self.systemd.expect("READY=1", self.program)
-
-    def values(self, key):
-        return re.findall(f"^{key}=(.*)", self.text, re.MULTILINE)
-
-    def command(self, line):
-        return self.machine.command(*self.environment, "sh", "-c", f"export JOURNAL_STREAM=$(stat -L -c %d:%i /proc/$$/fd/2); exec {line}")
-
-    def perform(self, key):
-        for line in self.values(key):
-            call(*self.command(line))
-
-    def stop(self):
-        if self.notifies:
-            self.systemd.expect("WATCHDOG=1", self.program)
-        self.program.terminate()
-        if self.notifies:
-            self.systemd.expect("STOPPING=1", self.program)
-        self.machine.run.expect(self.program.wait() == 0, "a service stops with status 0")
-
-
-def install_earlier_version(machine):
-    """Version 0.1 had no package. This one has its number, and the state folder is one that it wrote."""
-    folder, control = machine.run.folder / "earlier", machine.run.folder / "earlier/DEBIAN/control"
-    call("dpkg-deb", "--raw-extract", *machine.root.glob("packages/phi_*"), folder)
-    control.write_text(re.sub("Version: .*", "Version: 0.1.0", control.read_text()))
-    with open(folder / "etc/phi/phi.yaml", "a") as file:
-        file.write("# The next version changes this file, too.\n")
-    call("dpkg-deb", "-Znone", "--build", folder, machine.root / "packages/earlier.deb")
-    machine.change("install", "/packages/earlier.deb")
-    (machine.root / "var/lib/phi").mkdir()
-    for file in (ROOT / "Tests/Fixtures/0.1.0/stopped").iterdir():
-        (machine.root / "var/lib/phi" / file.stem).write_bytes(gzip.decompress(file.read_bytes()))
-    return json.loads(gzip.decompress((ROOT / "Tests/Fixtures/0.1.0/stopped.events.gz").read_bytes()).splitlines()[-1])
-
-
 def dead_links(root: Path) -> list[str]:
     """Links of the installed pages, and paths to them in units, configuration, alerts, and man pages, that lead nowhere."""
     dead = []
@@ -146,8 +85,8 @@ def verify_units(run: Run, root: Path) -> None:
     copies = []
     for unit in sorted(root.glob("lib/systemd/system/phi*.service")):
         copies.append(run.folder / unit.name.replace("@", "@web"))
-        copies[-1].write_text(unit.read_text().replace("=/usr/bin/phi", f"={root}/usr/bin/phi"))
-        print(" ", call("systemd-analyze", "security", "--offline=true", "--threshold=30", copies[-1]).splitlines()[-1])
+        copies[-1].write_text(re.sub(r"(?<=[=+])/usr/", f"{root}/usr/", unit.read_text()))
+        print(" ", call("systemd-analyze", "security", "--offline=true", "--threshold=25", copies[-1]).splitlines()[-1])
     findings = call("systemd-analyze", "verify", "--man=no", *copies)
     run.expect(len(copies) == 5 and not any(copy.name in findings for copy in copies), findings)
 
@@ -157,6 +96,8 @@ def inspect(run, machine):
     for program, foreign in [("phi", of_swift), ("phi-beat", [*of_swift, "sqlite", "curl"])]:
         libraries = call(*machine.command("ldd", f"/usr/bin/{program}"))
         run.expect(not re.search("|".join([*foreign, "not found"]), libraries), f"{program} needs only what it should: {libraries}")
+        versions = re.findall(r"GLIBC_2\.(\d+)", call("objdump", "--private-headers", machine.root / "usr/bin" / program))
+        run.expect(run.short or max(map(int, versions)) <= 34, f"{program} runs with glibc 2.34")
         print(f"  {program}: {(machine.root / 'usr/bin' / program).stat().st_size / 1e6:.1f} MB")
     verify_units(run, machine.root)
     dead = dead_links(machine.root)
@@ -170,95 +111,23 @@ def inspect(run, machine):
     call(*machine.command("/usr/bin/phi", "detect", "--check-config", "--config=/packages/all.yaml"))
 
 
-def run_other_services(machine: Machine, edit: Callable[[Path], str], ports: dict[str, str], address: str) -> None:
-    """The prober's heartbeats pass the relay. When they end, the watcher's script sends an alert."""
-    alerts = []
-    if machine.system:
-        machine.system.install("curl", "jq")
-
-    class Alertmanager(BaseHTTPRequestHandler):
-        def do_POST(self) -> None:
-            alerts.extend(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-            self.send_response_only(200)
-            self.end_headers()
-
-    server = machine.run.enter_context(ThreadingHTTPServer(("127.0.0.1", int(ports["9093"])), Alertmanager))
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    machine.run.callback(server.shutdown)
-    probe = machine.root / "etc/default/phi-probe"
-    probe.write_text(probe.read_text() + "PHI_HEARTBEATS=127.0.0.1:7720\n")
-    watch = machine.root / "etc/default/phi-watch"
-    watch.write_text(watch.read_text() + "PHI_EVENTS=tcp://127.0.0.1:7711\nPHI_CONTROL=tcp://127.0.0.1:7712\n")
-    check = {"httpGet": {"path": "/livez", "port": int(ports["7780"])}, "periodSeconds": 0.2}
-    (machine.root / "etc/phi/probes.yaml").write_text(json.dumps({"targets": [{"node": "probed", "livenessProbe": check}]}))
-    for name in SERVICES:
-        edit(machine.root / "etc/default" / name)
-    relay, prober, watcher = (Unit(machine, f"{name}.service") for name in SERVICES)
-    until("the target to be trusted", lambda: 'node="probed",level="suspect",state="trusted"} 1' in get(address, "/metrics")[1], prober.program)
-    watcher.program.line("probes/probed")
-    prober.program.kill()
-    until("an alert", lambda: any(alert["annotations"]["summary"] == "probes/probed is suspected" for alert in alerts), watcher.program)
-    watcher.stop()
-    relay.stop()
-    (machine.root / "etc/phi/probes.yaml").unlink()
-
-
-def life(run):
-    """from an earlier version to the purge"""
+def contents(run: Run) -> None:
+    """the files of the Debian packages, from the installation to the purge"""
     machine = Machine(run)
-    last_event = install_earlier_version(machine)
-    ports = {port: str(free_port()) for port in ("7710", "7711", "7712", "7720", "7780", "9093")}
-
-    def edit(file):
-        file.write_text(machine.local(re.sub("|".join(ports), lambda port: ports[port[0]], file.read_text())))
-        return file.read_text()
-
-    def state_of_node(state):
-        sample = f'phi_node_state{{group="web",node="web-1",level="suspect",state="{state}"}} 1'
-        until(f"the node to be {state}", lambda: sample in get(address, "/metrics")[1], detector.program)
-
-    configuration, address = machine.root / "etc/phi/phi.yaml", f"127.0.0.1:{ports['7780']}"
-    edited, detector = edit(configuration), Unit(machine, "phi.service")
     machine.change("install", *machine.packages)
-    run.expect(configuration.read_text() == edited, "an upgrade keeps a changed configuration")
-    run.expect(get(address, "/readyz")[0] == 200, "the detector runs on during an upgrade")
-    enabled = machine.root / "etc/systemd/system/multi-user.target.wants/phi.service"
-    run.expect(enabled.is_symlink(), "the service is enabled")
-    others = [enabled.with_stem(name) for name in SERVICES]
-    run.expect(not any(map(os.path.lexists, others)), "relay, prober, and watcher are not enabled")
-    detector.stop()
-    detector = Unit(machine, "phi.service")
-    status = json.loads(get(address, "/api/v1/status")[1])
-    run.expect(status["epoch"] == last_event["epoch"] and status["sequence"] > last_event["sequence"], "the event log of 0.1 goes on")
-    run.expect(detector.program.line("message=ready").startswith("level="), "lines for the journal have no time")
-
-    agent = machine.root / "etc/default/phi-beat"
-    agent.write_text(agent.read_text() + f"PHI_HEARTBEATS=127.0.0.1:{ports['7710']}\n")
-    node = Unit(machine, "phi-beat@.service")
+    enabled = machine.root / "etc/systemd/system/multi-user.target.wants"
+    run.expect([link.name for link in enabled.glob("phi*")] == ["phi.service"], "only the detector is enabled")
     inspect(run, machine)
-    state_of_node("trusted")
-    node.program.kill()
-    state_of_node("suspected")
-    node = Unit(machine, "phi-beat@.service")
-    state_of_node("trusted")
-    node.stop()
-    state_of_node("left")
     run.expect(run.start(*machine.command("/usr/bin/phi-beat", "--group=a", "--node=b", "--while=exit 7")).wait() == 7, "--while works")
-    run_other_services(machine, edit, ports, address)
-    detector.perform("ExecReload")
-    detector.systemd.expect("RELOADING=1", detector.program)
-    detector.stop()
     if not run.short:
         call(*machine.command("/usr/bin/phi", "demo"))
-
-    kept = [configuration, machine.root / "var/lib/phi", machine.root / "etc/default/phi-beat",
-            machine.root / "etc/default/phi-watch", machine.root / "var/lib/phi-watch/cursor"]
-    for link in others:
-        link.symlink_to(f"/lib/systemd/system/{link.name}")  # as 'systemctl enable' does
-    machine.change("remove", "phi", "phi-agent")
-    run.expect(all(path.exists() for path in kept) and not list(machine.root.glob("usr/bin/phi*")), "remove keeps state and configuration")
-    machine.change("purge", "phi", "phi-agent")
-    run.expect(not any(os.path.lexists(path) for path in [*kept, enabled, *others]), "purge removes both")
+    invitation = machine.root / "etc/phi/invitation"
+    invitation.touch()
+    machine.change("purge", "phi")
+    run.expect((machine.root / "usr/bin/phi").exists() and invitation.exists(), "the agent keeps 'phi join' and its invitation")
+    machine.change("purge", "phi-agent")
+    left = [*machine.root.glob("etc/**/phi*"), *machine.root.glob("usr/**/phi*")]
+    run.expect(not left, f"a purge leaves nothing: {left}")
 
 
 def lintian(run: Run) -> None:
@@ -311,4 +180,4 @@ else:
     parser.add_argument("--dist")
     options, sys.argv[1:] = parser.parse_known_args()
     with tempfile.TemporaryDirectory() as scratch:
-        Run(__doc__).main(life, lintian, wheel, image, examples)
+        Run(__doc__).main(contents, lintian, wheel, image, examples)

@@ -62,6 +62,9 @@ extension BinaryWriter {
         case .sharedJob(let job, let key, let now):
             begin(.sharedJob, now, key)
             write(job)
+        case .absence(let key, let time, let now):
+            begin(.absence, now, key)
+            write(time.nanoseconds)
         case .wallOffset(let offset, let now):
             begin(.wallOffset, now)
             write(offset)
@@ -161,6 +164,10 @@ extension DetectorInput {
             let now = try reader.instant()
             let key: NodeKey = try reader.state()
             self = .sharedJob(try reader.state(), of: key, at: now)
+        case .absence:
+            let now = try reader.instant()
+            self = .absence(
+                try reader.state(), for: .nanoseconds(try reader.integer(Int64.self, in: 0...(.max))), at: now)
         case .wallOffset:
             let now = try reader.instant()
             self = .wallOffset(try reader.integer(), at: now)

@@ -1,4 +1,5 @@
 import Basics
+import Platform
 import ZeroMQ
 
 /// The three sockets of a detector. Their ports usually follow each other, from 7710 on.
@@ -58,4 +59,30 @@ package struct DetectorAddress: Hashable, Sendable, CustomStringConvertible {
 
     package func endpoint(_ socket: DetectorSocket) -> Endpoint { "tcp://\(host):\(port + socket.rawValue)" }
     package var endpoints: [Endpoint] { DetectorSocket.allCases.map(endpoint) }
+}
+
+// MARK: As the setting `listen`
+
+extension DetectorAddress {
+    package var isWildcard: Bool { host == "0.0.0.0" || host == "[::]" }
+
+    /// A name can lead to any address of the machine: through NAT, through a proxy, or after a change in DNS.
+    private var takesAllAddresses: Bool {
+        isWildcard || endpoint(.events).hostName != nil && endpoint(.events).isRemote
+    }
+
+    package func listener(_ socket: DetectorSocket) -> Endpoint {
+        DetectorAddress(host: takesAllAddresses ? "*" : host, port: port).endpoint(socket)
+    }
+
+    /// What an invitation names.
+    package var advertised: DetectorAddress {
+        isWildcard
+            ? DetectorAddress(host: InternetAddress.firstOfMachine?.description ?? Machine.name, port: port) : self
+    }
+
+    /// Whether machines that were invited under a former setting still reach the detector.
+    package func includes(_ former: String) -> Bool {
+        former == description || takesAllAddresses && DetectorAddress(former)?.port == port
+    }
 }

@@ -46,27 +46,35 @@ package struct DetectorSearch: Sendable {
 
     /// The first invitation that is meant for this socket.
     package func invitation(noting note: (String) -> Void = { _ in }) throws(InvalidInvitation) -> Invitation? {
+        try invitations(noting: note).best(for: socket, node: node)
+    }
+
+    /// All invitations for this socket, from the first place that has one.
+    package func invitations(noting note: (String) -> Void = { _ in }) throws(InvalidInvitation) -> [Invitation] {
         var obstacle: String?
-        func choose(among invitations: [Invitation]) -> Invitation? {
+        func choose(among invitations: [Invitation]) -> [Invitation]? {
             if let first = invitations.first { obstacle = "the invitation only allows this machine to \(first.rights)" }
-            return invitations.best(for: socket, node: node)
+            let fitting = invitations.filter { $0.sockets.contains(socket) }
+            return fitting.isEmpty ? nil : fitting
         }
         if let text = environmentValue(InvitationFile.variable)?.trimmedSetting, !text.isEmpty {
-            guard text != "none" else { return nil }
+            guard text != "none" else { return [] }
             let isToken = text.contains(Invitation.prefix) && (!text.contains("/") || text.contains("phi join "))
             let named = try isToken ? [Invitation(parsing: text)] : InvitationFile(path: text.expandingHome).read()
             if let found = choose(among: named) { return found }
         } else {
             for file in InvitationFile.usual where file.exists {
                 guard file.isReadable else {
-                    obstacle = obstacle ?? "this user may not read \(file.path), and has not run 'phi join'"
+                    obstacle =
+                        obstacle
+                        ?? "this user may not read \(file.path)\(file.adviceOnAccess), and has not run 'phi join'"
                     continue
                 }
                 if let found = choose(among: try file.read()) { return found }
             }
         }
         if let obstacle { note(obstacle) }
-        return nil
+        return []
     }
 
     private var otherSocket: DetectorSocket { socket == .events ? .control : .events }

@@ -9,6 +9,8 @@ package struct InvitationFile: Sendable {
     /// It begins the line of each further token. Version 0.5 takes such a line for a comment, and still reads the first token.
     private static let also = "#also "
     private static let maxSize = 2 * Invitation.maxLength
+    /// The packages make this group. Its members may read the invitation of the system.
+    private static let group = "phi-agent"
     private static let ofSystem = InvitationFile(path: "/etc/phi/invitation")
 
     package let path: String
@@ -31,6 +33,16 @@ package struct InvitationFile: Sendable {
     /// Where `phi join` writes. An operator's invitation is personal, and must not replace that of the machine.
     package static func place(for invitation: Invitation) -> InvitationFile {
         geteuid() == 0 && configurationFolder == nil && invitation.purpose != .operator ? ofSystem : ofUser
+    }
+
+    package var isOfSystem: Bool { path == Self.ofSystem.path }
+    private var readers: gid_t? { isOfSystem ? getgrnam(Self.group)?.pointee.gr_gid : nil }
+
+    var adviceOnAccess: String {
+        guard let readers, let status = FileStatus(of: path) else { return "" }
+        let isShared = status.group == readers && status.permissions & 0o040 != 0
+        let sharing = isShared ? "" : "; chgrp \(Self.group) \(path); chmod 640 \(path)"
+        return " (root can allow that with 'adduser USER \(Self.group)\(sharing)')"
     }
 
     var exists: Bool { FileStatus(of: path) != nil }
@@ -70,7 +82,10 @@ package struct InvitationFile: Sendable {
         guard text.utf8.count <= Self.maxSize else {
             throw InvalidInvitation("\(path) has too many invitations: join with one that covers all of their nodes")
         }
+        // A private file stays private: as root, the programs of version 0.5 refuse one that a group can read.
+        let isShared = FileStatus(of: path).map { $0.permissions & 0o040 != 0 } ?? true
         try replaceFile(at: path, with: text, permissions: 0o600)
+        if let readers, chown(path, 0, readers) == 0, isShared { chmod(path, 0o640) }
     }
 }
 

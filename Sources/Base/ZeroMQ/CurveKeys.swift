@@ -110,7 +110,7 @@ public struct InvalidKey: Error, Hashable, Sendable, CustomStringConvertible {
 extension FileStatus {
     /// Whether the file may hold a secret. systemd and Kubernetes keep one in a file of root, and let a service read it by the
     /// permissions of the group.
-    package var isPrivate: Bool { permissions & (owner == 0 && geteuid() != 0 ? 0o037 : 0o077) == 0 }
+    package var isPrivate: Bool { permissions & (owner == 0 && (geteuid() != 0 || group != 0) ? 0o037 : 0o077) == 0 }
 }
 
 /// Comment lines, and one line with a key.
@@ -129,7 +129,7 @@ private struct KeyFile {
                 throw InvalidKey("it is a directory or a device: name a file that 'phi keygen NAME' wrote")
             }
             guard let text = readText(of: path, size: 4096) else {
-                throw InvalidKey("\(lastErrorText): give it to this user with 'chown \(geteuid()) \(printable(path))'")
+                throw InvalidKey("\(lastErrorText): \(adviceOnReading(secretIn: printable(path)))")
             }
             let words = text.split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
                 .flatMap { $0.split(whereSeparator: \.isWhitespace) }

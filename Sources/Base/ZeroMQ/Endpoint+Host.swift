@@ -8,7 +8,7 @@ extension Endpoint {
         return String(host.hasPrefix("[") && host.hasSuffix("]") ? host.dropFirst().dropLast() : host)
     }
     /// Nil for a name. The zone of a link-local address is left out.
-    private var numericHost: InternetAddress? {
+    package var numericHost: InternetAddress? {
         destination.flatMap { InternetAddress($0.contains(":") ? String($0.prefix { $0 != "%" }) : $0) }
     }
 

@@ -37,15 +37,51 @@ package struct Socket: ~Copyable {
         return try bound(endpoint)
     }
 
+    /// Binds as a service does, which must come up whenever it can: the machine may get the address later.
+    ///
+    /// - Parameter all: The socket's endpoints, in the order in which they are bound. One at `*` may have the port of others.
+    @discardableResult
+    package borrowing func serve(at endpoint: Endpoint, among all: [Endpoint]) throws(ZeroMQError) -> Endpoint {
+        guard let port = endpoint.port, port != 0 else { return try bind(to: endpoint) }
+        let atPort = all.filter { $0.port == port }
+        let sharesPort = atPort.count > 1 && atPort.count { $0.host == "*" } == 1
+        let hosts = endpoint.isLocalhost ? ["127.0.0.1", "::1"] : ["0.0.0.0", "::"]
+        let addresses = (endpoint.isDualStack ? hosts.map { InternetAddress($0) } : [endpoint.numericHost]).compactMap(
+            \.self)
+        guard let first = addresses.first, sharesPort || first.isMissing else { return try bind(to: endpoint) }
+        func failure(_ code: Int32) -> ZeroMQError {
+            ZeroMQError(code: code, operation: .bind, subject: endpoint.address)
+        }
+
+        // Linux would share the port with another process of this user too.
+        if sharesPort, endpoint == atPort.first,
+            let trial = InternetAddress("0.0.0.0")?.openListener(port: port, backlog: 0)
+        {
+            guard trial.code == 0 else { throw failure(trial.code) }
+            close(trial.descriptor)
+        }
+        for address in addresses {
+            let listener = address.openListener(
+                port: port, backlog: try value(of: .backlog), inAdvance: true, sharesPort: sharesPort)
+            if listener.code == 0 {
+                try bind(to: endpoint.at(address.description), listener: listener.descriptor)
+            } else if address == first || listener.code != EAFNOSUPPORT {
+                throw failure(listener.code)
+            }
+        }
+        return endpoint.at(first.description)
+    }
+
     /// Two listeners, and not one for both families: peers of IPv4 then keep their usual addresses in logs and events.
     private borrowing func bindBothFamilies(_ endpoint: Endpoint) throws(ZeroMQError) -> Endpoint {
         let (isLoopback, backlog) = (endpoint.isLocalhost, try value(of: .backlog))
         func failure(_ code: Int32) -> ZeroMQError {
             ZeroMQError(code: code, operation: .bind, subject: endpoint.address)
         }
+        let second = InternetAddress.ipv6(isLoopback: isLoopback)
         // A given port is taken for IPv6 first, so that a failure leaves nothing bound.
         var listener = endpoint.port.flatMap {
-            $0 == 0 ? nil : openIPv6Listener(port: $0, isLoopback: isLoopback, backlog: backlog)
+            $0 == 0 ? nil : second.openListener(port: $0, backlog: backlog)
         }
         if let code = listener?.code, code == EADDRINUSE || code == EMFILE { throw failure(code) }
         let first: Endpoint
@@ -56,7 +92,7 @@ package struct Socket: ~Copyable {
             if let descriptor = listener?.descriptor, descriptor >= 0 { close(descriptor) }
             throw error.operation == .bind ? failure(error.code) : error
         }
-        listener = listener ?? first.port.map { openIPv6Listener(port: $0, isLoopback: isLoopback, backlog: backlog) }
+        listener = listener ?? first.port.map { second.openListener(port: $0, backlog: backlog) }
         if let descriptor = listener?.descriptor, descriptor >= 0 {
             try bind(to: first.at(isLoopback ? "::1" : "::"), listener: descriptor)
         }

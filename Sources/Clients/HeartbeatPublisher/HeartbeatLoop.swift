@@ -9,6 +9,8 @@ import ZeroMQ
 final class PublisherState: Sendable {
     /// The last message of the publisher; nil if it falls silent. The caller that stops it decides.
     let lastReport = Mutex<Heartbeat.Report?>(nil)
+    /// What its goodbye announces; nil if the node leaves for good.
+    let absence = Mutex<Duration?>(nil)
     let isSubscribed = Atomic<Bool>(false)
     /// When a heartbeat first went to a detector that had subscribed, in nanoseconds; `.max` before that.
     let firstDelivery = Atomic<Int64>(.max)
@@ -68,6 +70,11 @@ struct HeartbeatLoop: ~Copyable {
         try waitForSubscribers(atMost: report == .failed ? .seconds(1) : .milliseconds(400))
         if sender.repetitions.cancel(), isSent { try sender.send(beat, announcing: announcement) }
         try sender.lingerOnClose()
+        if let time = state.absence.withLock({ $0 }) {
+            var reason = FailureReason("it restarts", of: announcement.identity)
+            reason.backWithin = time
+            try sender.send(reason)
+        }
         (beat.sequence, beat.sent) = (beat.sequence &+ 1, MonotonicClock.now.nanoseconds)
         beat.report = report
         try sender.send(beat, announcing: announcement)

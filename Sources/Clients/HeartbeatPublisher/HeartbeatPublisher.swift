@@ -129,6 +129,12 @@ public final class HeartbeatPublisher: Sendable {
     /// Like the synchronous `leave()`, without blocking the thread of the task.
     public func leave() async { await offPool { $0.leave() } }
 
+    /// Says goodbye. With a time, detectors suspect the node if it is not back by then.
+    package func leave(backWithin time: Duration?) async {
+        state.absence.withLock { $0 = time }
+        await leave()
+    }
+
     /// Reports that the node failed, and stops. Detectors suspect it at once, and not only after its timeout.
     ///
     /// It also gets through after a life of milliseconds: like `leave()`, it waits for connections that are under way, here for up to a

@@ -1,12 +1,17 @@
 import Basics
 
-/// Why a probe of a node failed, such as `status 503`. It is no heartbeat and changes no verdict: a detector only quotes it.
+/// Why a probe of a node failed, such as `status 503`, or why a node says goodbye. It is no heartbeat, and changes no verdict by itself.
 ///
 /// It travels in a `SideFrame`.
 package struct FailureReason: Hashable, Sendable {
     package let node: NodeIdentity
     /// Without control characters.
     package let text: String
+    /// Before a goodbye: the time within which the node will be back. Older detectors ignore it, and see a plain goodbye.
+    package var backWithin: Duration?
+
+    /// A goodbye must not hide an expected node for longer.
+    private static let longestAbsence = 3600  // s
 
     /// Even if JSON must escape all of them, the frame stays below `HeartbeatFrame.maximumSize`.
     package static let maxBytes = 200
@@ -28,10 +33,15 @@ package struct FailureReason: Hashable, Sendable {
     package init?(_ frame: SideFrame) {
         guard frame.kind == .reason, let text = frame.node.labels["reason"] else { return nil }
         self.init(text, of: frame.node.identity)
+        if let seconds = frame.node.labels["back_within"].flatMap({ Int($0) }), seconds > 0 {
+            backWithin = .seconds(min(seconds, Self.longestAbsence))
+        }
     }
 
     package var frame: [UInt8] {
-        guard let announcement = try? NodeAnnouncement(identity: node, labels: ["reason": text]) else { return [] }
+        var labels = ["reason": text]
+        labels["back_within"] = backWithin.map { "\($0.components.seconds)" }
+        guard let announcement = try? NodeAnnouncement(identity: node, labels: labels) else { return [] }
         return SideFrame(.reason, announcement).bytes
     }
 }

@@ -4,7 +4,7 @@ import PhiAccrual
 public struct Problem: Codable, Hashable, Sendable {
     /// In the order in which they are listed.
     package enum Kind: String, CaseIterable, Sendable {
-        case overload, hold, store, limit, cluster, gossip
+        case address, overload, hold, store, limit, cluster, gossip
         case refusedSender = "refused-sender"
         case sharedName = "shared-name"
         case reload, roles

@@ -1,3 +1,4 @@
+import Invitations
 import Platform
 
 /// systemd, if it started this process. Without it, nothing is sent.
@@ -34,6 +35,21 @@ package enum ServiceManager {
         var file = stat()
         return fstat(STDERR_FILENO, &file) == 0 && variable("JOURNAL_STREAM") == "\(file.st_dev):\(file.st_ino)"
     }()
+
+    /// How long the node will be away, if it is stopped for a reboot or a restart. The agent's unit then leaves a mark before SIGTERM.
+    package static var plannedAbsence: Duration? {
+        runtimeFile("phi-returns").flatMap(FileStatus.init) == nil ? nil : .seconds(600)
+    }
+
+    /// Leaves the result of a reload where `ExecReload` of Phi's units waits for it.
+    package static func reportReload(isAccepted: Bool) {
+        guard let path = runtimeFile("phi-reload") else { return }
+        try? replaceFile(at: path, with: isAccepted ? "accepted\n" : "rejected\n", permissions: 0o600)
+    }
+
+    private static func runtimeFile(_ name: String) -> String? {
+        variable("RUNTIME_DIRECTORY").map { "\($0.prefix { $0 != ":" })/\(name)" }
+    }
 
     package static func notify(_ notification: Notification) {
         let text =

@@ -2,6 +2,7 @@ import ArgumentParser
 import Basics
 import ChildProcesses
 import CommandSupport
+import EventLoop
 import HeartbeatFormat
 import HeartbeatPublisher
 import Platform
@@ -54,7 +55,7 @@ package struct BeatCommand: AsyncParsableCommand {
     var statedGroup: String?
     @Option(
         help:
-            "Name of the node within its group (default after 'phi join': the invited node, or the host name). Not with --lines."
+            "Name of the node within its group (default after 'phi join', and for an empty name: the invited node, or the host name). Not with --lines."
     )
     var node: String?
     @Flag(help: "Report one run of a job.")
@@ -101,8 +102,8 @@ package struct BeatCommand: AsyncParsableCommand {
 
     package func validate() throws {
         if invalidInvitation != nil { return try validateProgram() }
-        _ = try group
-        guard try lines || node != nil || !once && invitation != nil else {
+        _ = try naming.group
+        guard try lines || node != nil || !once && !naming.invitations.isEmpty else {
             throw ValidationError(
                 "--node is missing: give the node a name, or use --lines for nodes that lines of text name")
         }
@@ -152,30 +153,19 @@ package struct BeatCommand: AsyncParsableCommand {
     private var program: Program? {
         arguments.isEmpty ? command.map(Program.init(shell:)) : Program(arguments: arguments)
     }
-    private var invitation: Invitation? { get throws { try DetectorSearch(for: .heartbeats).invitation() } }
+    private var naming: NodeNaming {
+        // The agent's unit passes its variable NODE, which is usually empty.
+        let name = node == "" && !once ? nil : node
+        return NodeNaming(statedGroup: statedGroup, statedName: lines ? "n" : name)
+    }
     /// Why a job with a program has no name. That must not cost its run.
     private var invalidInvitation: (any Error)? {
-        guard once, statedGroup == nil, wholeName == nil, program != nil else { return nil }
+        guard once, naming.needsInvitation, program != nil else { return nil }
         var obstacle: String?
         do { _ = try DetectorSearch(for: .heartbeats).invitation { obstacle = $0 } } catch { return error }
         return obstacle.map(InvalidInvitation.init)
     }
-    private var group: String {
-        get throws {
-            if let group = try statedGroup ?? wholeName?.group ?? invitation?.group { return group }
-            throw ValidationError("--group is missing: name the node's group, or run 'phi join' as this user first")
-        }
-    }
-    private var wholeName: NodeIdentity? {
-        guard let parts = node?.split(separator: "/", maxSplits: 1), parts.count == 2 else { return nil }
-        return try? NodeIdentity(group: String(parts[0]), name: String(parts[1]))
-    }
-    private var identity: NodeIdentity {
-        get throws {
-            if let wholeName, try wholeName.group == group { return wholeName }
-            return try NodeIdentity(group: group, name: node ?? (lines ? nil : invitation?.nodeName(in: group)) ?? "n")
-        }
-    }
+    private var identity: NodeIdentity { get throws { try naming.identity } }
     private var announcement: NodeAnnouncement {
         get throws {
             try NodeAnnouncement(
@@ -205,7 +195,7 @@ package struct BeatCommand: AsyncParsableCommand {
         let signals = await trapStopSignals()
         let publisher = try startPublisher()
         await untilStopped(by: signals) { await waitForTimeLimit(reportingOn: publisher) }
-        await publisher.leave()
+        await publisher.leave(backWithin: ServiceManager.plannedAbsence)
     }
 
     private func run(_ program: Program) async throws {
@@ -214,7 +204,11 @@ package struct BeatCommand: AsyncParsableCommand {
         let missingDetector = Task { await reportMissingDetector(of: publisher) }
         let status = await run(program, under: supervisor) { ending in
             missingDetector.cancel()
-            if ending == .failed { await publisher.fail() } else if ending == .finished { await publisher.leave() }
+            if ending == .failed {
+                await publisher.fail()
+            } else if ending == .finished {
+                await publisher.leave(backWithin: ServiceManager.plannedAbsence)
+            }
         }
         if status != 0 { throw ExitCode(status) }
     }
@@ -266,7 +260,7 @@ package struct BeatCommand: AsyncParsableCommand {
         try connect.reportSecurityProblems(as: .publish)
         let isDelivered = try end.deliver(to: connect, binding: bind, within: .seconds(10))
         if let problem = isDelivered
-            ? Invitation.refusal(of: node.identity, at: connect) : Self.noDetector(at: connect + bind)
+            ? naming.refusal(at: connect) : Self.failedHandshake(at: connect) ?? Self.noDetector(at: connect + bind)
         {
             Console.error(problem)
             if status == 0 { status = 2 }
@@ -320,7 +314,7 @@ package struct BeatCommand: AsyncParsableCommand {
         let identity = announcement.identity
         var configuration = HeartbeatPublisher.Configuration(identity: identity, interval: every ?? .seconds(1))
         (configuration.connect, configuration.bind) = try endpoints
-        if let refusal = Invitation.refusal(of: identity, at: configuration.connect) { Console.note(refusal) }
+        if let refusal = naming.refusal(at: configuration.connect) { Console.note(refusal) }
         configuration.labels = announcement.labels
         let publisher = try HeartbeatPublisher(configuration)
         for endpoint in publisher.boundEndpoints { Console.note("publishing heartbeats of \(identity) at \(endpoint)") }
@@ -351,6 +345,14 @@ extension BeatCommand {
         ServiceManager.notify(.stopping)
     }
 
+    private static func failedHandshake(at endpoints: [Endpoint]) -> String? {
+        for endpoint in endpoints where endpoint.security.hasKeys {
+            let trial = TrialHandshake(as: .publish, with: endpoint, within: .seconds(1))
+            if case .failed(let failure) = trial { return "the run is not reported: \(failure)" }
+        }
+        return nil
+    }
+
     private static func noDetector(at endpoints: [Endpoint]) -> String {
         "no detector receives the heartbeats at \(endpoints.joined(separator: ", ")): check that 'phi detect' runs there, "
             + "that this is its endpoint of heartbeats, and that no detector of a cluster or shard is left out"
@@ -376,7 +378,7 @@ extension BeatCommand {
 
 extension BeatCommand {
     private func runLines() async throws {
-        var configuration = LineHeartbeats.Configuration(group: try group)
+        var configuration = LineHeartbeats.Configuration(group: try naming.group)
         (configuration.labels, configuration.pattern) = (try announcement.labels, pattern)
         configuration.interval = every
         (configuration.connect, configuration.bind) = try endpoints

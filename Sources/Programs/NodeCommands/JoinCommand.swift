@@ -15,8 +15,8 @@ package struct JoinCommand: ParsableCommand {
             read. All commands and the Python package then find the detector by that file. If the connection fails, the exit \
             status is 2, and the file stays as it was. A further join keeps the rights that the machine has.
 
-            The file is ~/.config/phi/invitation. For root, it is /etc/phi/invitation, which the systemd units use too, unless \
-            the invitation is for an operator. A container needs no file: set the variable PHI_INVITATION to the token.
+            The file is ~/.config/phi/invitation. For root, it is /etc/phi/invitation, unless the invitation is for an operator. \
+            The systemd units and the group phi-agent use that file, and running units are restarted. A container needs no file: set the variable PHI_INVITATION to the token.
 
             Example: phi join - < token.txt
             """)
@@ -54,9 +54,23 @@ package struct JoinCommand: ParsableCommand {
             Console.print(
                 "It replaces one to \(replaced.rights) at \(replaced.address). Restart the programs that use it.")
         }
-        let next =
-            invitation.patterns.isEmpty ? "phi status" : "phi beat" + (invitation.group == nil ? " --group GROUP" : "")
-        if output == nil { Console.print("Next: \(next)") }
+        for (old, new) in all.renamedNodes(after: former) {
+            Console.print(
+                "Without --node, \(old) is now called \(new). If Phi watches the old name, run 'phi forget \(old)'.")
+        }
+        if file.isOfSystem, let sentence = PackagedUnits.restartUsersOfInvitation() { Console.print(sentence) }
+        if output == nil { Console.print("Next: \(Self.nextStep(with: invitation, in: file))") }
+    }
+
+    private static func nextStep(with invitation: Invitation, in file: InvitationFile) -> String {
+        guard !invitation.patterns.isEmpty else { return "phi status" }
+        let command = "phi beat" + (invitation.group == nil ? " --group GROUP" : "")
+        guard PackagedUnits.hasAgent else { return command }
+        guard file.isOfSystem else {
+            return
+                "\(command). The service phi-beat does not use this user's invitation: for that, join again with sudo."
+        }
+        return "sudo systemctl enable --now phi-beat@\(invitation.group ?? "GROUP")"
     }
 
     private func isRefused(_ invitation: Invitation) -> Bool {
@@ -124,31 +138,5 @@ package struct JoinCommand: ParsableCommand {
         case .failed:
             "the detector at \(endpoint) does not have the key that the invitation expects: run 'phi invite' there again"
         }
-    }
-}
-
-extension Invitation {
-    private var parts: [(group: String, name: String)] {
-        patterns.map { $0.split(separator: "/") }.map { (String($0[0]), String($0[1])) }
-    }
-
-    private static func isLiteral(_ part: String) -> Bool { !part.contains { "*?[\\".contains($0) } }
-
-    /// Why the detector will refuse this node, as far as the machine's invitations show that.
-    static func refusal(of node: NodeIdentity, at detectors: [Endpoint]) -> String? {
-        guard let invitation = try? DetectorSearch(for: .heartbeats, node: node).invitation(),
-            detectors.contains(where: { $0.security == invitation.security }), !invitation.covers(node)
-        else { return nil }
-        return "the detector refuses \(node): the invitation only allows this machine to \(invitation.rights); "
-            + "make one with more patterns, and join again"
-    }
-
-    /// That of the first pattern; nil if it has a wildcard.
-    var group: String? { parts.first.flatMap { Self.isLiteral($0.group) ? $0.group : nil } }
-
-    /// The one node that is invited in this group, or else the host name up to its first dot.
-    func nodeName(in group: String) -> String {
-        let names = parts.filter { $0.group == group }.map(\.name)
-        return names.count == 1 && Self.isLiteral(names[0]) ? names[0] : String(Machine.name.prefix { $0 != "." })
     }
 }

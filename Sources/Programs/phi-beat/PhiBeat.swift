@@ -1,6 +1,6 @@
 import ArgumentParser
 import Basics
-import CWorkerPriority
+import CReplacements
 import CommandSupport
 import NodeCommands
 

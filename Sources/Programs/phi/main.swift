@@ -1,4 +1,4 @@
-import CWorkerPriority
+import CReplacements
 import CommandSupport
 import PhiCommands
 

@@ -40,7 +40,7 @@ struct ClusterRun: ~Copyable {
             presence: own.presenceLevel(among: levels))
         session = ClusterSession(member, identity, etcd: etcd)
         session.sharing = ClusterSharing(files.progress, started: etcd.civilTime)
-        session.sharing?.address = configuration.security.listen?.description ?? ""
+        session.sharing?.address = configuration.security.listen?.advertised.description ?? ""
         invitations = SharedInvitations(configuration)
         link.update { $0.id = identity.id }
         (self.etcd, self.link, self.logger, self.files) = (etcd, link, logger, files)

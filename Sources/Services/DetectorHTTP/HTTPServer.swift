@@ -39,8 +39,21 @@ package final class HTTPServer: Sendable {
                 continuation.yield(channel.localAddress?.port)
             }, eventLoopGroup: HTTPThread.shared.group,
             logger: Logger(label: "phi.http") { _ in SwiftLogNoOpLogHandler() })
+        // The detector starts without the address, and lists that as a problem.
+        let isLate = InternetAddress(address.host)?.isMissing == true
+        if isLate { continuation.yield(nil) }
         task = Task(executorPreference: HTTPThread.shared) {
-            do { try await server.run() } catch { continuation.finish(throwing: error) }
+            do {
+                while isLate, InternetAddress(address.host)?.isMissing == true {
+                    try await Task.sleep(for: .seconds(1))
+                }
+                try await server.run()
+            } catch {
+                if isLate, !Task.isCancelled {
+                    access.problems.set(.address, to: "\(CannotServeHTTP(address: address, error: error))")
+                }
+                continuation.finish(throwing: error)
+            }
         }
         var bound = address
         do {

@@ -13,7 +13,7 @@ package enum AccessAlert: Hashable, Sendable {
 /// A machine that has joined is heard, or a person is told the true reason. A mistake that is not repeated, and a stranger, alert no one.
 extension AccessControl {
     private var entrance: Entrance {
-        Entrance(rules, servers: serverFingerprints, listen: settings.listen?.description, listenKey: listenFingerprint)
+        Entrance(rules, servers: serverFingerprints, listen: settings.listen, listenKey: listenFingerprint)
     }
 
     private func survey(at now: Instant) -> Entrance.Survey {
@@ -48,10 +48,10 @@ extension AccessControl {
         let verdict = transition.to
         guard verdict == .suspected else {
             if verdict == .forgotten {
-senders.book.withLock { $0.forget(node) }
-// Only an operator dismisses a refusal. The end of retention has a cause.
-if transition.evidence.cause == nil { _ = problems.forgetRefusals { $0 == node } }
-}
+                senders.book.withLock { $0.forget(node) }
+                // Only an operator dismisses a refusal. The end of retention has a cause.
+                if transition.evidence.cause == nil { _ = problems.forgetRefusals { $0 == node } }
+            }
             if verdict.isUp || verdict == .left {
                 senders.book.withLock { $0.note(verdict == .left ? .left : .up, of: node) }
             }
@@ -109,7 +109,8 @@ if transition.evidence.cause == nil { _ = problems.forgetRefusals { $0 == node }
         let refused = unseen.map { Problem(.refusedSender, "\($0) is refused: \($1)", about: $0) }.sorted {
             $0.text < $1.text
         }
-        return lockouts.map { Problem(.refusedSender, $0) } + seen + refused + expiring
+        let missing = addresses.problems.map { Problem(.address, $0) }
+        return missing + lockouts.map { Problem(.refusedSender, $0) } + seen + refused + expiring
     }
 
     /// A sentence for each way in which the detector's start has shut out known nodes.
@@ -127,7 +128,9 @@ if transition.evidence.cause == nil { _ = problems.forgetRefusals { $0 == node }
         let survey = survey(at: now)
         var alerts = expiryAlerts(in: survey)
         alerts.merge(refusalAlerts(in: survey, after: open, at: now)) { first, _ in first }
-        alerts[.lockout] = lockouts.first.map { $0.prefix(1).uppercased() + $0.dropFirst() }
+        alerts[.lockout] = (addresses.lastingProblem(at: now) ?? lockouts.first).map {
+            $0.prefix(1).uppercased() + $0.dropFirst()
+        }
         return alerts
     }
 
@@ -152,7 +155,9 @@ if transition.evidence.cause == nil { _ = problems.forgetRefusals { $0 == node }
         return alerts
     }
 
-    private func refusalAlerts(in survey: Entrance.Survey, after open: Set<AccessAlert>, at now: Instant) -> [AccessAlert: String] {
+    private func refusalAlerts(in survey: Entrance.Survey, after open: Set<AccessAlert>, at now: Instant)
+        -> [AccessAlert: String]
+    {
         var alerts: [AccessAlert: String] = [:]
         var refused = Dictionary(uniqueKeysWithValues: survey.refused.map { ($0, "\($0) is refused: \($1)") })
         for (node, text) in problems.repeatedRefusals(at: now) where refused[node] == nil {

@@ -15,6 +15,7 @@ package final class AccessControl: Sendable {
     package let audit: AuditTrail
     package let problems = ProblemBoard()
     package let senders: KnownSenders
+    package let addresses = OwnAddresses()
     package let hasWarnedOfProxy = Atomic(false)
     /// That of the key with which invited machines are met.
     package let listenFingerprint: String?
@@ -106,7 +107,7 @@ package final class AccessControl: Sendable {
         endpoints.map { endpoint in
             var key = settings.previousEndpoints.contains(endpoint) ? previousKey : key
             if settings.isKeyOnlyForListen { key = nil }
-            if settings.listen?.endpoints.contains(endpoint) == true { key = listenKey }
+            if DetectorSocket.allCases.flatMap(listening).contains(endpoint) { key = listenKey }
             var secured = endpoint.with(key.map { .server($0, domain: port.rawValue) } ?? withoutKeys)
             secured.fileMode = settings.ipcMode
             return secured
@@ -114,7 +115,7 @@ package final class AccessControl: Sendable {
     }
     /// The endpoint of `listen`, if there is one. Bind it last: after a key, libzmq asks the ZAP handler about peers without one too.
     package func listening(_ socket: DetectorSocket) -> [Endpoint] {
-        settings.listen.map { [$0.endpoint(socket)] } ?? []
+        settings.listen.map { [$0.listener(socket)] } ?? []
     }
     package var withoutKeys: Endpoint.Security { settings.isInsecure ? .insecure : .localOnly }
 

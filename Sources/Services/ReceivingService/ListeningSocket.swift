@@ -30,7 +30,7 @@ package struct ListeningSocket: ~Copyable {
 
     package mutating func bind(to endpoints: [Endpoint]) throws(ZeroMQError) {
         for endpoint in endpoints {
-            let resolved = try socket.bind(to: endpoint)
+            let resolved = try socket.serve(at: endpoint, among: endpoints)
             bound.append(resolved)
             rebindings.append(endpoint.rebinding(resolved))
         }
@@ -71,7 +71,7 @@ package struct ListeningSocket: ~Copyable {
     package mutating func bindAgain(at now: Instant) -> Bool {
         guard !unbound.isEmpty, now >= bindsAt else { return false }
         while let endpoint = unbound.first {
-            do { try socket.bind(to: endpoint) } catch { return false }
+            do { try socket.serve(at: endpoint, among: rebindings) } catch { return false }
             unbound.removeFirst()
         }
         return true

@@ -74,7 +74,8 @@ package final class ProblemBoard: Sendable {
                 state.refusals[oldest.key] = nil
             }
             let isAtHandshake = if case .key = sender { true } else { false }
-state.refusals[sender] = Refusal(text: text(), node: node, first: now, last: now, isAtHandshake: isAtHandshake, holder: holder)
+            state.refusals[sender] = Refusal(
+                text: text(), node: node, first: now, last: now, isAtHandshake: isAtHandshake, holder: holder)
         }
     }
 
@@ -82,7 +83,8 @@ state.refusals[sender] = Refusal(text: text(), node: node, first: now, last: now
         state.withLock { state in
             guard !state.refusals.isEmpty else { return }
             state.refusals = state.refusals.filter { _, refusal in
-                let isCorrectedGroup = refusal.node?.name == node.name && refusal.holder == holder && !refusal.isRepeated
+                let isCorrectedGroup =
+                    refusal.node?.name == node.name && refusal.holder == holder && !refusal.isRepeated
                 return refusal.node != node && !isCorrectedGroup
             }
         }
@@ -94,9 +96,10 @@ state.refusals[sender] = Refusal(text: text(), node: node, first: now, last: now
             guard !state.refusals.isEmpty else { return }
             let key = key()
             state.refusals = state.refusals.filter { sender, refusal in
-guard case .key(let refusedKey, let refusedAddress) = sender else { return true }
-let isReplaced = refusedAddress == address && refusal.node == nil && InternetAddress(address)?.isLoopback == false
-return refusedKey != key && !isReplaced
+                guard case .key(let refusedKey, let refusedAddress) = sender else { return true }
+                let isReplaced =
+                    refusedAddress == address && refusal.node == nil && InternetAddress(address)?.isLoopback == false
+                return refusedKey != key && !isReplaced
             }
         }
     }

@@ -1,4 +1,5 @@
 import HeartbeatProtocol
+import Invitations
 import PhiAccrual
 
 /// The way into a detector at one time. It judges whether the nodes of a `SenderBook` would still get in. Pure.
@@ -22,11 +23,11 @@ package struct Entrance: Sendable {
     }
     private let rules: AccessRules
     private let servers: Set<String>
-    private let listen: String?
+    private let listen: DetectorAddress?
     private let listenKey: String?
 
     /// `servers` has the fingerprints of all keys of the detector, and `listenKey` the one that invited machines meet.
-    package init(_ rules: AccessRules, servers: Set<String>, listen: String?, listenKey: String?) {
+    package init(_ rules: AccessRules, servers: Set<String>, listen: DetectorAddress?, listenKey: String?) {
         self.rules = rules
         self.servers = servers
         self.listen = listen
@@ -36,7 +37,7 @@ package struct Entrance: Sendable {
     /// Nil if the node would get in as it did last time, or is not in the book.
     package func obstacle(for node: NodeIdentity, in book: SenderBook) -> Obstacle? {
         guard let record = book.records[node] else { return nil }
-        if let address = record.listen, address != listen, !book.forwardedAddresses.contains(address) {
+        if let address = record.listen, listen?.includes(address) != true, !book.forwardedAddresses.contains(address) {
             let reason = "the detector no longer listens at \(address)"
             return Obstacle(
                 reason: reason, lockout: "\(reason). Start it with --listen \(address), or let the machines join again")

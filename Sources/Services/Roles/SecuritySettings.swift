@@ -32,7 +32,8 @@ package struct SecuritySettings: Hashable, Sendable {
 
     /// Where a user finds a role file, for advice.
     package func place(of role: Role) -> String {
-        areRolesOnlyForListen ? "keys/roles/\(role.rawValue) in the state directory" : "the file '\(role.rawValue)' of --roles"
+        areRolesOnlyForListen
+            ? "keys/roles/\(role.rawValue) in the state directory" : "the file '\(role.rawValue)' of --roles"
     }
 
     /// Why the settings do not fit together; nil if they do.

@@ -38,6 +38,7 @@ extension DetectorInput {
         case .advance: .advance
         case .commonCause: .commonCause
         case .pingDetails: .pingDetails
+        case .absence: .absence
         case .sharedJob: .sharedJob
         case .runStart: .runStart
         case .wallOffset: .wallOffset

@@ -26,6 +26,7 @@ import Testing
     @Test(arguments: releases) func `are read as the inputs that were written`(release: String, format: UInt32) throws {
         let entries = try GoldenEntry.all(in: "records.txt", of: release)
         var specimens = try DetectorInput.specimens().filter { if case .sharedJob = $0 { format >= 10 } else { true } }
+        specimens.removeAll { if case .absence = $0 { true } else { false } }
         if format < 8 { specimens = try specimens.compactMap(format == 5 ? \.inFormat5 : \.inFormat7) }
         let inputs = specimens.map(RecordingItem.input)
         let (first, last): (RecordingItem, RecordingItem) = (
@@ -39,7 +40,7 @@ import Testing
 extension DetectorInput {
     fileprivate var inFormat7: DetectorInput? {
         switch self {
-        case .commonCause, .pingDetails, .runStart, .wallOffset, .sharedJob: nil
+        case .commonCause, .pingDetails, .runStart, .wallOffset, .sharedJob, .absence: nil
         default: self
         }
     }
@@ -47,7 +48,7 @@ extension DetectorInput {
     /// Nil if that format has no such record.
     fileprivate var inFormat5: DetectorInput? {
         switch self {
-        case .refusal, .commonCause, .pingDetails, .runStart, .wallOffset, .sharedJob: nil
+        case .refusal, .commonCause, .pingDetails, .runStart, .wallOffset, .sharedJob, .absence: nil
         case .formerRules(let recovery, let hold): .formerRules(recovery, hold?.inFormat5)
         case .rules(let table, let now):
             .rules(RuleTable(table.all.inFormat5, groups: table.groups.mapValues(\.inFormat5)), at: now)

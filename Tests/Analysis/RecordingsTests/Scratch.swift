@@ -91,7 +91,8 @@ extension DetectorInput {
             .pingDetails(try detailsOfPing(), of: key, at: instant(6_016)),
             .runStart(PingDetails(), of: key, at: instant(6_017)),
         ] + sharedJobs(of: key).map { .sharedJob($0, of: key, at: instant(6_017)) } + [
-            .wallOffset(-9, at: instant(6_018))
+            .absence(key, for: .seconds(600), at: instant(6_017)),
+            .wallOffset(-9, at: instant(6_018)),
         ]
     }
 

@@ -6,7 +6,7 @@ import Testing
 @testable import ZeroMQ
 
 private var hasIPv6: Bool {
-    let descriptor = openIPv6Listener(port: 0, isLoopback: true, backlog: 1).descriptor
+    let descriptor = InternetAddress.ipv6(isLoopback: true).openListener(port: 0, backlog: 1).descriptor
     return descriptor >= 0 && close(descriptor) == 0
 }
 

@@ -44,8 +44,8 @@ import Testing
     @Test func `leaves the list when its mistyped group is corrected`() throws {
         board.noteRefusal(of: .node(try NodeIdentity(group: "job", name: "a")), holder: "k", at: at(0), "refused")
         board.noteAdmission(of: try NodeIdentity(group: "jobs", name: "a"), holder: "another")
-#expect(board.present(at: at(1)).count == 1)
-board.noteAdmission(of: try NodeIdentity(group: "jobs", name: "a"), holder: "k")
+        #expect(board.present(at: at(1)).count == 1)
+        board.noteAdmission(of: try NodeIdentity(group: "jobs", name: "a"), holder: "k")
         #expect(board.present(at: at(1)).isEmpty)
     }
 

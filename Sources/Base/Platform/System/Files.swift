@@ -51,6 +51,7 @@ package struct FileStatus: Hashable, Sendable {
     package let isRegular: Bool
     package let isFolder: Bool
     package let owner: UInt32
+    package let group: UInt32
     package let size: Int
     private let version: SIMD3<Int>
 
@@ -65,6 +66,7 @@ package struct FileStatus: Hashable, Sendable {
         #endif
         (isRegular, isFolder) = (status.st_mode & S_IFMT == S_IFREG, status.st_mode & S_IFMT == S_IFDIR)
         (permissions, owner, size) = (UInt16(status.st_mode & 0o777), status.st_uid, Int(status.st_size))
+        group = status.st_gid
         version = [Int(truncatingIfNeeded: status.st_ino), changed.tv_sec, changed.tv_nsec]
     }
 }
@@ -96,4 +98,14 @@ package var lastErrorText: String { String(cString: strerror(errno)) }
 /// The value of an environment variable; nil if it is not set, or empty.
 package func environmentValue(_ name: String) -> String? {
     getenv(name).flatMap { $0.pointee == 0 ? nil : String(cString: $0) }
+}
+
+/// How to let this process read a secret, and no other user.
+package func adviceOnReading(secretIn path: String) -> String {
+    let group = getgrgid(getegid()).map { String(cString: $0.pointee.gr_name) } ?? ""
+    // All units of the package are in the group phi.
+    guard ["phi", "phi-watch", "phi-probe", "phi-relay"].contains(group) else {
+        return "give it to this user with 'chown \(geteuid()) \(path)'"
+    }
+    return "let the service read it with 'chown root:phi \(path); chmod 640 \(path)'"
 }

@@ -1,6 +1,6 @@
 /// An address of a host: IPv4 or IPv6.
 package struct InternetAddress: Hashable, Sendable, CustomStringConvertible {
-    private let isIPv6: Bool
+    package let isIPv6: Bool
     /// In network order; the first four bytes for IPv4.
     private let bytes: SIMD16<UInt8>
 
@@ -25,6 +25,18 @@ package struct InternetAddress: Hashable, Sendable, CustomStringConvertible {
         (isIPv6, self.bytes) = (Int32(address.pointee.sa_family) == AF_INET6, bytes)
     }
 
+    private init(isIPv6: Bool, bytes: SIMD16<UInt8>) {
+        self.isIPv6 = isIPv6
+        self.bytes = bytes
+    }
+
+    /// `::1`, or `::`, which stands for all addresses.
+    package static func ipv6(isLoopback: Bool) -> InternetAddress {
+        var bytes = SIMD16<UInt8>()
+        bytes[15] = isLoopback ? 1 : 0
+        return InternetAddress(isIPv6: true, bytes: bytes)
+    }
+
     /// Whether only programs on this machine can reach it.
     package var isLoopback: Bool { isIPv6 ? self == InternetAddress("::1") : bytes[0] == 127 }
 
@@ -40,17 +52,10 @@ package struct InternetAddress: Hashable, Sendable, CustomStringConvertible {
     ///
     /// - Returns: A socket that can be written when the connection is established or has failed, or the `errno`.
     package func beginConnecting(to port: UInt16) -> (descriptor: Int32, code: Int32) {
-        #if canImport(Glibc)
-            // At once: a program that is started meanwhile must not keep the connection open.
-            let kind = Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue)
-        #else
-            let kind = SOCK_STREAM
-        #endif
-        let descriptor = socket(isIPv6 ? AF_INET6 : AF_INET, kind, 0)
+        let descriptor = openSocket()
         guard descriptor >= 0 else { return (-1, errno) }
         _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
-        _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
-        guard connectSocket(descriptor, port) == 0 || errno == EINPROGRESS else {
+        guard withSocketAddress(port: port, { connect(descriptor, $0, $1) }) == 0 || errno == EINPROGRESS else {
             let code = errno
             close(descriptor)
             return (-1, code)
@@ -58,36 +63,39 @@ package struct InternetAddress: Hashable, Sendable, CustomStringConvertible {
         return (descriptor, 0)
     }
 
-    private func connectSocket(_ descriptor: Int32, _ port: UInt16) -> Int32 {
+    func openSocket() -> Int32 {
+        #if canImport(Glibc)
+            // At once: a program that is started meanwhile must not keep the connection open.
+            return socket(isIPv6 ? AF_INET6 : AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        #else
+            let descriptor = socket(isIPv6 ? AF_INET6 : AF_INET, SOCK_STREAM, 0)
+            if descriptor >= 0 { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
+            return descriptor
+        #endif
+    }
+
+    func withSocketAddress(port: UInt16, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Int32) -> Int32 {
+        func call<Address>(with address: Address) -> Int32 {
+            withUnsafePointer(to: address) {
+                body(UnsafeRawPointer($0).assumingMemoryBound(to: sockaddr.self), socklen_t(MemoryLayout<Address>.size))
+            }
+        }
         if isIPv6 {
             var address = sockaddr_in6()
             (address.sin6_family, address.sin6_port) = (sa_family_t(AF_INET6), port.bigEndian)
             withUnsafeMutableBytes(of: &address.sin6_addr) { target in
                 withUnsafeBytes(of: bytes) { target.copyMemory(from: .init(rebasing: $0.prefix(target.count))) }
             }
-            return connect(descriptor, address)
+            return call(with: address)
         }
         var address = sockaddr_in()
         (address.sin_family, address.sin_port) = (sa_family_t(AF_INET), port.bigEndian)
         withUnsafeMutableBytes(of: &address.sin_addr) { target in
             withUnsafeBytes(of: bytes) { target.copyMemory(from: .init(rebasing: $0.prefix(target.count))) }
         }
-        return connect(descriptor, address)
+        return call(with: address)
     }
 
-    private func connect<Address>(_ descriptor: Int32, _ address: Address) -> Int32 {
-        withUnsafeBytes(of: address) { bytes in
-            bytes.withMemoryRebound(to: sockaddr.self) {
-                connectTo(descriptor, $0.baseAddress, socklen_t(bytes.count))
-            }
-        }
-    }
-}
-
-/// `connect(2)`, under a name that does not collide with a method.
-private func connectTo(_ descriptor: Int32, _ address: UnsafePointer<sockaddr>?, _ size: socklen_t) -> Int32 {
-    guard let address else { return -1 }
-    return connect(descriptor, address, size)
 }
 
 /// The error of a connection that was begun; 0 if it is established.

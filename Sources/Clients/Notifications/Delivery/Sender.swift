@@ -52,7 +52,16 @@ final class Sender: Sendable {
         let pipe: CommandOutput
         do { pipe = try CommandOutput(receive: output) } catch { return .unavailable("\(error)") }
         let ending = command.run(input: request.body ?? [], environment: request.fields, in: commands, output: pipe)
-        return ending.isGood ? .accepted : .rejected("its command \(ending)")
+        return ending.isGood ? .accepted : .rejected("its command \(ending)\(Self.adviceOnSandbox)")
+    }
+
+    /// Empty unless systemd runs this process without the right to gain privileges, as Phi's units do.
+    private static var adviceOnSandbox: String {
+        guard environmentValue("INVOCATION_ID") != nil,
+            readText(of: "/proc/self/status", size: 8192)?.contains("NoNewPrivs:\t1") == true
+        else { return "" }
+        return
+            "; the service's sandbox forbids sendmail (use the receiver 'email'), sudo, and writing to most files (add ReadWritePaths=)"
     }
 
     private func post(_ request: Request, to receiver: Receiver) -> Outcome {

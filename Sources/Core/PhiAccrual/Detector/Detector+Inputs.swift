@@ -10,6 +10,8 @@ extension Detector {
         case .expectation(let identity, let key, let until, let now):
             expect(identity, key: key, until: until, at: now, into: &events)
         case .noExpectation(let key, let now): expectNoLonger(key, at: now, into: &events)
+        case .absence(let key, let time, let now):
+            if let slot = nodes.slot(of: key), !nodes[slot].isJob { clocks.away(slot, for: time, in: nodes, at: now) }
         case .heartbeats(let batch, let now): receive(batch.span, at: now, into: &events)
         case .advance(let now): advance(to: now, into: &events)
         case .ignoredSilence(let start, let end): ignoreSilence(from: start, to: end)

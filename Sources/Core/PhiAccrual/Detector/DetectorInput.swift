@@ -6,6 +6,8 @@ package enum DetectorInput: Hashable, Sendable {
     case expectation(NodeIdentity, NodeKey, until: Instant, at: Instant)
     /// A node that is no longer expected.
     case noExpectation(NodeKey, at: Instant)
+    /// A node is away for a known reason, and has this time to come back. If it has said goodbye, it is missed after that time.
+    case absence(NodeKey, for: Duration, at: Instant)
     /// Heartbeats that arrived at one instant.
     case heartbeats([Heartbeat], at: Instant)
     case advance(to: Instant)
@@ -46,7 +48,8 @@ package enum DetectorInput: Hashable, Sendable {
             .heartbeats(_, let now), .advance(let now), .policies(_, _, let now), .pause(_, _, _, _, let now),
             .resumption(_, let now), .forgetting(_, let now), .closing(_, let now), .rules(_, let now),
             .peerAnswer(_, let now), .refusal(_, _, let now), .commonCause(_, let now),
-            .pingDetails(_, _, let now), .runStart(_, _, let now), .wallOffset(_, let now), .sharedJob(_, _, let now):
+            .pingDetails(_, _, let now), .runStart(_, _, let now), .wallOffset(_, let now), .sharedJob(_, _, let now),
+            .absence(_, _, let now):
             now
         case .ignoredSilence(let start, _): start
         case .timestampUncertainty, .backlog, .formerRules: nil

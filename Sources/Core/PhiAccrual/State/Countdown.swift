@@ -22,8 +22,12 @@ struct Countdown: Hashable, Sendable {
     var persistedAt: Instant?
 
     /// The allowance that `used` refers to. It leaves out a granted time, which the next run does not know.
-    static func allowance<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>) -> Duration? {
-        Allowance.of(slot, level, in: nodes, granted: nodes[slot].state.isWatched ? nil : nodes.joinWithin(slot))?.time
+    static func allowance<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>, after silence: Silence)
+        -> Duration?
+    {
+        Allowance.of(
+            slot, level, in: nodes, granted: nodes[slot].state.isWatched ? nil : nodes.joinWithin(slot),
+            announced: silence.announcedAbsence)?.time
     }
 }
 
@@ -36,7 +40,7 @@ extension Inspector {
         let present = max(.zero, clocks.reading(slot, node, at: now))
         let isHeld = silence.heldUntil != nil && holds.publishedSince(for: node) != nil
         for level in 0..<nodes.levelCount {
-            guard let allowance = Countdown.allowance(slot, level, in: nodes),
+            guard let allowance = Countdown.allowance(slot, level, in: nodes, after: silence),
                 let deadline = clocks.deadline(slot, level, in: nodes)
             else { break }
             var limit = deadline.limit

@@ -49,7 +49,7 @@ struct FormerSilence {
         for (level, deadline) in deadlines.enumerated() where deadline != .never {
             let isRestoredEmpty = silence.restart != nil && nodes.timeout(slot, level) == nil
             if !node.state.isWatched || isRestoredEmpty { silence[level].grantedTime = deadline - zero }
-            guard let allowance = Allowance.of(slot, level, in: nodes, granted: silence[level].grantedTime) else {
+            guard let allowance = Allowance.of(slot, level, in: nodes, after: silence) else {
                 continue
             }
             stored.append(Silence.StoredDeadline(level: level, reading: deadline - zero, allowance: allowance.time))

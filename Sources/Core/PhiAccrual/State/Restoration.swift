@@ -55,6 +55,9 @@ struct Restoration<Model: ArrivalModel> {
             let stopped = min(now, (persistedArrival ?? .never) + .nanoseconds(countdown.silence))
             restoreSuspicions(of: saved, countdown, stopped: stopped, in: &nodes)
             if nodes[slot].isJob { resumeJob(countdown, of: saved.record, stopped: stopped, &silence, in: &nodes) }
+            if isSameLife, nodes[slot].state.phase == .left {
+                silence.announcedAbsence = saved.silence.announcedAbsence
+            }
             // After a kill, the events may show that the persisted silence has ended.
             if isSameLife, nodes[slot].state.continues(saved.record.state) {
                 silence.wasRenewed = saved.silence.wasRenewed
@@ -223,7 +226,8 @@ struct Restoration<Model: ArrivalModel> {
         var deadlines: [Silence.StoredDeadline] = []
         for level in 0..<nodes.levelCount {
             // A level that the earlier run did not have follows the last one.
-            guard let allowance = Countdown.allowance(slot, level, in: nodes), let used = used.prefix(level + 1).last
+            guard let allowance = Countdown.allowance(slot, level, in: nodes, after: silence),
+                let used = used.prefix(level + 1).last
             else { continue }
             if silence[level].grantedTime != nil { silence[level].grantedTime = allowance }
             deadlines.append(
@@ -259,7 +263,7 @@ struct Restoration<Model: ArrivalModel> {
         var expiries = Array(repeating: Instant.earliest, count: nodes.levelCount)
         guard state.phase != .left, let lastHeard = silence.restart?.lastHeard else { return expiries }
         for level in 0..<nodes.levelCount where state.isSuspected(atLevel: level) {
-            guard let allowance = Allowance.of(slot, level, in: nodes, granted: silence[level].grantedTime) else {
+            guard let allowance = Allowance.of(slot, level, in: nodes, after: silence) else {
                 continue
             }
             expiries[level] = lastHeard + allowance.time

@@ -29,7 +29,9 @@ package enum StateLayout {
     package static let runs: UInt32 = 10
     /// Version 11: what a node has announced and delivered, its recent peaks of lateness, and the regularity of its habits.
     static let contract: UInt32 = 11
-    package static let current = contract
+    /// Version 12: the absence that a goodbye has announced.
+    static let absences: UInt32 = 12
+    package static let current = absences
 
     /// What a version says after the version of the model.
     static func suffix(_ layout: UInt32) -> String { " node/\(layout)" }

@@ -53,6 +53,7 @@ extension Silence: BinaryCodable {
             writer.write(level.grantedTime?.nanoseconds)
             writer.write(level.notBefore?.nanoseconds)
         }
+        writer.write(announcedAbsence?.nanoseconds)
     }
 
     init(from reader: inout BinaryReader) throws(CorruptData) {
@@ -77,6 +78,7 @@ extension Silence: BinaryCodable {
                 grantedTime: try reader.optionalDuration(), notBefore: try reader.optionalDuration())
             levels.append(level)
         }
+        if reader.layout >= StateLayout.absences { announcedAbsence = try reader.optionalDuration() }
     }
 }
 

@@ -105,12 +105,13 @@ struct InviteCommand: ParsableCommand {
         let role: Invitation.Purpose = subscriber ? .subscriber : .operator
         let stated = address.compactMap { DetectorAddress($0, defaultPort: detector.address.port) }
         var invitation = Invitation(
-            to: stated.first ?? detector.address,
+            to: stated.first ?? detector.address.advertised,
             server: detector.key,
             key: try CurveSecretKey(), purpose: patterns.isEmpty ? role : .nodes(patterns))
         invitation.alsoSubscribes = subscriber && !patterns.isEmpty
         invitation.others =
-            stated.isEmpty ? folder.clusterAddresses.filter { $0 != detector.address } : Array(stated.dropFirst())
+            stated.isEmpty
+            ? folder.clusterAddresses.filter { $0 != detector.address.advertised } : Array(stated.dropFirst())
         guard invitation.token.count <= Invitation.maxLength else {
             throw ValidationError("too many nodes for one token: use patterns")
         }
@@ -127,6 +128,11 @@ struct InviteCommand: ParsableCommand {
         Console.note(
             "This token is a secret: whoever has it can \(invitation.rights). 'phi invite --revoke \(given)\(state.map { " --state \($0)" } ?? "")' ends that."
         )
+        if stated.isEmpty, detector.address.isWildcard {
+            Console.note(
+                "Machines will connect to \(invitation.address). If they need another address or a name, use --address."
+            )
+        }
         if let end {
             Console.note(
                 "It expires at \(TimeText(isUTC: false, today: .now).format(end)), also for the machines that have joined by then."

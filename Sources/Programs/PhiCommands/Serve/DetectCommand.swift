@@ -91,9 +91,14 @@ struct DetectCommand: AsyncParsableCommand {
     /// Fails if a folder that the detector writes to cannot be used.
     private func checkFolders(of configuration: ServiceConfiguration) throws {
         let folders = [("state", configuration.state), ("record.folder", configuration.record?.folder)]
-        let problems = folders.compactMap { key, path in path.flatMap(OutputFile.obstacle).map { "\(key): \($0)" } }
-        for problem in problems { Console.note("phi: \(problem)") }
-        if !problems.isEmpty { throw ExitCode(2) }
+        var isRefused = false
+        for case (let key, let path?) in folders {
+            guard let obstacle = OutputFile.obstacle(to: path) else { continue }
+            Console.note("phi: \(key): \(obstacle)")
+            // The detector starts on a full disk.
+            if obstacle.code != ENOSPC, obstacle.code != EDQUOT { isRefused = true }
+        }
+        if isRefused { throw ExitCode(2) }
     }
 
 }

@@ -42,7 +42,10 @@ struct DetectorProcess {
         let stated = configuration.security
         access = try AccessControl(
             configuration.state.map { try KeyFolder(inState: $0).prepare(stated) } ?? stated, logger: logger)
-        for lockout in access.lockouts { logger.error("\(lockout)") }
+        access.addresses.watch(
+            access.listening(.heartbeats) + configuration.heartbeats + configuration.events + configuration.control,
+            http: configuration.http?.host)
+        for problem in access.addresses.problems + access.lockouts { logger.error("\(problem)") }
     }
 
     /// Runs until SIGTERM or SIGINT.
@@ -192,6 +195,7 @@ private struct ReloadOnHangUp: Service {
                     .reload,
                     to: reload.refused.isEmpty ? nil : "a part of the last reload needs a restart: the log says which")
                 logger.info("configuration reloaded")
+                ServiceManager.reportReload(isAccepted: true)
             } catch {
                 let lines = (error as? InvalidConfiguration)?.lines ?? ["\(error)"]
                 // The errors may quote a secret of the file, so only the log has them.
@@ -204,6 +208,7 @@ private struct ReloadOnHangUp: Service {
                 logger.error(
                     "configuration not reloaded because of the errors before this line; the old one stays in effect"
                 )
+                ServiceManager.reportReload(isAccepted: false)
             }
         }
     }

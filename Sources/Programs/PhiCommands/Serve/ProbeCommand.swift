@@ -85,9 +85,13 @@ private struct ProbeReloads: Service {
                 logger.warning("probes not reloaded: standard input cannot be read again")
                 continue
             }
-            do { try prober.change(to: targets.read(), logger: logger) } catch {
+            do {
+                try prober.change(to: targets.read(), logger: logger)
+                ServiceManager.reportReload(isAccepted: true)
+            } catch {
                 for line in (error as? InvalidConfiguration)?.lines ?? ["\(error)"] { logger.error("\(line)") }
                 logger.error("probes not reloaded because of the errors before this line; the old ones stay in effect")
+                ServiceManager.reportReload(isAccepted: false)
             }
         }
     }

@@ -69,6 +69,8 @@ struct RelayCommand: AsyncParsableCommand {
         var relay = relay
         relay.to = try keys.endpoints(of: .heartbeats, given: relay.to)
         let access = try await roles.access(with: keys, at: from, logger: logger)
+        access.addresses.watch(from)
+        for sentence in access.addresses.problems { logger.error("\(sentence)") }
         let service = try HeartbeatRelay(relay, access: access, logger: logger)
         try relay.to.reportSecurityProblems(as: .publish, to: { logger.warning("\($0)") })
         let ready: Logger.Metadata = [

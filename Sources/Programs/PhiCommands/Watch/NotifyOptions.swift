@@ -61,6 +61,12 @@ extension [Receiver] {
             Console.print("\(receiver.name.escapingControls): \(failure.map { "failed: \($0)" } ?? "delivered")")
             return failure != nil
         }
+        if FileStatus(of: "/lib/systemd/system/phi.service") != nil {
+            Console.note(
+                "This test ran as you, and not in the sandbox of the systemd service, which may forbid a command or a file. "
+                    + "To test the service, reload it, run 'phi beat --once --node test/alert -- false', "
+                    + "and end that alert with 'phi forget test/alert'.")
+        }
         if failures > 0 { throw ExitCode(1) }
     }
 }

@@ -61,7 +61,8 @@ struct PingRoutes: Sendable {
         if let holder, !holder.rights.mayPublish(for: ping.node.identity) {
             let reason = "the token needs a pattern that covers \(ping.node.identity) in the file 'tokens'"
             access.problems.noteRefusal(
-                of: .node(ping.node.identity), holder: holder.fingerprint, at: MonotonicClock.now, "\(ping.node.identity) is refused: \(reason)")
+                of: .node(ping.node.identity), holder: holder.fingerprint, at: MonotonicClock.now,
+                "\(ping.node.identity) is refused: \(reason)")
             throw refusal(.forbidden, by: holder.name, at: address, reason)
         }
         let (phase, monitor) = detector.state.withLock { $0 }
@@ -84,7 +85,8 @@ struct PingRoutes: Sendable {
         let holder = access.rules[pingSecret: secret]
         if let target = holder?.rights.pinged { return target }
         let reason =
-            holder?.lapse ?? "unknown secret: add the line of 'phi keygen --ping' to \(access.settings.place(of: .pings))"
+            holder?.lapse
+            ?? "unknown secret: add the line of 'phi keygen --ping' to \(access.settings.place(of: .pings))"
         access.noteRefusal(of: BearerToken(secret))
         _ = refusal(.notFound, by: holder?.name, at: address, reason)
         throw Failure(.notFound, .unknownNode, "not found")

@@ -3,7 +3,7 @@ import PhiAccrual
 
 /// Why the last probes or runs of nodes failed. A reason speaks for the silence in which it arrived, so heartbeats need not remove it.
 struct FailureReasons: Sendable {
-    private var reasons: [NodeIdentity: (text: String, arrival: Instant)] = [:]
+    private var reasons: [NodeIdentity: (reason: FailureReason, arrival: Instant)] = [:]
 
     /// The reason of a node's first report comes before the node. So many are kept beyond the number of nodes.
     private static let maxUnknown = 1000
@@ -15,16 +15,25 @@ struct FailureReasons: Sendable {
     mutating func note(_ reason: FailureReason, at now: Instant, nodeCount: Int, isKnown: (NodeIdentity) -> Bool) {
         // In proportion, so that a flood of unknown names costs a constant time for each.
         if reasons.count >= 2 * nodeCount + Self.maxUnknown { reasons = reasons.filter { isKnown($0.key) } }
-        reasons[reason.node] = (reason.text, now)
+        reasons[reason.node] = (reason, now)
     }
 
     /// - Parameter lastArrival: Of its last heartbeat; nil if it was never heard.
     func text(of node: NodeIdentity, after lastArrival: Instant?) -> String? {
-        reasons[node].flatMap { $0.arrival >= lastArrival ?? $0.arrival ? $0.text : nil }
+        reasons[node].flatMap {
+            $0.arrival >= lastArrival ?? $0.arrival && $0.reason.backWithin == nil ? $0.reason.text : nil
+        }
     }
 
     /// The reason that a sender has sent just before its report.
     func text(beforeReportOf node: NodeIdentity, at now: Instant) -> String? { text(of: node, after: now - Self.lead) }
+
+    /// The absence that a sender has announced before its goodbye. A lost packet can delay the goodbye by some seconds.
+    mutating func takeAbsence(of node: NodeIdentity, at now: Instant) -> Duration? {
+        guard let (reason, arrival) = reasons[node], let time = reason.backWithin else { return nil }
+        reasons[node] = nil
+        return now - arrival < .seconds(30) ? time : nil
+    }
 
     /// Those of the suspicions among these events.
     func texts(for events: [Event]) -> [NodeIdentity: String] {

@@ -47,7 +47,16 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     mutating func receive(_ batch: Span<Heartbeat>, at now: Instant) {
         let count = events.count
         recorded.receive(batch, at: now, into: &events)
-        if events.count > count { noteReturns(inEventsFrom: count, at: now) }
+        guard events.count > count else { return }
+        noteReturns(inEventsFrom: count, at: now)
+        noteGoodbyes(inEventsFrom: count, at: now)
+    }
+
+    private mutating func noteGoodbyes(inEventsFrom first: Int, at now: Instant) {
+        for case .transition(let change) in events[first...] where change.to == .left {
+            guard let time = failures.takeAbsence(of: change.node, at: now) else { continue }
+            apply(.absence(NodeKey(of: change.node), for: time, at: now))
+        }
     }
     mutating func advance(to now: Instant) { recorded.advance(to: now, into: &events) }
 

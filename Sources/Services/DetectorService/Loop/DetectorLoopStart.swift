@@ -55,7 +55,13 @@ struct DetectorLoopStart: ModelVisitor {
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)
         let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)
         var recording = LoopRecording(session)
-        try recording.start(&fleet, at: clocks.now)
+        try recording.startUnlessDiskIsFull(&fleet, links)
+        if bound.contains(where: { $0.numericHost?.isMissing == true }) {
+            // The nodes with keys are those of other machines, which cannot connect yet.
+            for node in access.senders.book.withLock({ $0.awaited }) where fleet.detector.trusts(NodeKey(of: node)) {
+                fleet.apply(.absence(NodeKey(of: node), for: OwnAddresses.grace, at: clocks.now))
+            }
+        }
         let detectorLoop = try DetectorLoop(
             fleet, HeartbeatIntake(sockets, newNodes: configuration.limits.newNodes, queueReader: queueReader, links),
             recording: recording, learnedState: learnedState, source: source, cluster: cluster, links, stop: stop)

@@ -63,11 +63,13 @@ struct LearnedStateSchedule {
         for key in unpersisted { note(key) }
     }
 
-    /// Notes a node that should be persisted soon: until then, the store has only its name, or says that it has left.
+    /// Notes a node that should be persisted soon: until then, the store has only its name, or is wrong about its goodbye.
     mutating func note(_ transition: Transition) {
         lastTransition = transition.at
         let hasReturned = transition.from == .left && transition.to != .forgotten
-        guard transition.from == .new || transition.from == .learning || hasReturned else { return }
+        guard transition.from == .new || transition.from == .learning || hasReturned || transition.to == .left else {
+            return
+        }
         note(NodeKey(of: transition.node))
     }
     mutating func note(_ key: NodeKey) {

@@ -32,6 +32,19 @@ struct LoopRecording {
         fleet.recorded.isRecorded = true
     }
 
+    /// A full disk must not keep the detector from starting.
+    mutating func startUnlessDiskIsFull<Model>(_ fleet: inout WatchedFleet<Model>, _ links: ServiceLinks) throws {
+        do { try start(&fleet, at: links.now) } catch let error as RecordingError where error.isDiskFull {
+            report(failure: "\(error)", links, at: links.now)
+        }
+    }
+
+    private func report(failure reason: String, _ links: ServiceLinks, at now: Instant) {
+        links.logger.error(
+            "recording stopped; heartbeats from now on are not recorded", metadata: ["reason": "\(reason)"])
+        links.publisher.put(.notice(.recordingStopped(reason), at: now))
+    }
+
     mutating func stop<Model>(_ fleet: inout WatchedFleet<Model>) {
         fleet.recorded.isRecorded = false
         if let recorder { session.ending.add(recorder) }
@@ -45,9 +58,7 @@ struct LoopRecording {
         guard let recorder else { return }
         if let reason = recorder.failure {
             stop(&fleet)
-            links.logger.error(
-                "recording stopped; heartbeats from now on are not recorded", metadata: ["reason": "\(reason)"])
-            links.publisher.put(.notice(.recordingStopped(reason), at: now))
+            report(failure: reason, links, at: now)
         } else if recorder.wantsBeginning, !fleet.detector.isChangingPolicies {
             recorder.begin(makeSegmentHeader(of: fleet, at: now))
         }

@@ -41,7 +41,7 @@ extension ConfigurationKey {
             ],
             meaning: "Endpoints to connect to. Nodes bind them with `phi beat --bind`.", default: "none"),
         .init(
-            "probe", .path(\.probe, expected: "a file or none"),
+            "probe", .input(\.probe, expected: "a file or none"),
             options: [
                 .text(
                     "--probe",
@@ -124,7 +124,7 @@ extension ConfigurationKey {
                 """),
         .init(
             "profile",
-            .path(\.profile, expected: "a profile such as wifi, a file from 'phi fit', or none").checking {
+            .input(\.profile, expected: "a profile such as wifi, a file from 'phi fit', or none").checking {
                 builder, path, lateness in
                 builder.finishProfile(at: builder.locations[path], lateness)
             },

@@ -78,13 +78,13 @@ extension ConfigurationKey {
             options: [.text("--etcd-user", help: "User in etcd.", example: "none")],
             meaning: "User in etcd, or `none`."),
         ConfigurationKey(
-            "cluster.password_file", .path(\.cluster.etcd.passwordFile, expected: "a file or none"),
+            "cluster.password_file", .input(\.cluster.etcd.passwordFile, expected: "a file or none"),
             options: [
                 .text("--etcd-password-file", help: "File with the password of the user in etcd.", example: "none")
             ],
             meaning: "File with the password of the user in etcd, or `none`."),
         ConfigurationKey(
-            "cluster.ca_file", .path(\.cluster.etcd.caFile, expected: "a file or none"),
+            "cluster.ca_file", .input(\.cluster.etcd.caFile, expected: "a file or none"),
             options: [
                 .text(
                     "--etcd-ca-file", help: "File with the CA certificates for etcd.",
@@ -92,11 +92,11 @@ extension ConfigurationKey {
             ],
             meaning: "File with the CA certificates for etcd, or `none`."),
         ConfigurationKey(
-            "cluster.cert_file", .path(\.cluster.etcd.certFile, expected: "a file or none"),
+            "cluster.cert_file", .input(\.cluster.etcd.certFile, expected: "a file or none"),
             options: [.text("--etcd-cert-file", help: "File with a client certificate for etcd.", example: "none")],
             meaning: "File with a client certificate for etcd, or `none`."),
         ConfigurationKey(
-            "cluster.key_file", .path(\.cluster.etcd.keyFile, expected: "a file or none"),
+            "cluster.key_file", .input(\.cluster.etcd.keyFile, expected: "a file or none"),
             options: [.text("--etcd-key-file", help: "File with the client's TLS private key.", example: "none")],
             meaning: "File with the client's TLS private key, or `none`."),
     ]

@@ -14,7 +14,7 @@ extension ConfigurationKey {
         ).checking { builder, path, _ in
             guard let address = builder.configuration.http, !address.isLoopback,
                 !builder.configuration.security.isInsecure,
-                builder.configuration.security.roles == nil,
+                builder.configuration.security.roles == nil, builder.configuration.security.listen == nil,
                 let location = builder.locations[path]
             else { return }
             builder.report(

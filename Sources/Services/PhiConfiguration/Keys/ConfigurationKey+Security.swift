@@ -1,5 +1,6 @@
 import Invitations
 import PhiAccrual
+import Platform
 import Roles
 import ZeroMQ
 
@@ -16,7 +17,7 @@ extension ConfigurationKey {
     static let sharedVariables = ["PHI_KEY": key, "PHI_ROLES": roles]
 
     private static let key = ConfigurationKey(
-        "security.key", .path(\.security.key, expected: "a file or none"),
+        "security.key", .input(\.security.key, expected: "a file or none"),
         options: [
             .text(
                 "--key", help: "File with the secret CURVE key, from 'phi keygen'.", example: "detector.key")
@@ -24,7 +25,7 @@ extension ConfigurationKey {
         meaning: "File with the detector's secret CURVE key, or `none`.", default: "`PHI_KEY`, or none")
 
     private static let roles = ConfigurationKey(
-        "security.roles", .path(\.security.roles, expected: "a directory or none"),
+        "security.roles", .input(\.security.roles, expected: "a directory or none"),
         options: [
             .text(
                 "--roles", help: "Directory with the permissions of CURVE keys and HTTP tokens.", example: "roles")
@@ -34,7 +35,7 @@ extension ConfigurationKey {
 
     private static let rotation = [
         ConfigurationKey(
-            "security.previous_key", .path(\.security.previousKey, expected: "a file or none"),
+            "security.previous_key", .input(\.security.previousKey, expected: "a file or none"),
             meaning: "File with the old secret key, while peers change to the new one, or `none`."),
         ConfigurationKey(
             "security.previous_endpoints", .endpoints(\.security.previousEndpoints),
@@ -56,12 +57,15 @@ extension ConfigurationKey {
         "listen", .listen,
         options: [
             .text(
-                "--listen", help: "IP address at which invited machines connect ('phi invite'). It needs --state.",
+                "--listen",
+                help:
+                    "IP address, 0.0.0.0, or name at which invited machines connect ('phi invite'). It needs --state.",
                 example: "192.0.2.1")
         ],
         meaning: """
             IP address at which [invited machines](../how-to/add-machines.md) connect, with keys. It takes three ports, from 7710 or the \
-            stated one on. It needs `state`, and changes nothing about the other endpoints.
+            stated one on. With `0.0.0.0` or a name, the detector listens at all addresses of its machine. \
+            It needs `state`, and changes nothing about the other endpoints.
             """)
 
     static let insecure = ConfigurationKey(
@@ -81,13 +85,20 @@ extension ConfigurationKey {
 extension ValueCodec {
     fileprivate static var listen: ValueCodec {
         .text(
-            \.security.listen, expected: "an IP address of this machine, such as 192.0.2.1 or 192.0.2.1:7710, or none",
+            \.security.listen,
+            expected:
+                "an IP address or a name of this machine, such as 192.0.2.1:7710, 0.0.0.0 for all addresses, or none",
             parse: { text in
                 guard text.asFlag != false else { return nil }
-                // A wildcard would include 127.0.0.1, where the same ports need no key.
-                guard let address = DetectorAddress(text), address.endpoint(.events).hostName == nil,
-                    !["0.0.0.0", "[::]"].contains(address.host)
-                else { throw Unexpected() }
+                guard let address = DetectorAddress(text.replacing(/^(\*|all)(?=:|$)/, with: "0.0.0.0")) else {
+                    throw Unexpected()
+                }
+                // A name opens all addresses, so a switch, an interface, or a mistyped number must not pass for one.
+                if let name = address.endpoint(.events).hostName,
+                    name.asFlag != nil || if_nametoindex(name) != 0 || !name.contains(where: \.isLetter)
+                {
+                    throw Unexpected()
+                }
                 return address
             }, notation: { $0?.description ?? "none" }
         ).checking { builder, _, _ in builder.checkListen() }
@@ -102,7 +113,8 @@ extension ConfigurationBuilder {
         }
         let clash = (configuration.heartbeats + configuration.events + configuration.control).first { endpoint in
             address.endpoints.contains { $0.port == endpoint.port }
-                && [address.host[...], "*", "0.0.0.0", "[::]"].contains(endpoint.host)
+                && [address.host == "localhost" ? "127.0.0.1" : address.host[...], "*", "0.0.0.0", "[::]"].contains(
+                    endpoint.host)
         }
         if let clash {
             report(
@@ -119,7 +131,10 @@ extension ConfigurationBuilder {
         }
         for path in ["heartbeats", "connect", "events", "control"] where security.key == nil && !security.isInsecure {
             for (endpoint, location) in endpoints[path] ?? [] where endpoint.isRemote && endpoint.mistake == nil {
-                report(location, endpoint.missingKeysSentence)
+                let hint =
+                    security.listen == nil
+                    ? "" : ". Invited machines need only listen, so you may not need this endpoint"
+                report(location, endpoint.missingKeysSentence + hint)
             }
         }
         let used = Set(configuration.heartbeats + configuration.connect + configuration.events + configuration.control)

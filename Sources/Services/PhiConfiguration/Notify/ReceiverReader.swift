@@ -107,18 +107,19 @@ struct ReceiverReader {
     }
 
     private static func apply(_ option: ReceiverOption, to receiver: inout Receiver, _ value: RawValue) throws {
+        func file(_ written: some StringProtocol) -> String { value.location.input(String(written).expandingHome) }
         switch option.form {
         case .text(let set): try set(&receiver, try text(in: value))
         case .secret(let set):
             let written = try text(in: value)
             try set(
                 &receiver,
-                written.hasPrefix("file:") ? try contents(of: String(written.dropFirst(5)), option.key) : written)
-        case .secretFile(let set): try set(&receiver, try contents(of: try text(in: value), option.key))
+                written.hasPrefix("file:") ? try contents(of: file(written.dropFirst(5)), option.key) : written)
+        case .secretFile(let set): try set(&receiver, try contents(of: file(try text(in: value)), option.key))
         case .path(let set):
-            let path = try text(in: value)
+            let path = file(try text(in: value))
             _ = try contents(of: path, option.key, isWhole: false)
-            try set(&receiver, path.expandingHome)
+            try set(&receiver, path)
         case .list(let set): try set(&receiver, try (value.items ?? [value]).map(text))
         case .mapping(let set): try set(&receiver, try mapping(in: value))
         }
@@ -142,13 +143,19 @@ struct ReceiverReader {
 
     /// Without the white space around them.
     private static func contents(of path: String, _ key: String, isWhole: Bool = true) throws -> String {
-        guard let text = readText(of: path.expandingHome, size: maxFileSize) else {
-            throw UnreadableFile(sentence: "cannot read the file of \(key): \(lastErrorText)")
+        guard let text = readText(of: path, size: maxFileSize) else {
+            let isForbidden = errno == EACCES
+            let sentence = "cannot read the file of \(key): \(lastErrorText)"
+            // The name of a file that exists is no misplaced secret, and systemd has not hidden that file.
+            if isForbidden, FileStatus(of: path) != nil {
+                throw Invalid("\(sentence); \(adviceOnReading(secretIn: path.escapingControls))")
+            }
+            throw UnreadableFile(sentence: sentence)
         }
         let trimmed = text.trimmedSetting
         guard !trimmed.isEmpty else { throw Invalid("the file of \(key) is empty") }
         // The text may be shorter than its bytes.
-        guard !isWhole || max(text.utf8.count, FileStatus(of: path.expandingHome)?.size ?? 0) < maxFileSize else {
+        guard !isWhole || max(text.utf8.count, FileStatus(of: path)?.size ?? 0) < maxFileSize else {
             throw Invalid("the file of \(key) is too large: it must be smaller than 8 KiB")
         }
         return trimmed

@@ -5,7 +5,7 @@ import PhiAccrual
 extension ConfigurationBuilder {
     /// Completes the configuration and reports inconsistencies.
     mutating func finish(lateness: (String) throws -> LatenessProfile?) {
-        for key in ConfigurationKey.all {
+        for key in ConfigurationKey.all.flatMap(\.family) {
             for check in key.codec.checks { check(&self, key.path, lateness) }
         }
     }

@@ -1,4 +1,5 @@
 import PhiAccrual
+import Platform
 
 /// Where a setting was written.
 package enum SourceLocation: Hashable, Sendable, CustomStringConvertible {
@@ -12,6 +13,15 @@ package enum SourceLocation: Hashable, Sendable, CustomStringConvertible {
         case .variable: .environment
         case .option: .option
         }
+    }
+
+    /// Finds a file to read. If the working directory lacks it, a relative path starts beside the configuration file.
+    func input(_ path: String) -> String {
+        guard case .line(_, let file) = self, !path.hasPrefix("/"), FileStatus(of: path) == nil,
+            let slash = file.lastIndex(of: "/")
+        else { return path }
+        let beside = String(file[...slash]) + path
+        return FileStatus(of: beside) == nil ? path : beside
     }
 
     /// Sort order: by source, then by line within a file.

@@ -66,6 +66,17 @@ extension ValueCodec {
             notation: { $0 ?? "none" })
     }
 
+    /// The same for something that is only read, and may lie beside the configuration file.
+    static func input(_ part: WritableKeyPath<ServiceConfiguration, String?> & Sendable, expected: String) -> ValueCodec
+    {
+        path(part, expected: expected).checking { builder, key, _ in
+            guard let written = builder.configuration[keyPath: part], let location = builder.locations[key] else {
+                return
+            }
+            builder.configuration[keyPath: part] = location.input(written)
+        }
+    }
+
     /// A name, or `none`.
     static func name(
         _ part: WritableKeyPath<ServiceConfiguration, String?> & Sendable,

@@ -81,6 +81,11 @@ struct HistoryGenerator {
         case .goodbye:
             send(.leaving, from: index)
             senders[index].isSilent = true
+        case .absence:
+            guard !sender.isJob, sender.isWatched(at: now) else { return }
+            if chance(0.7) { send(.leaving, from: index) }
+            senders[index].isSilent = true
+            append(.absence(key, for: time(12...28), at: now))
         case .contender:
             // Its numbers fall, so it never takes over.
             guard !sender.isJob, sender.isWatched(at: now) else { return }

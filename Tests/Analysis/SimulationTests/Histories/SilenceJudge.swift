@@ -28,6 +28,10 @@ struct SilenceJudge {
         var longest: [Double] = [0, 0]
         /// From when on the node was missed, if that is later than the start.
         var awaitedSince: Double?
+        /// What the goodbye has announced.
+        var absence: Double?
+        /// Until when a watched node was known to be away.
+        var awayUntil = 0.0
         var mayBeHeld = false
         var mayNeedPeers = false
         var contenders = 0
@@ -110,6 +114,12 @@ struct SilenceJudge {
         case .input(.noExpectation):
             life.isExpected = false
             if life.presence == .named, !(sender.isJob && silence.kinds.contains(.failure)) { life = Life() }
+        case .input(.absence(_, let time, let now)):
+            if life.presence == .left {
+                silence.absence = time.nanoseconds.seconds
+            } else {
+                silence.awayUntil = max(silence.awayUntil, (now + time).seconds)
+            }
         case .input(.forgetting): life = Life()
         case .input(.heartbeats) where step.subject.kind == .contender: silence.contenders += 1
         case .input(.heartbeats(let batch, let now)): note(batch[0].report, at: now.seconds)
@@ -248,6 +258,9 @@ struct SilenceJudge {
     private func judgeSuspicion(_ change: Transition, at now: Double) throws(Breach) {
         if isPaused(at: now) { throw Breach(promise: .notEarly, details: "in a pause at \(now)") }
         var allowance = silence.shortest[change.level]
+        if life.presence == .left, !life.isExpected, !hasStartedRun, !silence.kinds.contains(.noExpectation) {
+            allowance = silence.absence ?? .infinity
+        }
         if sender.isJob, isRunExcused { allowance += HistoryGenerator.jobInterval.nanoseconds.seconds }
         if hasStartedRun { allowance = HistoryGenerator.jobGrace.nanoseconds.seconds }
         if silence.kinds.contains(.closing), change.level == 0, !sender.isJob { allowance = 1 }
@@ -260,11 +273,13 @@ struct SilenceJudge {
     }
 
     private func judgeLateness(at now: Double) throws(Breach) {
-        guard life.presence == .heard || life.isExpected, !isPaused(at: now) else { return }
+        guard life.presence == .heard || life.isExpected || life.presence == .left && silence.absence != nil,
+            !isPaused(at: now)
+        else { return }
         let interval = (sender.isJob ? HistoryGenerator.jobInterval : HistoryGenerator.interval).nanoseconds.seconds
         let counted = time(from: silence.awaitedSince ?? silence.start, to: now, without: life.pauses + outages)
         for level in 0...1 where !life.isSuspected[level] {
-            var bound = silence.longest[level] + interval
+            var bound = silence.longest[level] + interval + max(0, silence.awayUntil - silence.start)
             if silence.mayBeHeld { bound += HistoryGenerator.longestHold.nanoseconds.seconds + interval }
             if silence.mayNeedPeers { bound += silence.longest[0] }
             if life.pauses.contains(where: { $0.upperBound > silence.start }) { bound += silence.longest[level] }

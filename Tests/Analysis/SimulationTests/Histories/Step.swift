@@ -8,7 +8,7 @@ enum Step {
 
     /// A new case of `DetectorInput` does not compile until it has a kind, and a new kind not until `HistoryGenerator` makes it.
     enum Kind: CaseIterable {
-        case announcement, expectation, noExpectation, forgetting
+        case announcement, expectation, noExpectation, forgetting, absence
         case heartbeat, goodbye, failure, pingDetails, runStart, refusal, contender
         case closing, peerAnswer, commonCause
         case policies, rules, formerRules, pause, resumption
@@ -22,6 +22,7 @@ enum Step {
         case .announcement(_, let key, _): (.announcement, [key])
         case .expectation(_, let key, _, _): (.expectation, [key])
         case .noExpectation(let key, _): (.noExpectation, [key])
+        case .absence(let key, _, _): (.absence, [key])
         case .forgetting(let key, _): (.forgetting, [key])
         case .heartbeats(let batch, _): (Self.kind(of: batch[0]), batch.map(\.key))
         case .pingDetails(_, let key, _), .sharedJob(_, let key, _): (.pingDetails, [key])

@@ -12,13 +12,14 @@ extension SystemTests {
                 "needs root and nftables: run tools/setup --all-tests"))
         func `works on three hosts as the manual says`() async throws {
             try await TestBed.run("receivers/join", parts: ["manual"])
+            try await TestBed.run("receivers/keys", parts: ["addresses"])
         }
 
         @Test(.tags(.slow)) func `gives each only its rights, and explains a failed join`() async throws {
             try await TestBed.run("receivers/join", parts: ["rights", "mistakes"])
         }
 
-        @Test(.tags(.slow), arguments: ["histories", "roles", "alerts", "restarts", "relays"])
+        @Test(.tags(.slow), arguments: ["histories", "roles", "alerts", "restarts", "advice", "returns", "relays"])
         func `hears them, or tells why not`(part: String) async throws {
             try await TestBed.run("receivers/keys", parts: [part])
         }

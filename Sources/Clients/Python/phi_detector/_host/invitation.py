@@ -58,7 +58,7 @@ def find(for_nodes: bool, node: str = "", note: Callable[[str], None] | None = N
     obstacle = ""
     for source in [named] if named else _usual_files():
         if not named and not os.access(source, os.R_OK):
-            obstacle = obstacle or f"this user may not read {source}, and has not run 'phi join'"
+            obstacle = obstacle or f"this user may not read {source} (with the packages, the group phi-agent may), and has not run 'phi join'"
             continue
         invitations = [parse(source)] if is_token else read(os.path.expanduser(source))
         if found := best(invitations, for_nodes, node):
@@ -96,7 +96,7 @@ def parse(text: str) -> Invitation:
 
 def is_private(status: os.stat_result) -> bool:
     """systemd and Kubernetes keep a secret in a file of root, and let a service read it by the permissions of the group."""
-    return not status.st_mode & (0o037 if status.st_uid == 0 and os.geteuid() != 0 else 0o077)
+    return not status.st_mode & (0o037 if status.st_uid == 0 and (os.geteuid() != 0 or status.st_gid != 0) else 0o077)
 
 
 def read(path: str) -> list[Invitation]:

@@ -17,7 +17,7 @@ package struct NodeGlance: Sendable {
     package var gaps: RecentGaps
     /// False suspicions per second that the stated budget allows.
     package var budget: Double
-    /// Whether the configuration or a cluster expects the node.
+    /// Whether the configuration or a cluster expects the node, or it has announced its return.
     package var isExpected = false
 
     /// How much of its timeout the silence has used up; above 1 after the deadline.
@@ -72,7 +72,7 @@ extension Inspector {
                     missing: isWatched ? missing(slot, at: now) : 0,
                     loss: min(1, Double(node.missing) / (Double(node.sequence) + 1)), gaps: node.recentGaps,
                     budget: isWatched ? allowedMistakes(slot, 0, under: nil) : 0,
-                    isExpected: node.flags.contains(.kept)))
+                    isExpected: node.flags.contains(.kept) || clocks[slot].announcedAbsence != nil))
         }
         return (page, next)
     }

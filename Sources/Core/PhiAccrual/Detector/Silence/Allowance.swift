@@ -7,9 +7,16 @@ struct Allowance {
     let cause: Evidence.Cause
 
     /// Nil if the node may stay away for ever.
-    ///
-    /// - Parameter granted: The time that was stated for a node without a timeout.
-    static func of<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>, granted: Duration?) -> Allowance? {
+    static func of<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>, after silence: Silence) -> Allowance? {
+        of(slot, level, in: nodes, granted: silence[level].grantedTime, announced: silence.announcedAbsence)
+    }
+
+    /// - Parameters:
+    ///   - granted: The time that was stated for a node without a timeout.
+    ///   - announced: The absence that the node's goodbye has announced.
+    static func of<Model>(
+        _ slot: Int, _ level: Int, in nodes: NodeTable<Model>, granted: Duration?, announced: Duration?
+    ) -> Allowance? {
         let node = nodes[slot]
         // A job reports a failure only once. If it was paused then, the failure takes effect when the pause ends.
         if level == 0, !node.state.isSuspected(atLevel: 0), nodes.hasFailedJob(slot) {
@@ -31,6 +38,10 @@ struct Allowance {
             guard isExpected || granted != nil, let time = granted ?? nodes.joinWithin(slot) else { return nil }
             return Allowance(time: time, cause: .joinTimeout)
         case .left:
+            // Only a `join_within` that the configuration states for an expected node overrules the node's own word.
+            if let announced, !isExpected || nodes.rules(slot).stretchesJoinWithin {
+                return Allowance(time: announced, cause: .notBack)
+            }
             guard isExpected, let time = granted ?? nodes.joinWithin(slot) else { return nil }
             return Allowance(time: time, cause: .notBack)
         }

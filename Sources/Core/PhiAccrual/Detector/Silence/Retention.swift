@@ -1,6 +1,6 @@
 /// When a silent node is forgotten.
 ///
-/// Retention begins with the suspicion at the last level, so that every level reaches its verdict first. For a node that has left,
+/// Retention begins with the suspicion at the last level, so that every level reaches its verdict first. For a node that has left for good,
 /// it begins with the goodbye. The downtime of the detector counts, and a pause makes it begin again.
 enum Retention {
     /// The silence after which retention begins without a verdict, because a policy may never suspect a node. It is longer for
@@ -17,7 +17,7 @@ enum Retention {
             return .never
         }
         var start = max(silence.restart?.lastHeard ?? node.arrivedAt, silence.retainedSince)
-        if node.state.phase != .left, let deadline = lastDeadline() {
+        if node.state.phase != .left || silence.announcedAbsence != nil, let deadline = lastDeadline() {
             let interval = nodes.models[slot].expectedGap ?? 0
             let longestTimeout = Int64(saturating: Double(Family.maxTimeout) * Double(interval))
             start = start + .nanoseconds(max(longestWithoutVerdict, longestTimeout))

@@ -35,6 +35,8 @@ struct Silence: Hashable, Sendable {
     var allowanceStart = Duration.zero
     /// Where the clock stands while the node is paused.
     var pausedAt = Duration.zero
+    /// How long the node has said that it would be away after its goodbye, as for a reboot.
+    var announcedAbsence: Duration?
     var grace: Grace?
     /// Until when an active hold delays the suspicion.
     var heldUntil: Duration?

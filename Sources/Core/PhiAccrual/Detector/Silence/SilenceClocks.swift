@@ -48,7 +48,7 @@ struct SilenceClocks: Sendable {
     func deadline<Model>(_ slot: Int, _ level: Int, in nodes: NodeTable<Model>, at now: Instant = .never) -> Deadline? {
         let silence = self[slot]
         let facts = silence[level]
-        guard let allowance = Allowance.of(slot, level, in: nodes, granted: facts.grantedTime) else { return nil }
+        guard let allowance = Allowance.of(slot, level, in: nodes, after: silence) else { return nil }
         var cause = allowance.cause
         var limit = silence.allowanceStart + allowance.time
         if let notBefore = facts.notBefore { limit = max(limit, notBefore) }
@@ -176,6 +176,21 @@ struct SilenceClocks: Sendable {
         arm(slot, in: nodes, at: now)
     }
 
+    /// A node that has just said goodbye must be back within this time. A watched node is not suspected in it.
+    mutating func away<Model>(_ slot: Int, for time: Duration, in nodes: NodeTable<Model>, at now: Instant) {
+        let state = nodes[slot].state
+        guard !state.isSuspectedAnywhere else { return }
+        if state.phase == .left {
+            self[slot].announcedAbsence = time
+        } else if state.isWatched {
+            let end = reading(slot, nodes[slot], at: now) + time
+            for level in 0..<nodes.levelCount {
+                self[slot][level].notBefore = max(end, self[slot][level].notBefore ?? end)
+            }
+        }
+        settingsChanged(slot, in: nodes, at: now)
+    }
+
     /// A policy, a rule, a name, or a pause has given the node another allowance or retention. The silence so far still counts.
     mutating func settingsChanged<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Instant) {
         // No event lies in the past, unless it was due there already.
@@ -222,7 +237,7 @@ struct SilenceClocks: Sendable {
         clocks[slot].origin = clocks[slot].origin.addingSaturated(max(0, pausedTime.nanoseconds))
         self[slot].retainedSince = now
         if nodes.followsJob(slot) { return jobChanged(slot, in: nodes, at: now) }
-        if !silence.wasRenewed, let allowance = Allowance.of(slot, 0, in: nodes, granted: silence[0].grantedTime),
+        if !silence.wasRenewed, let allowance = Allowance.of(slot, 0, in: nodes, after: silence),
             now - lastHeard(slot, in: nodes) >= allowance.time
         {
             self[slot].allowanceStart = silence.pausedAt

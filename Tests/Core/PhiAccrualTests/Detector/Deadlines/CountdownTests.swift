@@ -91,6 +91,19 @@ extension Watch {
         #expect(watch.suspicion(of: "a") == (expects ? goodbye + .seconds(66) : nil))
     }
 
+    @Test mutating func `is missed after the absence that it announced, and only after that goodbye`() {
+        watch.receive("a", 20, isLeaving: true, at: goodbye)
+        _ = watch.apply(.absence(.named("a"), for: .seconds(600), at: Instant(nanoseconds: goodbye)))
+        #expect(watch.suspicion(of: "a") == goodbye + .seconds(600))
+        watch.restart(at: goodbye + .seconds(50))
+        #expect(watch.suspicion(of: "a") == goodbye + .seconds(606))
+        watch.restart(at: .seconds(700))
+        #expect(watch.verdict("a") == .suspected)
+        watch.receive("a", 21, at: .seconds(710))
+        watch.receive("a", 22, isLeaving: true, at: .seconds(711))
+        #expect(watch.suspicion(of: "a") == nil)
+    }
+
     @Test mutating func `is back with a heartbeat that has the number of its goodbye`() {
         watch.receive("a", 20, isLeaving: true, at: goodbye)
         #expect(watch.receive("a", 20, isLeaving: true, at: goodbye + 1).isEmpty)

@@ -11,6 +11,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[5] / "tools/lib"))
 from harness import free_port, until
 from join import Machine, listening, token_in
 from live import Run
+from network import Network
 from served import HTTPDetector
 
 
@@ -236,6 +237,41 @@ def advice(run):
     site.check()
 
 
+def addresses(run):
+    """an address that comes late, all addresses, and a name; only 127.0.0.1 needs no key"""
+    network = Network(run, 2)
+    network.router.configure("route add 192.0.2.1 dev port0")
+    monitor, web = (Machine(run, name, host) for name, host in zip(("monitor", "web"), network.hosts, strict=True))
+    for index, listen in enumerate(["192.0.2.1", "0.0.0.0", "phi.example.org"]):
+        detector = monitor.start(f"phi detect --state fleet --listen {listen} --http 192.0.2.1:7780")
+        detector.ready()
+        if index == 0:
+            assert "does not have the address 192.0.2.1" in monitor.call("phi status --timeout 60s", 1)
+            network.hosts[0].configure("address add 192.0.2.1/32 dev cable")
+            web.call(f"phi join {token_in(monitor.call('phi invite jobs --state fleet'))}")
+        until("HTTP", lambda: "401" in web.call("curl --noproxy '*' -fsS 192.0.2.1:7780/api/v1/status", None))
+        web.call(f"phi beat --once --node job-{index} --every 1d")
+        until("the job", lambda index=index: f"job-{index}" in monitor.call("phi status --all --timeout 60s"))
+        assert "job-" not in web.call("phi status --all --control 192.0.2.1 --insecure", 2)
+        assert "in use" in monitor.call(f"phi detect --state other --listen {listen} --http off", 2)
+        detector.stop()
+
+
+def returns(run):
+    """a goodbye announces a return only if the unit has left its mark"""
+    site = Site(run)
+    site.monitor.call("mkdir -p restart/phi-returns stop")
+    for name in ("restart", "stop"):
+        agent = site.monitor.start(f"env RUNTIME_DIRECTORY={name} phi beat --node web/{name} --label a=b --to {site.detector.at['heartbeats']}")
+        until("the node", lambda name=name: site.labels(name))
+        agent.stop()
+    for _ in range(2):
+        until("the goodbyes", lambda: {node["node"]: node["levels"]["suspect"].get("seconds_left", 0) > 300
+                                       for node in site.detector.get("nodes")["nodes"] if node["state"] == "left"} == {"restart": True, "stop": False})
+        site.detector.program.stop()
+        site.detector.start()
+
+
 def relays(run):
     """a relay tells the detector why it refuses a node"""
     site = Site(run, "--level=suspect=timeout=10s")
@@ -250,4 +286,4 @@ def relays(run):
     site.await_alert("web/a is down: it is refused by its relay")
 
 
-Run(__doc__).main(histories, roles, alerts, restarts, advice, relays)
+Run(__doc__).main(histories, roles, alerts, restarts, advice, addresses, returns, relays)

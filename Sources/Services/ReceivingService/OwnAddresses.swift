@@ -1,0 +1,37 @@
+import PhiAccrual
+import Platform
+import Synchronization
+import ZeroMQ
+
+/// The addresses at which a service listens. DHCP or a VPN may give them to the machine only after the service has started.
+package final class OwnAddresses: Sendable {
+    /// An address may be missing for this long before people are alerted, and before the nodes that need it are suspected.
+    package static let grace = Duration.seconds(120)
+
+    private struct State {
+        var watched: Set<InternetAddress> = []
+        var missingSince: Instant?
+    }
+    private let state = Mutex(State())
+
+    package func watch(_ endpoints: [Endpoint], http host: String? = nil) {
+        let addresses = endpoints.map(\.numericHost) + [host.flatMap { InternetAddress($0) }]
+        state.withLock { $0.watched = Set(addresses.compactMap(\.self).filter { !$0.isLoopback || $0.isMissing }) }
+    }
+
+    /// A sentence for each address that the machine lacks now.
+    package var problems: [String] {
+        state.withLock { $0.watched }.filter(\.isMissing).map {
+            "this machine does not have the address \($0), so no one can connect there: Phi waits for it, or you can correct the setting"
+        }.sorted()
+    }
+
+    /// The first problem, once it has outlasted the grace.
+    func lastingProblem(at now: Instant) -> String? {
+        let problem = problems.first
+        return state.withLock { state in
+            state.missingSince = problem == nil ? nil : state.missingSince ?? now
+            return now - (state.missingSince ?? now) >= Self.grace ? problem : nil
+        }
+    }
+}
