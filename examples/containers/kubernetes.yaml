@@ -14,7 +14,7 @@ data:
     listen: phi
     http: 0.0.0.0:7780
     # Pods get new names, so dead ones never return.
-    retention: 1h
+    groups: {web: {members: replaceable, incidents: {after: 1m}, retention: 1h}}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -135,11 +135,7 @@ extension DetectorInput {
             self = .closing(ClosedConnection(nodes: [try reader.state()], isReliable: false), at: now)
         case .closing:
             let now = try reader.instant()
-            var connection = ClosedConnection(nodes: [], isReliable: try reader.bool())
-            connection.isShared = try reader.bool()
-            connection.peer = try reader.optional { reader throws(CorruptData) in try reader.integer() }
-            while !reader.isAtEnd { connection.nodes.append(try reader.state()) }
-            self = .closing(connection, at: now)
+            self = .closing(try ClosedConnection(recordedIn: &reader), at: now)
         case .peerAnswer:
             let now = try reader.instant()
             let answer = PeerAnswer(
@@ -182,6 +178,15 @@ extension DetectorInput {
             self = .formerRules(recovery, try reader.optional { reader throws(CorruptData) in try reader.state() })
         }
         guard reader.isAtEnd else { throw CorruptData("it has more bytes than a record of its kind can have") }
+    }
+}
+
+extension ClosedConnection {
+    fileprivate init(recordedIn reader: inout BinaryReader) throws(CorruptData) {
+        self.init(nodes: [], isReliable: try reader.bool())
+        isShared = try reader.bool()
+        peer = try reader.optional { reader throws(CorruptData) in try reader.integer() }
+        while !reader.isAtEnd { nodes.append(try reader.state()) }
     }
 }
 

@@ -20,6 +20,9 @@ package struct MachineZone {
         return MachineZone(name: region(in: setting == localFile ? linkedZone : setting) ?? presentOffset, rule: rule)
     }
 
+    /// The zone in which cron reads a schedule. Source: crontab(5) of cronie.
+    package static var ofCron: MachineZone { environmentValue("CRON_TZ").flatMap(named) ?? current }
+
     /// Nil if this machine knows that there is no such zone.
     package static func named(_ name: String) -> MachineZone? {
         if name.lowercased() == "local" { return current }

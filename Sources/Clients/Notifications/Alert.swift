@@ -163,6 +163,13 @@ struct Alert: Sendable {
         return nodes.allSatisfy { departures[$0] == .merged }
     }
 
+    /// The receiver has an open alert under that key, so this alert needs an end even if it is never sent.
+    mutating func inheritKey(of first: Alert) {
+        record.key = first.record.key
+        record.key?.inheritedTopic = first.record.key?.inheritedTopic ?? first.record.incident.topicInKey
+        record.noteAttempt()
+    }
+
     /// Lets it go on firing without its incident.
     mutating func noteTakeover() {
         record.takenOverNodes = unpausedNodes?.map(\.rawValue).sorted()

@@ -21,6 +21,7 @@ package protocol IncidentHost: Sendable {
     /// Called whenever the incidents are saved, which takes a bounded share of the time.
     func share(incidentsOf tracker: IncidentTracker, at now: Instant)
     func note(droppedNodes: [DroppedNode])
+    func note(replacedNodes: Set<NodeIdentity>, advice: [String])
     func warn(_ sentence: String)
 }
 
@@ -55,6 +56,8 @@ package struct IncidentLoop: ~Copyable {
     /// The `droppedRevision` that the host knows.
     private var reportedDrops = 0
     private var nextDropReport: Instant
+    private var nextReplacementReport = Instant(nanoseconds: .min)
+    private var advice: [String] = []
 
     /// - Parameter files: Nil without a state folder.
     package init(
@@ -92,6 +95,7 @@ package struct IncidentLoop: ~Copyable {
             if clock.now >= nextTick { checkSource(at: clock.now) }
             advance()
             reportDroppedNodes()
+            reportReplacements()
             answerRequests()
             try wait()
         }
@@ -172,6 +176,15 @@ package struct IncidentLoop: ~Copyable {
         host.note(droppedNodes: tracker.droppedNodes(at: start, time: host.time(of: start)))
         reportedDrops = tracker.droppedRevision
         nextDropReport = endOfRest(afterWorkSince: start)
+    }
+
+    private mutating func reportReplacements() {
+        let start = clock.now
+        guard start >= nextReplacementReport else { return }
+        let former = exchange(&advice, with: tracker.advice)
+        for sentence in advice where !former.contains(sentence) { host.warn(sentence) }
+        host.note(replacedNodes: tracker.replacedNodes, advice: advice)
+        nextReplacementReport = max(start + Self.tick, endOfRest(afterWorkSince: start))
     }
 
     /// All requests that wait share one answer.

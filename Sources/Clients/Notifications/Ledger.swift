@@ -92,7 +92,7 @@ struct Ledger: Sendable {
             guard alert.record.end == nil, !alert.isTakenOver, let state = states[id.incident] else { return false }
             return state.incident.ended != nil || !seen.contains(id)
         }
-        for id in ending.keys {
+        for id in ending.values.sorted(by: { $0.number < $1.number }).map(\.id) {
             guard let state = states[id.incident] else { continue }
             end(id, of: state, departures: departures, at: now, time: time)
         }
@@ -107,6 +107,10 @@ struct Ledger: Sendable {
         guard var alert = alerts[id] else { return }
         if id.lacksScope, state.incident.ended == nil {
             alert.end(.merged, "continues in a new alert: \(state.incident.summary)", at: now, time: time)
+        } else if let successor = successor(of: alert, in: state, departures: departures, time: time) {
+            alerts[successor]?.inheritKey(of: alert)
+            alerts[id] = nil
+            return
         } else if traits.announcesEachEnd, alert.isBeingTakenOver(in: state, departures: departures) {
             alert.noteTakeover()
         } else {
@@ -114,6 +118,20 @@ struct Ledger: Sendable {
             alert.end(with: state.incident, departures: departures, isUnfiltered: isUnfiltered, at: now, time: time)
         }
         keep(alert, at: now)
+    }
+
+    /// The new alert of a failure that has just spread. It updates the first page, unless the receiver knows alerts by their labels,
+    /// which must keep saying what an alert is about.
+    private func successor(
+        of alert: Alert, in state: IncidentState, departures: [NodeKey: Incident.EndReason], time: Timestamp
+    ) -> Alert.ID? {
+        guard traits.keepsAlerts, !traits.ignoresUpdates, alert.record.key?.scope != nil,
+            state.incident.maySpread(at: time),
+            alert.isBeingTakenOver(in: state, departures: departures), let nodes = alert.unpausedNodes
+        else { return nil }
+        return alerts.values.first {
+            !$0.record.wasSent && $0.record.phase == .firing && $0.unpausedNodes?.isSuperset(of: nodes) == true
+        }?.id
     }
 
     /// An alert that was taken over fires as long as all its nodes need a person.
@@ -235,8 +253,7 @@ struct Ledger: Sendable {
     private mutating func newKey(for record: AlertRecord, scope: String) -> AlertKey {
         var lastNumberInUse = 0
         let namesakes = alerts.values.filter { other in
-            other.record.incident.subject == record.incident.subject
-                && other.record.incident.kind == record.incident.kind
+            other.record.key?.inheritedTopic ?? other.record.incident.topicInKey == record.incident.topicInKey
                 && other.record.group == record.group && other.record.key?.scope == scope
         }
         for other in namesakes {

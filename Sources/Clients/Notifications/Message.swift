@@ -1,4 +1,5 @@
 import HeartbeatProtocol
+import Incidents
 
 /// What a receiver is told about one alert.
 struct Message: Hashable, Sendable {
@@ -32,8 +33,10 @@ struct Message: Hashable, Sendable {
 }
 
 extension Incident {
+    var topicInKey: String { "\(kind.rawValue)/\(subject)" }
+
     /// In the words of Alertmanager and PagerDuty.
-    var severity: String { kind == .unstable ? "warning" : "critical" }
+    var severity: String { kind == .unstable || isAboutUnknownRuns ? "warning" : "critical" }
 }
 
 /// What PagerDuty and Alertmanager know an alert by, beside the kind and the subject of its incident.
@@ -47,6 +50,8 @@ struct AlertKey: Codable, Hashable, Sendable {
     let firstNumber: Int
     /// Alertmanager tells no one that an alert has changed, so each piece of news is one more alert, with the next number.
     var lastNumber: Int
+    /// The kind and the subject of the incident from which a wider one has inherited the key; nil if they are its own.
+    var inheritedTopic: String?
 
     init(scope: String?, number: Int = 1) {
         self.scope = scope

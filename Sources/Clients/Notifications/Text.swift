@@ -66,7 +66,8 @@ struct Text: Hashable, Sendable {
 
     /// One line for each incident, the firing ones first.
     private static func list(_ messages: [Message], _ size: Size) -> [String] {
-        let ordered = messages.filter { $0.phase == .firing } + messages.filter { $0.phase != .firing }
+        let firing = messages.filter { $0.phase == .firing }
+        let ordered = firing + messages.filter { $0.phase != .firing }
         let lines = ordered.prefix(size.incidents).map { message in
             let incident = message.incident
             let cause = incident.cause.map { ". Cause: \($0)" } ?? ""
@@ -76,7 +77,8 @@ struct Text: Hashable, Sendable {
                 .cut(toBytes: size.bytesPerLine)
         }
         let rest = messages.count - lines.count
-        let runs = size.lines(of: ordered.filter { $0.phase == .firing }.flatMap(\.incident.runs), beside: lines)
+        let runs = size.lines(
+            of: firing.flatMap(\.incident.runs) + firing.flatMap(\.incident.outputBlocks), beside: lines)
         return lines + runs + (rest > 0 ? ["and \(rest) more: see 'phi incidents'"] : [])
     }
 }
@@ -97,8 +99,13 @@ extension Incident {
     /// What a person needs to know beside the summary, one fact in each line.
     func details(_ size: Text.Size) -> [String] {
         let lines = [cause.map { "Cause: \($0)" }, pauseLine, nodeLine(naming: size.nodes), labelLine, timeLine]
-        let ofJobs = ended == nil ? size.lines(of: runs, beside: [summary]) : []
+        let ofJobs = ended == nil ? size.lines(of: runs + outputBlocks, beside: [summary]) : []
         return ofJobs + lines.compactMap { $0?.escapingControls.cut(toBytes: size.bytesPerLine) }
+    }
+
+    /// The mark before each line keeps a job's words apart from Phi's.
+    fileprivate var outputBlocks: [String] {
+        outputs.map { $0.split(separator: "\n").map { String($0).escapingControls }.joined(separator: "\n| ") }
     }
 
     private var pauseLine: String? {

@@ -28,21 +28,21 @@ package struct Ping: Hashable, Sendable {
             let line = text.withoutTerminalCodes.split(whereSeparator: \.isWhitespace).joined(separator: " ")
             return report == .failed && !line.isEmpty ? FailureReason(line, of: node.identity) : nil
         }
-        let lines = output.withoutTerminalCodes.split(whereSeparator: \.isNewline).map {
+        let lines = output.withoutTerminalCodes.hidingTokens.split(whereSeparator: \.isNewline).map {
             String($0).replacingTabs.escapingControls
         }
         self.output = lines.joined(separator: "\n").end(bytes: Self.maxOutputBytes)
     }
 
     /// What a frame with the flag of a ping says.
-    package init(_ heartbeat: Heartbeat, of node: NodeAnnouncement, reason: String?) {
+    package init(_ heartbeat: Heartbeat, of node: NodeAnnouncement, reason: String?, output: String = "") {
         let report: Report =
             switch heartbeat.report {
             case .alive: .alive
             case .leaving: .leaving
             case .failed: .failed
             }
-        self.init(report, of: node, interval: heartbeat.announcedInterval, reason: reason)
+        self.init(report, of: node, interval: heartbeat.announcedInterval, reason: reason, output: output)
     }
 
     /// Nil for a start, which is no heartbeat.
@@ -58,13 +58,28 @@ package struct Ping: Hashable, Sendable {
         return heartbeat
     }
 
-    /// The frames that say all of it but the output, in the order in which they are sent.
+    /// The output of a failure, in pieces that fit beside any name. To an older detector, each is a reason that the real one replaces.
+    private var outputFrames: [[UInt8]] {
+        guard let reason, !reason.text.hasSuffix(output) else { return [] }
+        var pieces = [""]
+        for scalar in output.unicodeScalars {
+            if pieces[pieces.count - 1].utf8.count >= FailureReason.maxBytes { pieces.append("") }
+            pieces[pieces.count - 1].unicodeScalars.append(scalar)
+        }
+        return pieces.compactMap { piece in
+            try? SideFrame(
+                .reason, NodeAnnouncement(identity: node.identity, labels: ["reason": "failed", "output": piece])
+            ).bytes
+        }
+    }
+
+    /// The frames that say all of it, in the order in which they are sent.
     package var frames: [[UInt8]] {
         let texts = options.texts
         let described = texts.isEmpty ? nil : try? NodeAnnouncement(identity: node.identity, labels: texts)
         let last = heartbeat.map { HeartbeatFrame.encode($0, announcing: node) }
         let before = [described.map { SideFrame(.jobOptions, $0).bytes }, reason?.frame].compactMap(\.self)
-        return before + [last ?? SideFrame(.start, node, interval: interval).bytes]
+        return outputFrames + before + [last ?? SideFrame(.start, node, interval: interval).bytes]
     }
 }
 

@@ -22,23 +22,33 @@ package enum Blindness: Hashable, Sendable {
     case refusal(group: String)
     /// Nodes of a group use a key that expires soon.
     case expiry(group: String)
+    /// The detector was down when jobs of a group ran, and their next runs are far away.
+    case unknownRuns(group: String)
 
-    /// The subjects of the last three begin with this. They leave the judgement of all other nodes intact.
+    /// The subjects of the last four begin with these.
     fileprivate static let access = "access/"
+    fileprivate static let runs = "unknown-runs/"
+
+    /// Whether the subject leaves the judgement of all other nodes intact.
+    fileprivate static func isAboutSomeNodes(_ subject: String) -> Bool {
+        subject.hasPrefix(access) || subject.hasPrefix(runs)
+    }
 }
 
 extension Incident {
     /// Whether a node could fail unnoticed while it lasts.
     package var hidesFailures: Bool {
-        kind == .blind && subject != Blindness.missingMember.subject.name && !isAboutAccess
+        kind == .blind && subject != Blindness.missingMember.subject.name && !isAboutSomeNodes
     }
 
-    package var isAboutAccess: Bool { kind == .blind && subject.hasPrefix(Blindness.access) }
+    package var isAboutSomeNodes: Bool { kind == .blind && Blindness.isAboutSomeNodes(subject) }
+    package var isAboutUnknownRuns: Bool { kind == .blind && subject.hasPrefix(Blindness.runs) }
 
     /// Whether only the detector that has opened it can know of it.
     package var isAboutOneDetector: Bool {
         let common: [Blindness] = [
             .missingMember, .undecided, .hold(group: group), .refusal(group: group ?? ""), .expiry(group: group ?? ""),
+            .unknownRuns(group: group ?? ""),
         ]
         return kind == .blind && !common.contains { $0.subject.name == subject }
     }
@@ -69,7 +79,7 @@ struct BlindSpots: Sendable {
         !spots.contains { subject, spot in
             let harmless: [Blindness] = [.stateStore, .hold(group: subject.group), .missingMember, .undecided, .alone]
             return spot.end == nil && !harmless.contains { $0.subject == subject }
-                && !subject.name.hasPrefix(Blindness.access)
+                && !Blindness.isAboutSomeNodes(subject.name)
         }
     }
 
@@ -195,6 +205,7 @@ extension Blindness {
         case .alone: Subject(.blind, "etcd")
         case .missingMember: Subject(.blind, "members")
         case .undecided: Subject(.blind, "undecided")
+        case .unknownRuns(let group): Subject(.blind, Self.runs + group, group: group)
         case .lockout: Subject(.blind, Self.access + "lockout")
         case .refusal(let group): Subject(.blind, Self.access + "refused/\(group)", group: group)
         case .expiry(let group): Subject(.blind, Self.access + "expiring/\(group)", group: group)
@@ -205,7 +216,7 @@ extension Blindness {
     fileprivate func delay(after: Duration) -> Duration {
         switch self {
         case .stateStore, .undecided: .zero
-        case .stalled, .source, .alone, .lockout, .refusal, .expiry: after
+        case .stalled, .source, .alone, .lockout, .refusal, .expiry, .unknownRuns: after
         case .missingMember: max(after, .seconds(45))
         case .hold, .overload: max(after, min(after * 4, .seconds(60)))
         }
@@ -221,6 +232,7 @@ extension Blindness {
         case .alone: "The detector takes part in its cluster again"
         case .missingMember: "No detector of the cluster is missing any more"
         case .undecided: "The detectors reach a verdict on each node again"
+        case .unknownRuns(let group): "No job of group \(group) is waiting with an unknown result any more"
         case .lockout: "No known node is shut out any more"
         case .refusal(let group): "No node of group \(group) is refused any more"
         case .expiry(let group): "The key of group \(group) is no longer in use by a node that is up"

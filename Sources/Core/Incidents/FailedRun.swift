@@ -9,6 +9,10 @@ struct FailedRun: Sendable {
     private(set) var time: Timestamp
     /// What went wrong, such as `exit status 3: disk full`.
     var reason: String
+    /// The end of what the run has printed.
+    var output: String?
+    /// It matters only while an outage can still spread, and so is not saved.
+    private(set) var lastSuccess: Timestamp?
     /// When the run was due, the last success, and what ends the alert.
     private var circumstances: String
     /// When the reason last changed in a way that receivers must be told; nil if it never did.
@@ -32,6 +36,8 @@ struct FailedRun: Sendable {
         if verdict.cause == Evidence.Cause.timeout.rawValue, run.started == nil {
             successBeforeMiss = run.lastSuccess ?? .distantPast
         }
+        output = run.output
+        lastSuccess = run.lastSuccess
         var facts: [String] = []
         // A run by hand may fail long before the next one is due.
         if let due = run.due { facts.append("\(due <= time ? "due" : "next run due") \(due.forPeople)") }
@@ -41,6 +47,7 @@ struct FailedRun: Sendable {
             facts.append("no success yet")
         }
         if run.successesNeeded > 1 { facts.append("trust_again_after needs \(run.successesNeeded) successes in a row") }
+        if let hours = run.hoursOff { facts.append(JobAnswer.adviceOnZone(hoursOff: hours)) }
         circumstances = facts.joined(separator: "; ")
     }
 
@@ -58,12 +65,22 @@ struct FailedRun: Sendable {
     mutating func follow(_ later: FailedRun) {
         if later.time > time {
             circumstances = later.circumstances
+            output = later.output
             noteFailure(later.reason, at: later.time)
         }
         if later.time == time { successBeforeMiss = later.successBeforeMiss }
     }
 
-    mutating func noteFailure(_ newReason: String, at newTime: Timestamp) {
+    /// A run has failed while the job was down already.
+    mutating func noteFurtherFailure(_ newReason: String, output newOutput: String?, at newTime: Timestamp) {
+        guard newTime >= time else { return }
+        output = newOutput
+        circumstances = circumstances.split(separator: "; ").filter { !$0.hasPrefix("next run due") }.joined(
+            separator: "; ")
+        noteFailure(newReason, at: newTime)
+    }
+
+    private mutating func noteFailure(_ newReason: String, at newTime: Timestamp) {
         guard newTime >= time else { return }
         let isAllowed =
             newsCount < Self.maxNewsCount || newsTime ?? .distantPast < newTime.earlier(by: Self.newsInterval)

@@ -7,12 +7,17 @@ import PhiAccrual
 /// as long, so it can page only a few times more.
 struct Flapping: Hashable, Sendable {
     static let minFailures = 5
+    private static let minEarlyDeaths = 2
+    private static let shortLife = Duration.seconds(30)
     /// The bounds of `steadyTime`. A recovery that outlasts the upper bound ends the series of failures.
     static let steadyTimes = Duration.seconds(60)...Duration.seconds(300)
 
     private(set) var failures = 0
     /// The longest time for which it was up or down during the series.
     private(set) var longestPhase = Duration.zero
+    /// How often in a row a replaceable node has died soon after its start. Kubernetes waits ever longer between such starts, so
+    /// each of five failures would be a page.
+    private var earlyDeaths = 0
     private(set) var firstFailure: Instant
     private(set) var lastChange: Instant
     private(set) var isFailing = false
@@ -34,16 +39,24 @@ struct Flapping: Hashable, Sendable {
     var steadyTime: Duration { min(max(longestPhase * 3, Self.steadyTimes.lowerBound), Self.steadyTimes.upperBound) }
 
     /// When it stops flapping unless it changes again; nil if it has failed too rarely.
-    var steadyAt: Instant? { failures >= Self.minFailures ? lastChange + steadyTime : nil }
+    var steadyAt: Instant? {
+        failures >= Self.minFailures || earlyDeaths >= Self.minEarlyDeaths ? lastChange + steadyTime : nil
+    }
+
+    /// The number of failures with which a later run continues the series.
+    var savedFailures: Int { steadyAt == nil ? failures : max(failures, Self.minFailures) }
 
     func isFlapping(at now: Instant) -> Bool { steadyAt.map { now < $0 } ?? false }
 
     /// Whether the next failure begins a new series.
     func isOver(at now: Instant) -> Bool { !isFailing && now - lastChange >= Self.steadyTimes.upperBound }
 
-    mutating func fail(at now: Instant) {
+    mutating func fail(at now: Instant, isReplaceable: Bool = false) {
         guard !isFailing else { return }
         if isOver(at: now) { self = Flapping(at: now) }
+        if isReplaceable, failures > 0, earlyDeaths < Self.minEarlyDeaths {
+            earlyDeaths = now - lastChange < Self.shortLife ? earlyDeaths + 1 : 0
+        }
         failures += 1
         change(toFailing: true, at: now)
     }

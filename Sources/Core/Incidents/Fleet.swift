@@ -9,6 +9,8 @@ struct Fleet: Sendable {
         let identity: NodeIdentity
         var verdict = Verdict.new
         var since = Timestamp(unixNanoseconds: 0)
+        /// The time of its first trust, as far as this observer knows.
+        var appeared = Timestamp.distantPast
         var cause: Evidence.Cause?
         var failure: String?
         var timeout: Int64 = 0  // ns
@@ -69,6 +71,10 @@ struct Fleet: Sendable {
     var onsets: [Slot: Onset] = [:]
     /// Only jobs that are down have an entry.
     var failedRuns: [Slot: FailedRun] = [:]
+    /// Until when a node that is down waits longer than others do. No wider outage takes it in before that.
+    var waits: [Slot: Instant] = [:]
+    /// When the last pause of a job ended.
+    var resumptions: [Slot: Instant] = [:]
     private var nodes: [Node] = []
     private var freeSlots: [Slot] = []
     /// By parent, the nodes that are down.
@@ -97,6 +103,8 @@ struct Fleet: Sendable {
 
     /// Whether a cause that began at this time is too old to explain the node's failure.
     func hasOutlived(_ slot: Slot, _ cause: Timestamp) -> Bool { onsets[slot]?.isTooLate(for: cause) ?? false }
+
+    func isWaiting(_ slot: Slot, at now: Instant) -> Bool { waits[slot].map { now < $0 } ?? false }
 
     func isFlapping(_ slot: Slot, at now: Instant) -> Bool { flapping[slot]?.isFlapping(at: now) ?? false }
 
@@ -151,6 +159,7 @@ struct Fleet: Sendable {
         if groups[identity.group]?.slots.isEmpty == true { groups[identity.group] = nil }
         slots[identity] = nil
         flapping[slot] = nil
+        resumptions[slot] = nil
         forgetFailure(of: slot)
         nodes[Int(slot)] = Node(identity)
         freeSlots.append(slot)
@@ -171,6 +180,7 @@ struct Fleet: Sendable {
 
     private mutating func forgetFailure(of slot: Slot) {
         onsets[slot] = nil
+        waits[slot] = nil
         failedRuns[slot] = nil
     }
 
@@ -193,5 +203,25 @@ struct Fleet: Sendable {
         guard node.isDown, let parent = node.parent else { return }
         if sign > 0 { downChildren[parent, default: []].insert(slot) } else { downChildren[parent]?.remove(slot) }
         if downChildren[parent]?.isEmpty == true { downChildren[parent] = nil }
+    }
+}
+
+extension Fleet.Node {
+    /// A node that stays down keeps the beginning of its trouble.
+    mutating func adopt(_ new: NodeVerdict, awaitsSteadiness: Bool) {
+        let staysSuspected = isSuspected && new.verdict == .suspected
+        let staysDown = isDown && (new.verdict == .suspected || awaitsSteadiness)
+        if verdict == .new, new.isTrust { appeared = new.since }
+        if !staysDown { since = new.since }
+        if !staysSuspected { cause = new.cause.flatMap(Evidence.Cause.init) }
+        failure = staysSuspected ? failure ?? new.failure : new.failure
+        // A repeated suspicion has the labels of its own time. A detector that never heard the node knows none.
+        let hasOlderLabels = staysSuspected && new.since <= since
+        let lacksLabels = new.labels.isEmpty && (staysSuspected || cause == .joinTimeout)
+        if !hasOlderLabels, !lacksLabels { labels = new.labels }
+        if new.timeout > .zero { timeout = new.timeout.nanoseconds }
+        verdict = new.verdict
+        isJob = new.isJob
+        isAwaitingSteadiness = awaitsSteadiness
     }
 }

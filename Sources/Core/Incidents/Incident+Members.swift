@@ -5,6 +5,7 @@ import PhiAccrual
 extension Incident {
     /// The most groups, and the most values of one label, that are listed.
     private static let maxListed = 32
+    private static let maxOutputs = 8
     /// The most bytes of all label names, and of all label values, in `labelValues`.
     private static let maxLabelBytes = 4096
     private static let anyLabel: [String: [String]] = ["*": []]
@@ -16,6 +17,12 @@ extension Incident {
         let jobs = members.filter { $0.failedRun != nil && !$0.isInSummary }
         let newest = jobs.sorted { $0.failedRun?.time ?? .distantPast > $1.failedRun?.time ?? .distantPast }
         runs = newest.prefix(Self.maxRuns).map { "\($0.identity): \($0.failedRun?.description ?? "")".escapingControls }
+        outputs = []
+        var seen: Set<String> = []
+        for member in members where outputs.count < Self.maxOutputs {
+            guard let output = member.failedRun?.output, seen.insert(output).inserted else { continue }
+            outputs.append("Output of \(member.identity):\n\(output)")
+        }
         labels = members.first?.labels ?? [:]
         for member in members where !labels.isEmpty {
             for (name, value) in labels where member.labels?[name] != value { labels[name] = nil }

@@ -1,9 +1,21 @@
+import PhiAccrual
 import Tuning
 
 /// When incidents open.
 package struct IncidentSettings: Hashable, Sendable {
+    /// What the nodes of a group are.
+    package enum Members: String, Sendable {
+        /// Pods or workers: a new node can take the place of a dead one.
+        case replaceable
+        /// Servers: each one that was ever heard is expected.
+        case permanent
+    }
     /// How long a node must stay suspected, or a group short of nodes.
     package var after = SuspicionLog.usualAlertDelay
+    /// The groups and nodes that have their own `after`.
+    package var ownAfter: [PolicyScope: Duration] = [:]
+    /// By the name of a group.
+    package var members: [String: Members] = [:]
     /// The level whose verdicts count; nil: the first.
     package var level: String?
     /// Names of the labels that may form a domain; nil: all. Groups always may.
@@ -14,4 +26,8 @@ package struct IncidentSettings: Hashable, Sendable {
     package var scope: String?
 
     package init() {}
+
+    package func after(for node: NodeIdentity) -> Duration { ownAfter[.node(node)] ?? after(inGroup: node.group) }
+    func after(inGroup group: String) -> Duration { ownAfter[.group(group)] ?? after }
+    func isReplaceable(_ node: NodeIdentity) -> Bool { members[node.group] == .replaceable }
 }

@@ -75,9 +75,16 @@ extension Incident.EndReason {
         case .left: "said goodbye"
         case .forgotten: "did not come back and \(isOrAre(count)) no longer watched"
         case .merged: "\(isOrAre(count)) still down, in \(count == 1 ? "another incident" : "other incidents")"
-        case .reconfigured: "\(isOrAre(count)) not suspected at the level that counts now"
+        case .reconfigured: "\(isOrAre(count)) not suspected under the settings that count now"
         }
     }
 }
 
 func isOrAre(_ count: Int) -> String { count == 1 ? "is" : "are" }
+
+extension Incident {
+    /// Whether it is so young that a wider outage is still the same failure.
+    package func maySpread(at time: Timestamp) -> Bool {
+        (kind == .node || kind == .domain) && time.earlier(by: IncidentTiming.spreading + IncidentTiming.grace) <= began
+    }
+}

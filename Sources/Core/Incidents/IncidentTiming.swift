@@ -21,6 +21,8 @@ package enum IncidentTiming {
     /// After a repair, an outage waits for the next run of a job only if the job's timeout is at most this long.
     static let nextRun = Duration.seconds(300)
 
+    /// A job that has failed in a pause gets its next run first if that must end within this time.
+    static let runAfterPause = Duration.seconds(900)
     /// For how long after its own incident opened a node can become part of a wider one. A node's long timeout extends
     /// this time, because its neighbours may be suspected that much later.
     static let together = Duration.seconds(20)...Duration.seconds(600)

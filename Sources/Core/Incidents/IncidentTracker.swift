@@ -91,6 +91,21 @@ package struct IncidentTracker: Sendable {
         return keys
     }
 
+    /// The dead nodes of replaceable groups that have a successor.
+    package var replacedNodes: Set<NodeIdentity> { troubles.replacements.replaced.filter(settings.isReplaceable) }
+
+    /// A sentence for each group that looks replaceable, and does not say what it is.
+    package var advice: [String] {
+        let down = troubles.replacements.replaced.filter {
+            settings.members[$0.group] == nil && troubles.fleet.slots[$0].map(troubles.outages.contains) == true
+        }
+        return Dictionary(grouping: down, by: \.group).filter { $0.value.count > 1 }.keys.sorted().prefix(
+            Problem.maxOfKind
+        ).map {
+            "new nodes have followed the dead nodes of group \($0): if those are pods or workers, set 'members: replaceable' for it"
+        }
+    }
+
     package static let maxDroppedNodes = NodeTroubles.maxDropped
 
     package var hasDroppedNodes: Bool { troubles.dropped.count > 0 }
@@ -112,7 +127,8 @@ package struct IncidentTracker: Sendable {
     package var nextDeadline: Instant? {
         let ofObserver = earliest(blindSpots.nextDeadline, book.nextDeadline)
         guard hasSnapshot else { return ofObserver }
-        return earliest(ofObserver, troubles.nextDeadline, nextFindings.map { max(lastInput, $0) })
+        let ofReplacements = troubles.replacements.hasChanges ? lastInput : nil
+        return earliest(ofObserver, ofReplacements, troubles.nextDeadline, nextFindings.map { max(lastInput, $0) })
     }
 
     /// From when on the changes of nodes may be described; nil if there are none.
@@ -206,7 +222,7 @@ package struct IncidentTracker: Sendable {
         case .blindness(let cause, let sentence): blindSpots.set(cause, sentence, at: now)
         case .settings(let settings):
             self.settings = settings
-            troubles.change(settings)
+            troubles.change(settings, at: now)
             blindSpots.after = settings.after
         }
     }
@@ -214,7 +230,7 @@ package struct IncidentTracker: Sendable {
     private mutating func apply(_ snapshot: VerdictSnapshot, at now: Instant) {
         let newLevel = settings.level ?? snapshot.firstLevel
         let endReason: Incident.EndReason = level ?? newLevel == newLevel ? .recovered : .reconfigured
-        var missing = Set(troubles.fleet.slots.keys)
+        var missing = Set(troubles.fleet.slots.keys).union(troubles.replacements.replaced)
         let decidedByFirstLevel = newLevel == snapshot.firstLevel ? [] : applyFirstLevel(of: snapshot, at: now)
         missing.subtract(decidedByFirstLevel)
         for verdict in snapshot.verdicts(newLevel)
@@ -293,7 +309,8 @@ package struct IncidentTracker: Sendable {
     private mutating func applyRun(_ event: EventMessage, at now: Instant) {
         guard let node = event.node else { return }
         switch event.amendment {
-        case .runFailed(let reason): troubles.noteFailure(reason, of: node, at: Moment(now: now, time: event.place.at))
+        case .runFailed(let reason, let output):
+            troubles.noteFailure(reason, output: output, of: node, at: Moment(now: now, time: event.place.at))
         case .runSucceeded: troubles.noteSuccess(of: node, time: event.place.at, at: now)
         default: break
         }
@@ -365,12 +382,7 @@ package struct IncidentTracker: Sendable {
         guard book.restore(open: incident, largest: open.largest ?? incident, flapping: series) else { return false }
         switch incident.kind {
         case .node, .domain:
-            guard let cause = Outage.Cause(Subject(of: incident)) else { return false }
-            var outage = Outage(cause, since: open.onset ?? incident.began, at: moment.now)
-            outage.members = Set(open.nodes.map { troubles.restore($0, isDown: true, at: moment) })
-            outage.losses = open.losses
-            outage.hasLostCause = open.hasLostCause
-            return troubles.outages.table.restore(outage)
+            return troubles.restore(outage: open, savedAt: lastEventTime ?? moment.time, at: moment)
         case .unstable:
             let members = open.nodes.map { troubles.restore($0, isDown: false, at: moment) }
             return troubles.unstable.restore(incident, members: members, in: troubles.fleet)

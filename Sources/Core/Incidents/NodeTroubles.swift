@@ -17,7 +17,8 @@ struct NodeTroubles: Sendable {
     var outages: Outages
     var unstable = UnstableNodes()
     var shortages: Shortages
-    private var after: Duration
+    var replacements = Replacements()
+    private var settings: IncidentSettings
     /// A node may be paused before its first verdict.
     private(set) var pauses = NodePauses()
     /// When the detector dropped each node that is still followed here.
@@ -34,9 +35,9 @@ struct NodeTroubles: Sendable {
 
     init(_ settings: IncidentSettings) {
         fleet = Fleet(domainNames: settings.domains)
-        outages = Outages(after: settings.after)
+        outages = Outages(settings)
         shortages = Shortages(settings)
-        after = settings.after
+        self.settings = settings
     }
 
     var nextDeadline: Instant? {
@@ -48,12 +49,15 @@ struct NodeTroubles: Sendable {
 
     subscript(identity: NodeIdentity) -> Fleet.Node? { fleet.slots[identity].map { fleet[$0] } }
 
-    mutating func change(_ settings: IncidentSettings) {
-        after = settings.after
+    mutating func change(_ settings: IncidentSettings, at now: Instant) {
+        self.settings = settings
         fleet.change(domainNames: settings.domains)
-        outages.change(after: settings.after)
+        outages.change(settings, in: &fleet)
         outages.table.changed.formUnion(outages.table.outages.keys)
         shortages.change(settings)
+        for slot in replacements.replaced.filter(settings.isReplaceable).compactMap({ fleet.slots[$0] }).sorted() {
+            retire(slot, at: now)
+        }
     }
 
     /// - Parameter canHear: Whether the observer would learn of a node that is heard now.
@@ -71,6 +75,9 @@ struct NodeTroubles: Sendable {
         while let node = pauses.popEnded(at: now) { resume(node, at: now) }
         while let node = trustTimers.popDue(at: now) { applyDeferredTrust(in: node, at: now) }
         while let slot = steadyTimers.popDue(at: now) { noteSteadiness(of: slot, at: now) }
+        for pair in replacements.match(in: fleet) where settings.isReplaceable(fleet[pair.dead].identity) {
+            replace(pair, at: now)
+        }
         for slot in outages.advance(to: now, in: fleet) { unstable.remove(slot, .merged, in: fleet) }
         unstable.advance(to: now, in: fleet)
         shortages.advance(to: now)
@@ -83,12 +90,18 @@ struct NodeTroubles: Sendable {
         _ verdict: NodeVerdict, followsFirstLevel: Bool, endReason: Incident.EndReason = .recovered, at now: Instant
     ) {
         guard verdict.verdict != .new else { return }
+        if replacements.replaced.contains(verdict.node) {
+            if verdict.verdict == .suspected, self[verdict.node] == nil { return }
+            if verdict.isTrust || verdict.verdict == .left { replacements.replaced.remove(verdict.node) }
+        }
         if let due = timeToCount(verdict, at: now) {
             noteWatched(verdict.node)
             deferredTrust[verdict.node] = verdict
             trustTimers[verdict.node] = due == Self.afterNextSuccess ? nil : due
         } else {
-            apply(verdict, followsFirstLevel: followsFirstLevel, endReason: endReason, at: now)
+            apply(
+                verdict, followsFirstLevel: followsFirstLevel,
+                endReason: verdict.isRetraction ? .reconfigured : endReason, at: now)
         }
     }
 
@@ -107,7 +120,8 @@ struct NodeTroubles: Sendable {
         let isPaused = pauses[identity] != nil
         if isSuspected { fleet.noteFailure(of: slot, verdict) }
         if isSuspected, !before.isSuspected, !isPaused {
-            fleet.flapping[slot, default: Flapping(at: now)].fail(at: now)
+            fleet.flapping[slot, default: Flapping(at: now)].fail(
+                at: now, isReplaceable: settings.isReplaceable(identity))
         }
         if !isSuspected, before.isSuspected { fleet.flapping[slot]?.recover(at: now) }
 
@@ -123,31 +137,36 @@ struct NodeTroubles: Sendable {
             node.isPaused = isPaused
             node.isBackInPause = isPaused && (before.isDown || before.isBackInPause)
         }
+        replacements.note(verdict, on: slot, before: before, in: fleet)
         if fleet[slot].isHeard, !before.isHeard || before.labels != fleet[slot].labels {
             outages.noteNewcomer(slot, in: fleet)
         }
         if isSuspected, !before.isDown {
             // The incident of an unstable node covers its next suspicion too, until that is more than another flap.
             let minDelay = unstable.contains(slot) ? fleet.flapping[slot]?.steadyTime : nil
-            outages.suspect(slot, verdict, minDelay: minDelay ?? .zero, at: now)
+            outages.suspect(slot, verdict, minDelay: minDelay ?? .zero, in: &fleet, at: now)
             if fleet.isFlapping(slot, at: now) { outages.joinOpenOutage(slot, in: fleet, at: now) }
         }
-        if isBackAndFlapping, !awaitsSteadiness, !isPaused { unstable.insert(slot, after: after, in: fleet, at: now) }
+        if isBackAndFlapping, !awaitsSteadiness, !isPaused {
+            unstable.insert(slot, after: settings.after, in: fleet, at: now)
+        }
         if verdict.verdict == .left { unstable.remove(slot, .left, in: fleet) }
         noteChange(of: slot)
     }
 
     /// When trust in a suspected node ends its trouble; nil if the verdict counts at once.
     private func timeToCount(_ verdict: NodeVerdict, at now: Instant) -> Instant? {
-        guard verdict.isTrust, let slot = fleet.slots[verdict.node], fleet[slot].isSuspected else { return nil }
+        guard verdict.isTrust, !verdict.isRetraction, let slot = fleet.slots[verdict.node], fleet[slot].isSuspected
+        else { return nil }
         if let run = verdict.run, let failed = fleet.failedRuns[slot] {
             // A detector that was restored from a backup trusts a job without knowing of its failure.
             guard failed.isEnded(by: run) else { return Self.afterNextSuccess }
             // A hung run often reaches its limit seconds before the next run succeeds. Its alert must still go out.
             let hasOwnAlert = outages.table.causes[slot] == .node(verdict.node)
-            guard run.followsUnfinished, fleet[slot].cause == .runTimeout, !hasOwnAlert else { return nil }
+            guard run.followsUnfinished, fleet[slot].cause == .runTimeout, !hasOwnAlert, !fleet.isWaiting(slot, at: now)
+            else { return nil }
             let suspectedAt = fleet.flapping[slot]?.lastChange ?? now
-            let told = suspectedAt + after + IncidentTiming.grace + IncidentTiming.changeDelay
+            let told = suspectedAt + settings.after + IncidentTiming.grace + IncidentTiming.changeDelay
             return told > now ? told : nil
         }
         // A new level begins by trusting a restored node that the old level suspected. That is no sign of life, and the level will
@@ -205,6 +224,7 @@ struct NodeTroubles: Sendable {
 
     mutating func forget(_ identity: NodeIdentity, _ reason: Incident.EndReason = .forgotten, at now: Instant) {
         noteWatched(identity)
+        replacements.replaced.remove(identity)
         pauses.remove(identity)
         guard let slot = fleet.slots[identity] else { return }
         outages.clear(slot, reason, in: &fleet, at: now)
@@ -214,13 +234,34 @@ struct NodeTroubles: Sendable {
         fleet.remove(slot)
     }
 
+    /// The successor continues the series of failures, so that a crash loop shows under ever new names too.
+    private mutating func replace(_ pair: Replacements.Pair, at now: Instant) {
+        if var series = fleet.flapping[pair.dead] {
+            series.recover(at: now)
+            fleet.flapping[pair.successor] = series
+            if series.isFlapping(at: now), !outages.contains(pair.successor) {
+                unstable.insertSuccessor(pair.successor, in: fleet)
+            }
+            noteChange(of: pair.successor)
+        }
+        retire(pair.dead, at: now)
+    }
+
+    private mutating func retire(_ slot: Slot, at now: Instant) {
+        let identity = fleet[slot].identity
+        let isStillReported = dropped[identity] == nil
+        outages.table.removeReplaced(slot, in: fleet, at: now)
+        forget(identity, at: now)
+        if isStillReported { replacements.replaced.insert(identity) }
+    }
+
     // MARK: Runs without a verdict
 
     /// A node that is suspected already has said why its run failed.
-    mutating func noteFailure(_ reason: String, of identity: NodeIdentity, at moment: Moment) {
+    mutating func noteFailure(_ reason: String, output: String?, of identity: NodeIdentity, at moment: Moment) {
         guard let slot = fleet.slots[identity], fleet[slot].isSuspected else { return }
         fleet.change(slot, at: moment.now) { $0.failure = reason }
-        fleet.failedRuns[slot]?.noteFailure(reason, at: moment.time)
+        fleet.failedRuns[slot]?.noteFurtherFailure(reason, output: output, at: moment.time)
         noteChange(of: slot)
     }
 
@@ -248,12 +289,13 @@ struct NodeTroubles: Sendable {
         guard node.verdict != .left, node.cause != .notBack, !node.isPaused else { return }
         // A suspicion has been counted already.
         if node.isHeard {
-            fleet.flapping[slot, default: Flapping(at: now)].fail(at: now)
+            fleet.flapping[slot, default: Flapping(at: now)].fail(
+                at: now, isReplaceable: settings.isReplaceable(identity))
             fleet.flapping[slot]?.recover(at: now)
         }
         guard fleet.isFlapping(slot, at: now) else { return }
         unstable.noteRestart(of: slot)
-        if !node.isDown { unstable.insert(slot, after: after, in: fleet, at: now) }
+        if !node.isDown { unstable.insert(slot, after: settings.after, in: fleet, at: now) }
         steadyTimers[slot] = fleet.flapping[slot]?.steadyAt
     }
 
@@ -262,7 +304,7 @@ struct NodeTroubles: Sendable {
         guard let slot = fleet.slots[identity] else { return }
         if fleet.flapping[slot]?.isOver(at: now) ?? true { fleet.flapping[slot] = Flapping(at: now) }
         fleet.flapping[slot]?.noteDamping()
-        if !outages.contains(slot) { unstable.insert(slot, after: after, in: fleet, at: now) }
+        if !outages.contains(slot) { unstable.insert(slot, after: settings.after, in: fleet, at: now) }
         outages.delay(slot, by: Flapping.steadyTimes.upperBound)
         noteChange(of: slot)
     }
@@ -302,6 +344,7 @@ struct NodeTroubles: Sendable {
         guard let slot = fleet.slots[identity] else { return }
         let isPaused = pauses[identity] != nil
         if fleet[slot].isPaused != isPaused {
+            if fleet[slot].isJob { fleet.resumptions[slot] = now }
             fleet.change(slot, at: now) { node in
                 node.isPaused = isPaused
                 node.isBackInPause = false
@@ -334,24 +377,5 @@ struct NodeTroubles: Sendable {
         steadyTimers[slot] = fleet.flapping[slot]?.steadyAt
         if let kept = saved.pause { pause(verdict.node, kept, at: moment) }
         return slot
-    }
-}
-
-extension Fleet.Node {
-    /// A node that stays down keeps the beginning of its trouble.
-    fileprivate mutating func adopt(_ new: NodeVerdict, awaitsSteadiness: Bool) {
-        let staysSuspected = isSuspected && new.verdict == .suspected
-        let staysDown = isDown && (new.verdict == .suspected || awaitsSteadiness)
-        if !staysDown { since = new.since }
-        if !staysSuspected { cause = new.cause.flatMap(Evidence.Cause.init) }
-        failure = staysSuspected ? failure ?? new.failure : new.failure
-        // A repeated suspicion has the labels of its own time. A detector that never heard the node knows none.
-        let hasOlderLabels = staysSuspected && new.since <= since
-        let lacksLabels = new.labels.isEmpty && (staysSuspected || cause == .joinTimeout)
-        if !hasOlderLabels, !lacksLabels { labels = new.labels }
-        if new.timeout > .zero { timeout = new.timeout.nanoseconds }
-        verdict = new.verdict
-        isJob = new.isJob
-        isAwaitingSteadiness = awaitsSteadiness
     }
 }

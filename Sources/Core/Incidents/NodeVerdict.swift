@@ -22,8 +22,12 @@ package struct NodeVerdict: Hashable, Sendable {
     /// When the node was last known to be alive; nil if that is unknown.
     package var lastHeard: Timestamp?
     package var labels: [String: String]
+    /// Whether the node has just appeared, as opposed to one that is back or was restored.
+    var isFirstTrust = false
 
     var isJob: Bool { run != nil }
+    /// Whether a new setting has ended the suspicion.
+    var isRetraction: Bool { cause == Evidence.Cause.reconfigured.rawValue }
     var isTrust: Bool { verdict == .trusted || verdict == .learning }
 
     /// Whether a job's success has caused the verdict. A restore or a late vote may instead repeat an old one.
@@ -50,6 +54,7 @@ package struct NodeVerdict: Hashable, Sendable {
             node, transition.to, since: Timestamp(unixNanoseconds: since), cause: transition.cause,
             labels: transition.labels)
         failure = transition.failure
+        isFirstTrust = isTrust && cause == nil && transition.from != .suspected && transition.from != .left
         silence = Duration(bounding: transition.silenceSeconds)
         interval = Duration(bounding: transition.expectedSeconds)
         timeout = Duration(bounding: transition.threshold.seconds)

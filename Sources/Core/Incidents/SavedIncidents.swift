@@ -1,9 +1,9 @@
 import BinaryCoding
 import PhiAccrual
 
-/// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 3, and writes version 3.
+/// What an `IncidentTracker` keeps over a restart, and its bytes. It reads the versions 1 to 4, and writes version 4.
 struct SavedIncidents {
-    private static let version: UInt8 = 3
+    private static let version: UInt8 = 4
 
     /// A node of an open incident.
     struct Node {
@@ -26,6 +26,7 @@ struct SavedIncidents {
         /// As in `Outage`.
         var losses: [Incident.EndReason: Int] = [:]
         var hasLostCause = false
+        var isPartial = false
         var onset: Timestamp?
     }
 
@@ -50,6 +51,7 @@ struct SavedIncidents {
             writer.write(open.longestPhase.nanoseconds)
             writer.write(open.largest) { $0.write(incident: $1) }
             writer.write(open.onset?.unixNanoseconds)
+            writer.write(open.isPartial)
         }
         return writer.bytes
     }
@@ -89,6 +91,7 @@ extension SavedIncidents {
                 if try reader.bool() { entry.largest = try reader.incident() }
             }
             if version > 2 { entry.onset = try reader.optionalTime() }
+            if version > 3 { entry.isPartial = try reader.bool() }
             open.append(entry)
         }
         guard reader.isAtEnd else { throw CorruptData("it has bytes after its end") }
@@ -109,6 +112,7 @@ extension SavedIncidents.Open {
         losses = outage?.losses ?? [:]
         hasLostCause = outage?.hasLostCause ?? false
         onset = outage?.onset
+        isPartial = outage?.isPartial ?? false
         nodes = (outage?.members.sorted() ?? troubles.unstable.members(of: subject)).map { slot in
             let node = troubles.fleet[slot]
             var verdict = NodeVerdict(
@@ -118,9 +122,26 @@ extension SavedIncidents.Open {
             let series = troubles.fleet.flapping[slot]
             return SavedIncidents.Node(
                 verdict: verdict, pause: node.isPaused ? troubles.pauses.present(of: node.identity, at: moment) : nil,
-                failures: series?.failures ?? 0, longestPhase: series?.longestPhase ?? .zero,
+                failures: series?.savedFailures ?? 0, longestPhase: series?.longestPhase ?? .zero,
                 onset: troubles.fleet.onsets[slot], failedRun: troubles.fleet.failedRuns[slot])
         }
+    }
+}
+
+extension NodeTroubles {
+    /// - Returns: False if it has no valid subject, or one of its nodes is in another outage.
+    mutating func restore(outage open: SavedIncidents.Open, savedAt time: Timestamp, at moment: Moment) -> Bool {
+        guard let cause = Outage.Cause(Subject(of: open.incident)) else { return false }
+        var outage = Outage(cause, since: open.onset ?? open.incident.began, at: moment.now)
+        outage.members = Set(open.nodes.map { restore($0, isDown: true, at: moment) })
+        outage.losses = open.losses
+        outage.hasLostCause = open.hasLostCause
+        outage.isPartial = open.isPartial
+        // The nodes that appeared before the save have not replaced these.
+        for slot in outage.members.sorted() where fleet.failedRuns[slot] == nil {
+            replacements.noteDeath(of: slot, lastHeard: time, appeared: time, in: fleet)
+        }
+        return outages.table.restore(outage)
     }
 }
 
@@ -152,6 +173,7 @@ extension BinaryWriter {
         write(node.longestPhase.nanoseconds)
         write(node.onset) { $0.write($1) }
         write(node.failedRun) { $0.write($1) }
+        write(node.failedRun?.output) { $0.write($1) }
     }
 }
 
@@ -198,6 +220,10 @@ extension BinaryReader {
         guard version > 2 else { return node }
         if try bool() { node.onset = try Onset(from: &self) }
         if try bool() { node.failedRun = try FailedRun(from: &self) }
+        if version > 3, try bool() {
+            let output = try text()
+            node.failedRun?.output = output
+        }
         return node
     }
 

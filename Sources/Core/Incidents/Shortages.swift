@@ -2,8 +2,8 @@ import PhiAccrual
 
 /// Incidents of groups that have fewer living nodes than their `min_trusted`.
 struct Shortages: Sendable {
-    private var minimums: [String: Int]
-    private var after: Duration
+    private var settings: IncidentSettings
+    private var minimums: [String: Int] { settings.minTrusted }
     /// By group, the learning nodes that a feed does not show.
     private var unseenNodes: [String: Int] = [:]
     private var shortSince: [String: Instant] = [:]
@@ -15,8 +15,7 @@ struct Shortages: Sendable {
     var changed: Set<String> = []
 
     init(_ settings: IncidentSettings) {
-        minimums = settings.minTrusted
-        after = settings.after
+        self.settings = settings
     }
 
     var nextDeadline: Instant? { dueTimers.next }
@@ -39,8 +38,7 @@ struct Shortages: Sendable {
     mutating func change(_ settings: IncidentSettings) {
         reconfigured.formUnion(minimums.keys.filter { settings.minTrusted[$0] != minimums[$0] })
         changed.formUnion(Array(minimums.keys) + settings.minTrusted.keys)
-        minimums = settings.minTrusted
-        after = settings.after
+        self.settings = settings
     }
 
     mutating func advance(to now: Instant) {
@@ -65,7 +63,7 @@ struct Shortages: Sendable {
         }
         let since = shortSince[name] ?? moment.now
         shortSince[name] = since
-        let due = max(since + after, earliestOpening)
+        let due = max(since + settings.after(inGroup: name), earliestOpening)
         guard hasIncident || moment.now >= due else {
             dueTimers[name] = due
             return nil

@@ -47,6 +47,12 @@ struct UnstableNodes: Sendable {
         dueTimers[slot] = now + min(after, Flapping.steadyTimes.lowerBound / 2)
     }
 
+    /// Adds a node whose predecessors kept dying. Their names change, so the incident is that of the group.
+    mutating func insertSuccessor(_ slot: Slot, in fleet: Fleet) {
+        let group = fleet[slot].identity.group
+        add([slot], to: Subject(.unstable, group, group: group), in: fleet)
+    }
+
     mutating func remove(_ slot: Slot, _ reason: Incident.EndReason, in fleet: Fleet) {
         restarting.remove(slot)
         if contains(slot) { detach(slot, reason, in: fleet) }

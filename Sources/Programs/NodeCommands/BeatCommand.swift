@@ -2,7 +2,6 @@ import ArgumentParser
 import Basics
 import ChildProcesses
 import CommandSupport
-import EventLoop
 import HeartbeatFormat
 import HeartbeatPublisher
 import Platform
@@ -25,7 +24,8 @@ package struct BeatCommand: AsyncParsableCommand {
 
             With --once, the node is a job, as with a URL: the command reports the start of the program, if there is one, and then \
             its success, or its failure with the exit status. If no detector subscribes within ten seconds, it exits with status 2, \
-            unless the program has failed. If --schedule, --timezone, --every, --grace, --max-duration, or --label is invalid, \
+            unless the program has failed. It tries to report a failure for up to two minutes. \
+            If --schedule, --timezone, --every, --grace, --max-duration, or --label is invalid, \
             the command says so, runs and reports the program without that option, and exits with status 64 in place of 0.
 
             With --lines, each line of standard input is a heartbeat of the node that it names. When the input ends, \
@@ -225,8 +225,8 @@ package struct BeatCommand: AsyncParsableCommand {
         if program != nil { options.runID = String(UInt64.random(in: 0 ... .max), radix: 16) }
         let output = job.sendOutput ? try OutputTail() : nil
         defer { output?.waitUntilPassedOn() }
-        func ping(_ report: Ping.Report, reason: String? = nil) -> Ping {
-            var ping = Ping(report, of: node, interval: every?.nanoseconds ?? 0, reason: reason)
+        func ping(_ report: Ping.Report, reason: String? = nil, output: String = "") -> Ping {
+            var ping = Ping(report, of: node, interval: every?.nanoseconds ?? 0, reason: reason, output: output)
             ping.options = options
             return ping
         }
@@ -251,17 +251,16 @@ package struct BeatCommand: AsyncParsableCommand {
             if status == 0 { status = 2 }
         }
         let ending = isInterrupted ? "stopped before its end" : "exit status \(status)"
-        let end = ping(status == 0 ? .alive : .failed, reason: FailureReason.summary(ending, output: tail))
+        let end = ping(
+            status == 0 ? .alive : .failed, reason: FailureReason.summary(ending, output: tail), output: tail)
         if case .failure(let error) = found {
             guard status != 0 else { throw error }
             Console.error("\(error)")
             throw ExitCode(status)
         }
         try connect.reportSecurityProblems(as: .publish)
-        let isDelivered = try end.deliver(to: connect, binding: bind, within: .seconds(10))
-        if let problem = isDelivered
-            ? naming.refusal(at: connect) : Self.failedHandshake(at: connect) ?? Self.noDetector(at: connect + bind)
-        {
+        let delivery = RunDelivery(connect: connect, bind: bind)
+        if let problem = try delivery.send(end, mayWaitLong: !isInterrupted) ?? naming.refusal(at: connect) {
             Console.error(problem)
             if status == 0 { status = 2 }
         }
@@ -345,19 +344,6 @@ extension BeatCommand {
         ServiceManager.notify(.stopping)
     }
 
-    private static func failedHandshake(at endpoints: [Endpoint]) -> String? {
-        for endpoint in endpoints where endpoint.security.hasKeys {
-            let trial = TrialHandshake(as: .publish, with: endpoint, within: .seconds(1))
-            if case .failed(let failure) = trial { return "the run is not reported: \(failure)" }
-        }
-        return nil
-    }
-
-    private static func noDetector(at endpoints: [Endpoint]) -> String {
-        "no detector receives the heartbeats at \(endpoints.joined(separator: ", ")): check that 'phi detect' runs there, "
-            + "that this is its endpoint of heartbeats, and that no detector of a cluster or shard is left out"
-    }
-
     /// Says so when no detector has subscribed for some seconds, and when one does again. Returns when cancelled.
     private func reportMissingDetector(of publisher: HeartbeatPublisher) async {
         // Subscriptions are read with each heartbeat.
@@ -369,7 +355,7 @@ extension BeatCommand {
                 if isReported { Console.note("a detector receives the heartbeats now") }
                 (missingSince, isReported) = (.now, false)
             } else if !isReported, ContinuousClock.now - missingSince >= waitingTime {
-                Console.note(Self.noDetector(at: endpoints) + "; still trying")
+                Console.note(RunDelivery.noDetector(at: endpoints) + "; still trying")
                 isReported = true
             }
         }

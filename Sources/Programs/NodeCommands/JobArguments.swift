@@ -42,7 +42,7 @@ struct JobArguments: ParsableArguments {
                 problems.append(
                     "unknown time zone \"\(timezone.escapingControls)\": write, for example, Europe/Berlin or UTC")
             }
-            let zone = stated ?? .current
+            let zone = stated ?? .ofCron
             texts[JobOptions.Key.zone.rawValue] = zone.name
             texts[JobOptions.Key.zoneRule.rawValue] = zone.rule
         } else if timezone != nil {

@@ -75,16 +75,12 @@ struct ConfigurationText {
         let expected = Dictionary(grouping: builder.configuration.expected, by: \.group)
         let locations = Dictionary(builder.expected.map { ($0.node, $0.location) }) { first, _ in first }
         let overridden = scopes.compactMap { if case .group(let name) = $0 { name } else { nil } }
-        let groups = Set(overridden).union(expected.keys).union(builder.groupSettings.keys).union(
-            builder.minTrusted.keys)
+        let groups = Set(overridden).union(expected.keys).union(builder.groupSettings.keys)
         if !groups.isEmpty { lines.append("groups:") }
         for group in groups.sorted() {
             lines.append("  \(group.asYAML):")
             lines += builder.yaml(ofGroup: group).map { "    \($0)" }
-            if let count = configuration.incidents.minTrusted[group], let location = builder.minTrusted[group] {
-                add(depth: 2, "min_trusted", "\(count)", location.description)
-            }
-            addJobSettings(for: .group(group))
+            addOwnSettings(for: .group(group))
             addPolicies(for: .group(group))
             guard let nodes = expected[group] else { continue }
             lines.append("    expect:")
@@ -99,15 +95,20 @@ struct ConfigurationText {
         if !nodes.isEmpty { lines.append("nodes:") }
         for node in nodes.sorted(by: { $0.description < $1.description }) {
             lines.append("  \(node.description.asYAML):")
-            addJobSettings(for: .node(node))
+            addOwnSettings(for: .node(node))
             addPolicies(for: .node(node))
         }
     }
 
-    /// The groups and nodes that have their own policies, or settings of jobs.
-    private var scopes: Set<PolicyScope> { Set(overrides.keys).union(builder.jobSettings.keys) }
+    /// The groups and nodes that have their own policies, or settings of jobs or incidents.
+    private var scopes: Set<PolicyScope> {
+        Set(overrides.keys).union(builder.jobSettings.keys).union(builder.incidentSettings.keys)
+    }
 
-    private mutating func addJobSettings(for scope: PolicyScope) {
+    private mutating func addOwnSettings(for scope: PolicyScope) {
+        for (key, setting) in (builder.incidentSettings[scope] ?? [:]).sorted(by: { $0.key < $1.key }) {
+            add(depth: 2, key, setting.text, setting.location.description)
+        }
         for key in ConfigurationBuilder.jobKeysOfNodes {
             guard let (text, location) = builder.jobSettings[scope]?.written[key] else { continue }
             add(depth: 2, key, text.asYAML, location.description)

@@ -332,6 +332,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     package var maintenance: [NodeSelection]?
     /// What is wrong at present; nil from a detector before version 0.5.
     public var problems: [Problem]?
+    /// Settings that would suit the fleet better, as sentences; nil if there are none.
+    package var advice: [String]?
     /// How many scopes have their own policies.
     public struct Overrides: Codable, Hashable, Sendable {
         /// Number of groups.
@@ -378,13 +380,14 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         openIncidents = try object.decodeIfPresent(Int.self, forKey: .openIncidents)
         receivers = try object.decodeIfPresent([ReceiverStatus].self, forKey: .receivers)
         problems = try object.decodeIfPresent([Problem].self, forKey: .problems)
+        advice = try object.decodeIfPresent([String].self, forKey: .advice)
         alertScope = try object.decodeIfPresent(String.self, forKey: .alertScope)
         maintenance = try object.decodeIfPresent([NodeSelection].self, forKey: .maintenance)
     }
     private enum CodingKeys: String, CodingKey {
         case epoch, sequence, levels, nodes, heartbeats, malformed, endpoints, limits, holds, overrides, gossip
         case security, cluster, receivers
-        case problems
+        case problems, advice
         case alertScope = "alert_scope"
         case maintenance
         case openIncidents = "open_incidents"

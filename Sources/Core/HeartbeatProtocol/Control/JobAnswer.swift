@@ -46,9 +46,12 @@ public struct JobAnswer: Codable, Hashable, Sendable {
     public var remarks: [String]?
     /// The newest first.
     public var runs: [Run]
+    /// When a later run began or was due whose result is unknown, because the detector was down; nil if there is none.
+    public var unknownRun: Timestamp?
 
     private enum CodingKeys: String, CodingKey {
         case rule, schedule, timezone, due, started, parameters, advice, remarks, runs
+        case unknownRun = "unknown_run"
         case intervalSeconds = "interval_seconds"
         case marginSeconds = "margin_seconds"
         case maxDurationSeconds = "max_duration_seconds"
@@ -74,12 +77,18 @@ extension JobAnswer {
         parameters = options.texts
         if terms.schedule == nil { parameters["every"] = terms.every.map { Duration.nanoseconds($0).notation } }
         advice = job.rests.map { "The job " + Explanation.advice(for: $0) }
+        if let hours = job.hoursOff { advice = "The job is off its schedule: \(Self.adviceOnZone(hoursOff: hours))." }
+        unknownRun = job.unknownRun.map { Timestamp(unixNanoseconds: $0.time) }
         runs = job.runs.reversed().map { run in
             Run(
                 at: Timestamp(unixNanoseconds: run.time), status: run.status.rawValue,
                 durationSeconds: run.duration?.seconds, reason: run.reason.isEmpty ? nil : run.reason,
                 output: run.output.isEmpty ? nil : run.output, pings: Int(run.pings))
         }
+    }
+
+    package static func adviceOnZone(hoursOff hours: Int) -> String {
+        "its runs come \(hours.magnitude) h \(hours < 0 ? "early" : "late"), so check the time zone of its schedule"
     }
 
     /// - Parameter minTrusted: That of the job's group; nil if it has none.
@@ -103,7 +112,10 @@ extension JobAnswer {
         }
         func ago(_ time: Timestamp) -> String { max(0, -seconds(until: time)).formattedDuration + " ago" }
         var sentences = ["\(name) is a job: \(rule)."]
-        if let last = runs.first(where: { $0.status != JobRun.Status.unfinished.rawValue }) {
+        if let unknownRun {
+            sentences.append(
+                "The result of its run of \(unknownRun.forPeople) is unknown, because the detector was down.")
+        } else if let last = runs.first(where: { $0.status != JobRun.Status.unfinished.rawValue }) {
             let duration = last.durationSeconds.map { ", and took \($0.formattedDuration)" } ?? ""
             sentences.append("Its last run \(last.status) \(ago(last.at))\(duration).")
         } else {

@@ -110,6 +110,7 @@ extension NoticeMessage: JSONObject {
         try fields.field("numbers", &numbers)
         try fields.field("prev", &place.previous)
         if reason != nil || Fields.isReading { try fields.field("reason", &reason) }
+        if output != nil || Fields.isReading { try fields.field("run_output", &output) }
         try fields.field("scope", &scope)
         try fields.field("sequence", &place.sequence)
     }

@@ -349,6 +349,8 @@ public struct NoticeMessage: Hashable, Sendable {
     public var incident: Incident?
     /// Of `paused`: why the node is paused, and by whom. Of `run-failed`: why the run failed. Nil if no reason was given.
     public var reason: String?
+    /// Of `run-failed`: what the run has printed, unless the reason says all of that.
+    package var output: String?
     /// Further figures by name, such as `silence_seconds`.
     public var numbers: [String: Double] = [:]
     /// The event in sentences, for people.

@@ -11,6 +11,7 @@ extension Explanation {
         guard transition.isJob else { return nil }
         switch (transition.to, evidence.cause) {
         case (.learning, nil), (.trusted, nil): return arrival(transition)
+        case (_, .reconfigured): return "Under its new settings, the job is not late yet."
         case (.suspected, .failureReported): return "The job reported a failed run. " + lastSuccess(transition)
         case (.suspected, .runTimeout):
             return "A run began \(formatted(evidence.job?.running ?? 0)) ago, and has not ended."

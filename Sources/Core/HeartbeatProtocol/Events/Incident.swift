@@ -8,7 +8,7 @@ public struct Incident: Hashable, Sendable {
     package enum Kind: String, Hashable, Sendable, CaseIterable {
         /// A node stays suspected. Nodes that name it as their `parent` belong to it.
         case node
-        /// Most nodes with a label value, of a group, or of the whole fleet are down together.
+        /// Several nodes with a label value, of a group, or of the whole fleet are down together.
         case domain
         /// A group has fewer trusted nodes than its `min_trusted`.
         case group
@@ -75,6 +75,8 @@ public struct Incident: Hashable, Sendable {
     package var node: String?
     /// For each of its jobs, one line that says what went wrong, the newest first. A job that the summary describes has none.
     package var runs: [String] = []
+    /// What its failed jobs have printed, each after a line with the name of the job. Equal texts appear once.
+    package var outputs: [String] = []
     /// The labels that all its nodes have.
     package var labels: [String: String] = [:]
     /// The groups of all nodes that it ever had. Empty if there are none, or too many to list.
@@ -96,6 +98,7 @@ public struct Incident: Hashable, Sendable {
         end.cause = self.summary
         end.summary = summary
         end.pause = nil
+        end.outputs = []
         return end
     }
 }
@@ -145,6 +148,9 @@ extension Incident: JSONObject, Codable {
         try fields.field("labels", &labels)
         try fields.field("node", &node)
         try fields.field("nodes", &nodes)
+        var listedOutputs = outputs.isEmpty ? nil : outputs
+        if listedOutputs != nil || Fields.isReading { try fields.field("outputs", &listedOutputs) }
+        outputs = listedOutputs ?? []
         try fields.field("pause", &pause)
         try fields.field("revision", &revision)
         var listedRuns = runs.isEmpty ? nil : runs

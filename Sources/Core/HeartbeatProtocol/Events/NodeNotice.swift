@@ -11,7 +11,7 @@ package struct NodeNotice: Hashable, Sendable {
         case paused(Duration, reason: String)
         case resumed
         /// A run has failed while its job was suspected or paused, so no transition has the reason.
-        case runFailed(reason: String)
+        case runFailed(reason: String, output: String? = nil)
         /// The detector's notice `run-succeeded`, which a cluster passes on.
         case runSucceeded
         /// A ping had options that the detector cannot use. The text says why.
@@ -53,7 +53,8 @@ extension NoticeMessage {
         case .resumed:
             code = Notice.Code.resumed.rawValue
             explanation = "The pause has ended. The node is still down, and no longer watched."
-        case .runFailed(let reason):
+        case .runFailed(let reason, let output):
+            self.output = output
             code = NodeNotice.runFailedCode
             self.reason = reason
             explanation = "A run has failed. " + Explanation.of(failure: reason)
@@ -85,7 +86,7 @@ extension EventMessage {
         switch notice.code {
         case NodeNotice.relabelledCode: return .relabelled
         case NodeNotice.forgottenCode: return .forgotten
-        case NodeNotice.runFailedCode: return notice.reason.map { .runFailed(reason: $0) }
+        case NodeNotice.runFailedCode: return notice.reason.map { .runFailed(reason: $0, output: notice.output) }
         case Notice.Code.runSucceeded.rawValue: return .runSucceeded
         default: return nil
         }

@@ -9,6 +9,9 @@ extension TransitionMessage {
         package var failed: Timestamp?
         package var followsUnfinished = false
         package var successesNeeded = 1
+        package var output: String?
+        package var nextDeadline: Timestamp?
+        package var hoursOff: Int?
 
         package init() {}
 
@@ -19,6 +22,9 @@ extension TransitionMessage {
             failed = facts.failed.map(Timestamp.init(unixNanoseconds:))
             followsUnfinished = facts.followsUnfinished
             successesNeeded = facts.successesNeeded
+            output = facts.output
+            nextDeadline = facts.nextDeadline.map(Timestamp.init(unixNanoseconds:))
+            hoursOff = facts.hoursOff
         }
     }
 
@@ -34,7 +40,10 @@ extension TransitionMessage.Run: JSONObject {
         try fields.field("due", &due)
         try fields.field("failed", &failed)
         try fields.field("follows_unfinished", &followsUnfinished)
+        if hoursOff != nil || Fields.isReading { try fields.field("hours_off", &hoursOff) }
         try fields.field("last_success", &lastSuccess)
+        if nextDeadline != nil || Fields.isReading { try fields.field("next_deadline", &nextDeadline) }
+        if output != nil || Fields.isReading { try fields.field("output", &output) }
         try fields.field("started", &started)
         try fields.field("successes_needed", &successesNeeded)
     }

@@ -8,11 +8,13 @@ import PhiAccrual
 /// not the cause if two whole racks cover the same nodes while the version's other nodes live. Where two domains fit equally well,
 /// the data cannot decide: the search takes the more specific one, and `DomainFit` names the other.
 ///
+/// `Wave` then joins what has failed together in one domain, even if that is a small part of the domain.
+///
 /// It takes time in proportion to the failed nodes and their labels, whatever the size of the fleet.
 struct DomainSearch {
     static let minNodes = 3
     /// Fewer nodes that have nothing in common are no outage of the whole fleet.
-    private static let minNodesOfFleet = 10
+    static let minNodesOfFleet = 10
     /// The most racks, or other whole domains, that get an incident each instead of a wider domain that has exceptions.
     private static let maxParts = 3
     /// How often chance may fill some domain so well, if many other nodes are down too.
@@ -23,6 +25,8 @@ struct DomainSearch {
         var nodes: [Fleet.Slot]
         /// Whether it is an incident. Otherwise it may become one, if more of its nodes fail.
         var isConclusive = false
+        /// Whether its page waits while its nodes keep failing, so that it can name the right domain.
+        var mayWait = true
     }
 
     private let fleet: Fleet
@@ -31,14 +35,20 @@ struct DomainSearch {
     private var unexplained: Set<Fleet.Slot>
 
     /// No node is in two matches.
-    static func matches(among nodes: [Fleet.Slot], in fleet: Fleet, at now: Instant) -> [Match] {
-        guard nodes.count >= minNodes else { return [] }
+    ///
+    /// - Parameter wave: Nil if the nodes have not just failed, so that only a domain that is mostly down explains them.
+    static func matches(among nodes: [Fleet.Slot], wave: Wave? = nil, in fleet: Fleet, at now: Instant) -> [Match] {
+        guard nodes.count >= minNodes || wave?.outages.isEmpty == false else { return [] }
         var search = DomainSearch(nodes, fleet, now)
         var mostlyDown = search.cover(by: { Double($0 - $1) }, if: { $0 > $1 }).flatMap { search.parts(of: $0) }
         search.unexplained = Set(nodes).subtracting(mostlyDown.lazy.flatMap(\.nodes))
         for index in mostlyDown.indices { mostlyDown[index].isConclusive = search.standsOut(mostlyDown[index]) }
+        let together = wave?.matches(among: nodes, mostlyDown: mostlyDown.filter(\.isConclusive), in: fleet) ?? []
+        let taken = Set(together.lazy.flatMap(\.nodes))
+        mostlyDown.removeAll { $0.nodes.contains(where: taken.contains) }
+        search.unexplained.subtract(taken)
         let stillFailing = search.cover(by: { Double($0) / Double($0 + $1) }, if: { 10 * $0 >= $0 + $1 })
-        return mostlyDown + stillFailing
+        return mostlyDown + together + stillFailing
     }
 
     private init(_ nodes: [Fleet.Slot], _ fleet: Fleet, _ now: Instant) {

@@ -31,6 +31,10 @@ struct Outage: Sendable {
     var hasRecoveredServer = false
     /// Whether its cause was gone at some time.
     var hasLostCause = false
+    /// Whether it has never had most of its domain. Nothing then shows a repair, so it lasts until its last member is back.
+    var isPartial = false
+    /// How many of its members other nodes have replaced.
+    var replacements = 0
 
     init(_ cause: Cause, since onset: Timestamp, at now: Instant) {
         self.onset = onset
@@ -47,6 +51,7 @@ struct Outage: Sendable {
 
     /// Whether it is too old to explain the failure of a node.
     func isOutlived(by slot: Fleet.Slot, in fleet: Fleet) -> Bool {
+        if isFirstRunWithSameError(slot, in: fleet) { return false }
         if fleet.hasOutlived(slot, onset) { return true }
         // A dead machine explains a run that is missed much later. The failures of other jobs do not.
         let isLate = fleet.lastFailure(of: slot).earlier(by: IncidentTiming.spreading) > onset
@@ -56,6 +61,14 @@ struct Outage: Sendable {
             return false
         }
         return fleet.onsets[slot]?.wasHeard(IncidentTiming.lull, after: max(onset, lastFailure)) ?? false
+    }
+
+    /// A job notices a cause only when it runs.
+    private func isFirstRunWithSameError(_ slot: Fleet.Slot, in fleet: Fleet) -> Bool {
+        guard let run = fleet.failedRuns[slot], run.lastSuccess ?? .distantPast < onset,
+            run.time.earlier(by: IncidentTiming.nextRun) <= onset
+        else { return false }
+        return members.contains { fleet.failedRuns[$0]?.reason == run.reason }
     }
 
     /// The node that it is about, if that is a member.
@@ -74,10 +87,13 @@ struct Outage: Sendable {
         switch cause {
         case .node: return root(in: fleet) != nil
         case .rest: return true
-        case .domain:
-            guard let id = domain(in: fleet) else { return false }
-            return min(members.count, Int(fleet.domains[id].down)) > fleet.domains[id].up
+        case .domain: return isPartial && !members.isEmpty || hasMostOfDomain(in: fleet)
         }
+    }
+
+    func hasMostOfDomain(in fleet: Fleet) -> Bool {
+        guard let id = domain(in: fleet) else { return false }
+        return min(members.count, Int(fleet.domains[id].down)) > fleet.domains[id].up
     }
 }
 

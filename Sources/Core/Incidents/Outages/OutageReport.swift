@@ -95,11 +95,15 @@ struct OutageReport {
         var others = "node"
         switch outage.cause {
         case .node(let identity):
-            summary = "\(identity) \(reason.predicate(of: 1))"
+            let isReplaced = outage.replacements > 0 && outage.endOfNode == nil
+            summary = "\(identity) \(isReplaced ? "was replaced" : reason.predicate(of: 1))"
             others = "dependent node"
         case .domain(let key):
             summary = "\(objection == nil ? "The" : "Some") nodes\(key.phrase) \(reason.predicate(of: 2))"
         case .rest: summary = "\(objection == nil ? "The" : "Some") remaining nodes \(reason.predicate(of: 2))"
+        }
+        if outage.replacements > 0, outage.cause.subject.kind == .domain {
+            summary += ", or were replaced" + (reason == .recovered ? "," : "")
         }
         if reason == .recovered || reason == .left { summary += " after \(moment.elapsed(since: began))" }
         for other in [Incident.EndReason.left, .forgotten, .merged] where other != reason {

@@ -18,6 +18,7 @@ struct OutageTable: Sendable {
     /// that were left.
     mutating func begin(_ cause: Cause, for nodes: [Slot], in fleet: Fleet, at now: Instant) {
         var outage = Outage(cause, since: nodes.map(fleet.lastFailure).min() ?? .distantPast, at: now)
+        if case .domain = cause { outage.isPartial = true }
         if let earlier = outages[cause] {
             guard earlier.wasRepaired || nodes.contains(where: { earlier.isOutlived(by: $0, in: fleet) }) else {
                 return
@@ -45,13 +46,16 @@ struct OutageTable: Sendable {
             // A child that failed much earlier than its parent has another cause.
             let limit = fleet[slot].since.unixNanoseconds.subtractingSaturated(
                 IncidentTiming.together.upperBound.nanoseconds)
-            let children = fleet.downChildren(of: slot).filter { fleet[$0].since.unixNanoseconds >= limit }
+            let children = fleet.downChildren(of: slot).filter {
+                fleet[$0].since.unixNanoseconds >= limit && !fleet.isWaiting($0, at: now)
+            }
             guard !children.isEmpty else { continue }
             queue += children.filter { !isInDomainOutage($0) }
             let childSet = Set(children)
             queue += membersOfDomainOutages(
                 Set(children.compactMap { causes[$0] }), in: fleet, within: childSet.contains)
         }
+        if outage.hasMostOfDomain(in: fleet) { outage.isPartial = false }
         outages[cause] = outage
         changed.insert(cause)
         return moved
@@ -90,6 +94,16 @@ struct OutageTable: Sendable {
         outages[cause] = outage
         departures[fleet[slot].member.key] = reason
         if reason == .recovered, !outage.members.isEmpty { improved.insert(cause) } else { changed.insert(cause) }
+    }
+
+    /// All is well for this node, but that is no sign of a repair.
+    mutating func removeReplaced(_ slot: Slot, in fleet: Fleet, at now: Instant) {
+        guard let cause = causes.removeValue(forKey: slot) else { return }
+        outages[cause]?.members.remove(slot)
+        outages[cause]?.replacements += 1
+        outages[cause]?.lastProgress = now
+        departures[fleet[slot].member.key] = .recovered
+        changed.insert(cause)
     }
 
     mutating func noteLossOfCause(_ cause: Cause, at now: Instant) {

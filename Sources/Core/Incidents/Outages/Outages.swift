@@ -9,13 +9,13 @@ import PhiAccrual
 /// The rules:
 ///
 /// 1. A suspected node waits for `incidents.after`. Most false suspicions end in that time, and the node's neighbours fail too.
-/// 2. Then the node joins an open outage that explains it: that of its parent, or of a domain that is mostly down. An outage
+/// 2. Then the node joins an open outage that explains it: that of its parent, or of one of its domains. An outage
 ///    explains no node that has outlived it, so that an old incident cannot hide a new failure.
 /// 3. Otherwise `DomainSearch` looks for a domain among all nodes that failed recently. While a domain is still failing, its nodes
 ///    wait a little longer. A node that nothing explains gets its own outage.
 /// 4. Silence is no evidence against a node while its cause is down. So after a repair each node gets its own timeout again.
 ///    Only then does it need a cause of its own, by the rules 2 and 3. Cron does not repeat a run, so a job gets that time
-///    only if it is in the outage already, and runs again soon.
+///    only if it runs again soon.
 /// 5. A cause that fails again after its repair is a new incident, even if the old one still waits for its last nodes.
 ///
 /// The alternative, to regroup all nodes that are down at each change, needs less state. But then an incident would change its
@@ -45,10 +45,10 @@ struct Outages: Sendable {
     private var repairTimers = Timers<Cause>()
     /// After a search among many nodes, the next one waits, so that searching takes a bounded share of the CPU time.
     private var nextSearch = Instant(nanoseconds: .min)
-    private var after: Duration
+    private var settings: IncidentSettings
     private var newMembers: [Slot] = []
 
-    init(after: Duration) { self.after = after }
+    init(_ settings: IncidentSettings) { self.settings = settings }
 
     var nextDeadline: Instant? { earliest(dueTimers.next, repairTimers.next, due.isEmpty ? nil : nextSearch) }
 
@@ -57,19 +57,37 @@ struct Outages: Sendable {
     // MARK: Inputs
 
     /// - Parameter minDelay: The least time before the node needs an outage, if that is more than `incidents.after`.
-    mutating func suspect(_ slot: Slot, _ verdict: NodeVerdict, minDelay: Duration, at now: Instant) {
+    mutating func suspect(
+        _ slot: Slot, _ verdict: NodeVerdict, minDelay: Duration, in fleet: inout Fleet, at now: Instant
+    ) {
         let cause = verdict.cause.flatMap(Evidence.Cause.init)
-        let isSilence = cause != .failureReported && !verdict.isJob
+        let isSilence =
+            verdict.isJob ? cause == .timeout && verdict.timeout <= IncidentTiming.nextRun : cause != .failureReported
         let together = min(max(verdict.silence, IncidentTiming.together.lowerBound), IncidentTiming.together.upperBound)
-        let due = now + max(after, minDelay)
+        let wait = max(settings.after(for: verdict.node), Self.timeForNextRun(of: slot, verdict, in: fleet, at: now))
+        let due = now + max(wait, minDelay)
+        if wait > settings.after { fleet.waits[slot] = now + wait }
         recent[slot] = Recent(
             suspectedAt: now, expectedAt: isSilence ? now - verdict.silence + verdict.interval : nil, due: due,
             together: together)
         dueTimers[slot] = due
     }
 
+    /// A frequent job that has failed only during a pause gets its next run first.
+    private static func timeForNextRun(of slot: Slot, _ verdict: NodeVerdict, in fleet: Fleet, at now: Instant)
+        -> Duration
+    {
+        guard let resumed = fleet.resumptions[slot], fleet[slot].isPaused || now - resumed < IncidentTiming.grace,
+            let failed = verdict.run?.failed, failed < verdict.since.earlier(by: .milliseconds(250)),
+            let next = verdict.run?.nextDeadline
+        else { return .zero }
+        let time = Duration.nanoseconds(next.unixNanoseconds.subtractingSaturated(verdict.since.unixNanoseconds))
+        return time <= IncidentTiming.runAfterPause ? time : .zero
+    }
+
     /// Lets a node join an open outage that explains it, without waiting. A node that flaps might never be down for long enough.
     mutating func joinOpenOutage(_ slot: Slot, in fleet: Fleet, at now: Instant) {
+        guard !fleet.isWaiting(slot, at: now) else { return }
         let failing = failingDomains(in: fleet, includingRepaired: false)
         if let cause = explanation(of: slot, among: failing, in: fleet) { add([slot], to: cause, in: fleet, at: now) }
     }
@@ -85,7 +103,9 @@ struct Outages: Sendable {
         if reason == .recovered, let cause = table.causes[slot] {
             let heardAt = fleet[slot].isAwaitingSteadiness ? fleet.flapping[slot]?.lastChange ?? now : now
             fleet.change(slot, at: now) { $0.repairedAt = heardAt }
-            if case .domain(let key) = cause { fleet.domains.noteRepair(of: key, at: heardAt) }
+            if case .domain(let key) = cause, table.outages[cause]?.isPartial == false {
+                fleet.domains.noteRepair(of: key, at: heardAt)
+            }
             table.remove(slot, reason, heardAt: heardAt, in: fleet, at: now)
         } else {
             table.remove(slot, reason, in: fleet, at: now)
@@ -106,11 +126,13 @@ struct Outages: Sendable {
         }
     }
 
-    mutating func change(after: Duration) {
-        guard after != self.after else { return }
-        self.after = after
+    mutating func change(_ new: IncidentSettings, in fleet: inout Fleet) {
+        let old = exchange(&settings, with: new)
         for (slot, suspicion) in recent.sorted(by: { $0.key < $1.key }) where !contains(slot) {
-            setDue(slot, suspicion.suspectedAt + after)
+            let wait = new.after(for: fleet[slot].identity)
+            guard wait != old.after(for: fleet[slot].identity) else { continue }
+            fleet.waits[slot] = wait > new.after ? suspicion.suspectedAt + wait : nil
+            setDue(slot, suspicion.suspectedAt + wait)
         }
     }
 
@@ -187,10 +209,13 @@ struct Outages: Sendable {
             fleet.downParent(of: $0) == nil && explanation(of: $0, among: failing, in: fleet) == nil
         }
         var postponed: Set<Slot> = []
-        for match in DomainSearch.matches(among: candidates.sorted(), in: fleet, at: now) {
+        let wave = wave(around: roots.map { fleet.lastFailure(of: $0.root) }.max() ?? .distantPast, failing)
+        for match in DomainSearch.matches(among: candidates.sorted(), wave: wave, in: fleet, at: now) {
             guard let firstDue = match.nodes.compactMap({ dueSince[$0] }).min() else { continue }
             let lastFailure = match.nodes.compactMap { recent[$0]?.suspectedAt }.max() ?? now
-            if now < min(lastFailure + min(IncidentTiming.settling, after), firstDue + IncidentTiming.grace) {
+            if match.mayWait,
+                now < min(lastFailure + min(IncidentTiming.settling, settings.after), firstDue + IncidentTiming.grace)
+            {
                 postponed.formUnion(match.nodes)
             } else if match.isConclusive {
                 open(match, in: fleet, at: now)
@@ -199,9 +224,21 @@ struct Outages: Sendable {
         return postponed
     }
 
+    private func wave(around time: Timestamp, _ failing: [Domains.ID: Cause]) -> Wave {
+        var wave = Wave(time: time)
+        for (id, cause) in failing.sorted(by: { $0.key < $1.key }) {
+            guard let outage = table.outages[cause], wave.includes(outage.onset) else { continue }
+            wave.outages.append(DomainSearch.Match(domain: id, nodes: outage.members.sorted(), isConclusive: true))
+        }
+        return wave
+    }
+
     private mutating func open(_ match: DomainSearch.Match, in fleet: Fleet, at now: Instant) {
         let cause = Cause.domain(fleet.domains[match.domain].key)
-        open(cause, with: match.nodes, in: fleet, at: now)
+        let nodes = match.nodes.filter { !fleet.isWaiting($0, at: now) }
+        guard !nodes.isEmpty else { return }
+        open(cause, with: nodes, in: fleet, at: now)
+        guard table.outages[cause]?.isPartial == false else { return }
         let others = table.outages.keys.filter { $0 != cause }
         let narrower = table.membersOfDomainOutages(others, in: fleet) { fleet[$0].domains.contains(match.domain) }
         if table.outages[cause] != nil { add(narrower, to: cause, in: fleet, at: now) }
@@ -274,7 +311,7 @@ struct Outages: Sendable {
     /// How long a node may stay silent after the repair of its cause.
     private func timeToReturn(of slot: Slot, in fleet: Fleet) -> Duration {
         let timeout = Duration.nanoseconds(fleet[slot].timeout)
-        let wait = max(after, IncidentTiming.grace)
+        let wait = max(settings.after, IncidentTiming.grace)
         guard fleet[slot].isJob, let cause = table.causes[slot], table.outages[cause]?.hasRecoveredServer == true else {
             return timeout + wait
         }

@@ -22,11 +22,11 @@ extension Detector {
                 policies.levels.map(\.name) == levels.map(\.name) && refusal(of: policies) == nil
                 && !policies.isTooLarge
             if isApplicable { apply(policies, isGradual: isGradual, at: now, into: &events) }
-        case .rules(let rules, let now): apply(rules, at: now)
+        case .rules(let rules, let now): apply(rules, at: now, into: &events)
         case .formerRules(let recovery, let hold):
             var rules = configuration.rules
             (rules.all.recovery, rules.all.hold) = (recovery, hold)
-            apply(rules, at: .earliest)
+            apply(rules, at: .earliest, into: &events)
         case .pause(let key, let until, let reason, let endsWhenHeard, let now):
             pause(key, Pause(until: until, reason: reason, endsWhenHeard: endsWhenHeard), at: now, into: &events)
         case .resumption(let key, let now): resume(key, at: now, into: &events)
@@ -67,11 +67,15 @@ extension Detector {
         }
     }
 
-    mutating func apply(_ rules: RuleTable, at now: Instant) {
+    mutating func apply(_ rules: RuleTable, at now: Instant, into events: inout [Event]) {
         let before = nodes.settings.rules
         nodes.replace(rules)
         guard rules.differsInTimes(from: before) else { return }
-        for slot in nodes.slots where nodes.isInUse(slot) { applyRules(to: slot, at: now) }
+        for slot in nodes.slots where nodes.isInUse(slot) {
+            let terms = nodes[slot].isJob ? nodes.coldStates[slot].job?.terms : nil
+            applyRules(to: slot, at: now)
+            jobs.retractSuspicion(slot, formerTerms: terms, in: &nodes, clocks: &clocks, at: now, into: &events)
+        }
     }
 
     mutating func applyRules(to slot: Int, at now: Instant) {

@@ -50,7 +50,9 @@ extension Detector {
         let before = nodes[slot].state
         let wasExpected = nodes[slot].flags.remove(.kept) != nil
         guard before.phase != .new || nodes.hasFailedJob(slot) else { return forget(slot, at: now, into: &events) }
-        if before.phase == .left, wasExpected, clocks[slot].announcedAbsence == nil { nodes.leave(slot) }
+        if before.phase == .left, wasExpected, !nodes.isExpected(slot), clocks[slot].announcedAbsence == nil {
+            nodes.leave(slot)
+        }
         clocks.settingsChanged(slot, in: nodes, at: now)
         emitChanges(slot, since: before, at: now, into: &events)
     }

@@ -72,6 +72,8 @@ struct Restoration<Model: ArrivalModel> {
         clocks.restored(slot, silence, zero: soonest, expiries: expiries, in: nodes)
         if nodes[slot].isJob { clocks.jobChanged(slot, in: nodes, at: now) }
         emitMissingVerdicts(in: &nodes, clocks: clocks, into: &events)
+        JobKeeper(learner: learner).retractSuspicion(
+            slot, formerTerms: stored?.node.coldState.job?.terms, in: &nodes, clocks: &clocks, at: now, into: &events)
         return bytes == nil || stored != nil
     }
 

@@ -9,7 +9,7 @@ extension StatusAnswer {
         case .receiver:
             (receivers ?? []).contains { $0.failure != nil && $0.selection?.containsAny(of: nodes) != false }
         case .refusedSender, .sharedName, .reload, .roles, .expiringKey: problem.node != nil
-        case .overload, .store, .limit, .cluster, .gossip, .incident, nil: true
+        case .address, .overload, .store, .limit, .cluster, .gossip, .incident, nil: true
         }
     }
 

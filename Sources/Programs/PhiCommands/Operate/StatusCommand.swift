@@ -147,7 +147,8 @@ struct StatusCommand: AsyncParsableCommand {
             if state.isEmpty || state.contains(.suspected) { report.dropped = answer.dropped ?? [] }
         }
         let degraded = try degradedNodes(in: report, &client)
-        report.warnings = report.service.warningsOfFilters(among: report.nodes, asked: selection)
+        report.warnings =
+            report.service.warningsOfFilters(among: report.nodes, asked: selection) + (report.service.advice ?? [])
         report.nodes.removeAll { !selection.contains(group: $0.group, node: $0.node, labels: $0.labels) }
         report.lacksSelection =
             selection != NodeSelection() && report.nodes.isEmpty && report.incidents.isEmpty && report.dropped.isEmpty

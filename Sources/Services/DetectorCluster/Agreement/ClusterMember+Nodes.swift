@@ -145,7 +145,8 @@ extension ClusterMember {
         guard opinion.isHeard, opinion.contradicts(record) else { return opinion }
         if opinion[0].verdict == .trusted {
             // Trust may only mean that this detector waits longer. Without a heartbeat since the verdict, it would revive the dead.
-            guard local.heardAtRevision < stored.revision else { return opinion }
+            guard local.heardAtRevision < stored.revision, opinion[0].cause != Evidence.Cause.reconfigured.rawValue
+            else { return opinion }
             locals[node]?.awaited = local.awaited ?? (now, view.revision)
             requests.append(.reportSilence(node))
             waits.due[node] = now

@@ -5,7 +5,7 @@ import { $, badge, counted, element, marked, update } from './dom.js';
 /**
  * @typedef {{at: string, status: string, duration_seconds?: number, reason?: string, output?: string, pings: number}} Run
  * @typedef {{rule: string, schedule?: string, due?: string, started?: string, margin_seconds?: number, max_duration_seconds?: number,
- *   interval_seconds?: number, parameters: Object<string, string>, advice?: string, remarks?: string[], runs: Run[]}} Job
+ *   interval_seconds?: number, parameters: Object<string, string>, advice?: string, remarks?: string[], unknown_run?: string, runs: Run[]}} Job
  */
 
 /** @type {Object<string, string>} */
@@ -20,7 +20,8 @@ const ago = (at) => `${duration(Math.max(1, Math.round(-secondsUntil(at))))} ago
 const lines = (output) => element('pre', { class: 'output', tabindex: 0 }, element('bdi', { dir: 'ltr' }, output));
 
 /** @param {Job} job */
-function lastRun({ runs }) {
+function lastRun({ runs, unknown_run: unknown }) {
+  if (unknown) return [element('p', {}, badge('late', 'unknown'), ` The detector was down during the run of ${time(unknown)}.`)];
   const run = runs.find(({ status }) => status !== 'unfinished');
   if (!run) return [element('p', {}, 'No run has ended yet.')];
   const took = run.duration_seconds == null ? '' : ` It took ${duration(run.duration_seconds)}.`;
@@ -39,6 +40,20 @@ function nextRun(job) {
   if (!job.due) return 'Phi does not know when it is due.';
   const left = secondsUntil(job.due);
   return left > 0 ? `Due in ${duration(Math.max(1, Math.round(left)))}, at ${time(job.due)}.` : `It was due ${ago(job.due)}, at ${time(job.due)}.`;
+}
+
+/**
+ * The last and the next run, for the job's row.
+ * @param {Job} job
+ */
+export function brief(job) {
+  const run = job.runs.find(({ status }) => status !== 'unfinished');
+  let last = run ? `last run ${run.status} ${ago(run.at)}` : 'no run yet';
+  if (job.unknown_run) last = 'last run unknown';
+  if (job.started) return `${last}; a run began ${ago(job.started)}`;
+  if (!job.due) return last;
+  const left = Math.round(secondsUntil(job.due));
+  return `${last}; ${left > 0 ? `next in ${duration(left)}` : `due ${ago(job.due)}`}`;
 }
 
 /** @param {Run} run */

@@ -630,6 +630,7 @@ components:
         endpoints: {type: object, additionalProperties: {$ref: "#/components/schemas/Texts"}}
         limits: {type: array, items: {type: object, required: [name, refused, refusing]}}
         open_incidents: {type: integer}
+        advice: {type: array, items: {type: string}}
         problems:
           type: array
           description: What is wrong at present
@@ -654,6 +655,7 @@ components:
         ended: {type: [string, "null"], format: date-time}
         end_reason: {enum: [recovered, left, forgotten, merged, reconfigured, null]}
         runs: {type: array, items: {type: string}, description: What went wrong with each of its jobs}
+        outputs: {type: array, items: {type: string}, description: What its failed jobs have printed}
         count: {type: integer}
         nodes: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/NodeName"}}
         silenced: {type: boolean}
@@ -856,6 +858,7 @@ components:
         max_duration_seconds: {type: number}
         parameters: {$ref: "#/components/schemas/Labels"}
         advice: {type: string}
+        unknown_run: {type: string, format: date-time}
         remarks: {type: array, items: {type: string}}
         runs:
           type: array

@@ -21,9 +21,13 @@ function condition({ state, down, share }) {
   return share == null ? 'no-timeout' : 'late';
 }
 
+/** A pause, a reboot, and a job before its first run need no one. The fleet below shows them. */
+const isAsPlanned = ({ state, reason }) => ['paused', 'left'].includes(state) || reason === 'waiting for its first run';
+
 export function show(newest) {
   overview = newest;
-  const all = overview.nodes.filter((node) => node.reason && !covers(node));
+  const uncovered = overview.nodes.filter((node) => node.reason && !covers(node));
+  const all = uncovered.filter((node) => !isAsPlanned(node));
   const nodes = showsAll ? all : all.slice(0, FEW);
   rows = updateList($('problems').tBodies[0], nodes, nameOf, makeRow).map(({ cells }, index) => ({ cells, node: nodes[index] }));
   for (const { cells, node } of rows) {
@@ -35,7 +39,7 @@ export function show(newest) {
   $('problems').hidden = !nodes.length;
   $('more-problems').hidden = all.length <= FEW;
   update($('more-problems'), `Show ${showsAll ? FEW : all.length}`);
-  const rest = overview.problems - coveredCount() - nodes.length;
+  const rest = (all.length < uncovered.length ? all.length : overview.problems - coveredCount()) - nodes.length;
   update($('problems-note'), !nodes.length ? 'No node needs attention now.' : rest > 0 ? `And ${counted(rest, 'other node')}.` : '');
   if (hasClock()) tick();
   keepHeight();

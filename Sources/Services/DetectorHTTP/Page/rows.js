@@ -5,6 +5,7 @@ import { conditionOf } from './cells.js';
 import { duration, now } from './clock.js';
 import { $, badge, counted, element, marked, nodeAddress, nodeName, update, updateList } from './dom.js';
 import { literally } from './events.js';
+import { brief } from './job.js';
 import { labelTerm } from './search.js';
 
 /**
@@ -65,7 +66,7 @@ const refresher = new Refresher(async (signal) => {
   const { by, hasRows } = view;
   const { node, label, state, isExact } = view.selection();
   const period = await availability({ node, label, limit: hasRows ? 500 : 0 }, signal);
-  const { nodes } = hasRows ? await get('nodes', { node, label, state, fields: 'group,node,since,levels', limit: 1000 }, signal) : { nodes: [] };
+  const { nodes } = hasRows ? await get('nodes', { node, label, state, fields: 'group,node,since,levels,job', limit: 1000 }, signal) : { nodes: [] };
   const sections = new Map(isExact && !by ? period.groups.map((group) => [group.group, group]) : []);
   const labelled = isExact && by ? listed().filter(({ value }) => value != null).slice(0, MAX_REQUESTS) : [];
   for (const { title } of labelled) sections.set(title, (await availability({ node, label: [...label, title], limit: 0 }, signal)).total);
@@ -131,12 +132,14 @@ function showSection(row, section) {
  * @param {Member} member
  */
 function showNode(row, member) {
-  if (isOutdated(row.cells[0], [member, view.by, view.address('')])) {
+  const node = known.nodes.get(member.name);
+  const runs = node?.job ? brief(node.job) : '';
+  if (isOutdated(row.cells[0], [member, runs, view.by, view.address('')])) {
     update(row.cells[0], element('a', { href: nodeAddress(member.name) }, view.by ? nodeName(member.name) : marked(member.node)),
-      ...[...member.labels].filter(([name]) => name !== view.by).flatMap(([name, value]) => [' ', element('span', { class: 'label' }, marked(`${name}=${value}`))]));
+      ...[...member.labels].filter(([name]) => name !== view.by).flatMap(([name, value]) => [' ', element('span', { class: 'label' }, marked(`${name}=${value}`))]),
+      runs ? element('small', { class: 'pale runs' }, runs) : '');
   }
   const condition = conditionOf(view.codes[member.slot]);
-  const node = known.nodes.get(member.name);
   if (isOutdated(row.cells[1], [condition, node])) {
     const timeouts = Object.values(node?.levels ?? {}).map((level) => level.threshold_seconds).filter((seconds) => seconds != null);
     const isSuspected = Object.values(node?.levels ?? {}).some((level) => level.state === 'suspected');

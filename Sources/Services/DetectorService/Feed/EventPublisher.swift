@@ -408,6 +408,7 @@ struct EventPublisher: ~Copyable {
         answer.cluster?.nodes = cluster?.link.alerts.nodes.count
         answer.maintenance = status.maintenance.isEmpty ? nil : status.maintenance
         answer.problems = sources.problems
+        answer.advice = sources.links.downNodes.advice.withLock { $0.isEmpty ? nil : $0 }
         answer.alertScope = incidents.link.notifier.scope
         return answer
     }

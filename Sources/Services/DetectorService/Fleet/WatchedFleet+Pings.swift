@@ -17,7 +17,7 @@ extension WatchedFleet {
         defer { shareJob(ping.node.identity) }
         guard let heartbeat = ping.heartbeat else { return apply(.runStart(details, of: key, at: now)) }
         if let reason = ping.reason {
-            reportUnlessSuspicionWill(reason, of: key, at: now)
+            reportUnlessSuspicionWill(reason, output: ping.output, of: key, at: now)
             note(reason, at: now)
         }
         apply(.pingDetails(details, of: key, at: now))
@@ -49,11 +49,15 @@ extension WatchedFleet {
     }
 
     /// A node that is suspected or paused already gets no transition that could quote the reason, so it gets a notice.
-    private mutating func reportUnlessSuspicionWill(_ reason: FailureReason, of key: NodeKey, at now: Instant) {
+    private mutating func reportUnlessSuspicionWill(
+        _ reason: FailureReason, output: String, of key: NodeKey, at now: Instant
+    ) {
         guard let status = detector.status(of: key, at: now),
             status.levels[0].verdict == .suspected || status.pause != nil, reason.text != failure(of: status)
         else { return }
-        report(.runFailed(reason: reason.text), of: reason.node, labels: labels[reason.node])
+        report(
+            .runFailed(reason: reason.text, output: reason.text.hasSuffix(output) ? nil : output), of: reason.node,
+            labels: labels[reason.node])
     }
 
     /// Why the node's last probe or run failed; nil if none did since its last heartbeat. A job keeps that over a restart.

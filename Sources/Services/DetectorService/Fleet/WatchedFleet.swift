@@ -84,6 +84,15 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         release(key, at: now)
     }
 
+    /// Forgets a node that another one has replaced, once subscribers have got the suspicion of each level.
+    mutating func forget(replaced node: NodeIdentity, at now: Instant) {
+        let key = NodeKey(of: node)
+        guard !expected.contains(node), detector.status(of: key, at: now)?.levels.last?.verdict == .suspected else {
+            return
+        }
+        forget(key, at: now)
+    }
+
     /// Forgets a node that the detector does not watch.
     mutating func forget(unwatched node: NodeIdentity, labels: [String: String], at now: Instant) {
         report(.forgotten, of: node, labels: labels)
@@ -204,8 +213,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     /// Nil if the node is unknown.
     func silence(of identity: NodeIdentity, at now: Instant) -> ClusterLink.Silence? {
         guard let status = detector.status(of: NodeKey(of: identity), at: now) else { return nil }
-        let rules = expected.contains(identity) ? detector.configuration.rules[identity.group] : nil
-        let time = rules?.joinWithin(forInterval: status.expected)
+        let rules = detector.configuration.rules[identity.group]
+        let time =
+            expected.contains(identity) || rules.isPermanent ? rules.joinWithin(forInterval: status.expected) : nil
         return ClusterLink.Silence(status, joinWithin: time.map { .nanoseconds($0) }, at: now)
     }
 

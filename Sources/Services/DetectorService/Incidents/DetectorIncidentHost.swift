@@ -20,7 +20,13 @@ struct DetectorIncidentHost: IncidentHost {
         if let cluster { follow(cluster, at: now) }
         let isStalled = silence > IncidentReport.maxBeaconAge
         return [.blindness(.source("the detector"), isStalled ? "The detector publishes no events" : nil)]
-            + checkAccess(at: now)
+            + checkAccess(at: now) + checkRuns()
+    }
+
+    private func checkRuns() -> [IncidentTracker.Input] {
+        let present = links.downNodes.unknownRuns.withLock { $0 }
+        let former = link.report.groupsWithUnknownRuns.withLock { exchange(&$0, with: Set(present.keys)) }
+        return former.union(present.keys).map { .blindness(.unknownRuns(group: $0), present[$0]) }
     }
 
     private func checkAccess(at now: Instant) -> [IncidentTracker.Input] {
@@ -69,6 +75,11 @@ struct DetectorIncidentHost: IncidentHost {
     func share(incidentsOf tracker: IncidentTracker, at now: Instant) {
         guard let cluster, tracker.hasSnapshot else { return }
         cluster.reports.put(.incidents(tracker.savedForOthers(at: now, time: time(of: now))))
+    }
+
+    func note(replacedNodes: Set<NodeIdentity>, advice: [String]) {
+        links.downNodes.replaced.withLock { $0 = replacedNodes }
+        links.downNodes.advice.withLock { $0 = advice }
     }
 
     func note(droppedNodes: [DroppedNode]) { links.downNodes.replace(dropped: droppedNodes) }

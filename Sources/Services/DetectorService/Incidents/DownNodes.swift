@@ -7,6 +7,12 @@ final class DownNodes: Sendable {
     private let downKeys = Mutex<Set<NodeKey>>([])
     private let keysWithCommonCause = Mutex<Set<NodeKey>>([])
     private let droppedNodes = Mutex<[NodeIdentity: DroppedNode]>([:])
+    /// The dead nodes whose places others have taken.
+    let replaced = Mutex<Set<NodeIdentity>>([])
+    /// What a person could set to be paged less.
+    let advice = Mutex<[String]>([])
+    /// From the detector loop: by group, a summary of the runs of which people must be told that their result is unknown.
+    let unknownRuns = Mutex<[String: String]>([:])
 
     var keys: Set<NodeKey> { downKeys.withLock { $0 } }
     /// Those that the detector no longer watches.

@@ -61,6 +61,7 @@ final class IncidentReport: Sendable {
 
     let waitingRequests = Atomic(0)
     let accessAlerts = Mutex<Set<AccessAlert>>([])
+    let groupsWithUnknownRuns = Mutex<Set<String>>([])
     private let all = Mutex<[Incident]?>(nil)
     private let listed = Mutex(OpenIncidents())
     private let lastJudgement: Mutex<Instant>

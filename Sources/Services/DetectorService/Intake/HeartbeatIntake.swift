@@ -203,7 +203,8 @@ struct HeartbeatIntake: ~Copyable {
         let reason =
             reasons.last { $0.node == node.identity }?.text
             ?? fleet.failures.text(beforeReportOf: node.identity, at: links.now)
-        pings.append(Ping(heartbeat, of: node, reason: reason), from: source(at: index))
+        let output = pings.takeOutput(of: node.key)
+        pings.append(Ping(heartbeat, of: node, reason: reason, output: output), from: source(at: index))
     }
 
     /// - Returns: Whether the present message is a `SideFrame`.
@@ -216,6 +217,7 @@ struct HeartbeatIntake: ~Copyable {
         case .jobOptions: pings.note(optionsIn: frame)
         case .start: pings.append(Ping(.started, of: frame.node, interval: frame.interval), from: source(at: index))
         case .reason:
+            if let piece = frame.node.labels["output"] { pings.note(output: piece, of: frame.node.key) }
             guard let reason = FailureReason(frame) else { break }
             // The batch gets a later time, and a reason counts only if it is no older than its node's last heartbeat.
             if heartbeats.contains(where: { $0.key == frame.node.key }) {

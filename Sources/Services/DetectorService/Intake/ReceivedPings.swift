@@ -15,6 +15,7 @@ struct ReceivedPings {
     /// The options that wait for their pings.
     private var options: [NodeKey: [String: String]] = [:]
 
+    private var outputs: [NodeKey: String] = [:]
     /// Only a sender that leaves its ping out makes more than a few wait.
     private static let maxWaitingOptions = 10_000
 
@@ -24,6 +25,13 @@ struct ReceivedPings {
         if options.count >= Self.maxWaitingOptions { options.removeAll() }
         options[frame.node.key] = frame.node.labels
     }
+
+    mutating func note(output piece: String, of node: NodeKey) {
+        if outputs.count >= Self.maxWaitingOptions { outputs.removeAll() }
+        if outputs[node]?.utf8.count ?? 0 < 2 * Ping.maxOutputBytes { outputs[node, default: ""] += piece }
+    }
+
+    mutating func takeOutput(of node: NodeKey) -> String { outputs.removeValue(forKey: node) ?? "" }
 
     mutating func append(_ ping: Ping, from source: Connections.ConnectionID?) {
         var entry = Entry(ping: ping, source: source)

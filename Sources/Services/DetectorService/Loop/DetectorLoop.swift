@@ -20,6 +20,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
     private var requests: RequestHandler
     private var recording: LoopRecording
     /// Nil if there is no state store, or it was lost.
+    private var chores = IncidentChores()
     private var learnedState: LearnedStateWriter?
     private var log: LoopLog
     private var turn: DetectorTurn
@@ -243,6 +244,7 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
 
     private mutating func serveRequests(at awake: Instant) {
         if !turn.isAdvancing { answerRequests(at: awake) }
+        if !turn.isAdvancing { chores.perform(in: &fleet, links, at: awake) }
         publish(reply: requests.continueLongRequest(in: &fleet, at: awake))
         requests.continueCensus(of: fleet, intake)
     }

@@ -32,9 +32,10 @@ extension ConfigurationKey {
             .applied(\.jobs) { _, _ in "schedules or limits of jobs changed" }),
         meaning: """
             Settings by group: `levels`, policies for the group's nodes; `expect`, names of nodes that must send \
-            heartbeats, where `"web-{1..18}"` stands for 18 names; `min_trusted`, the number of trusted or learning nodes below which an incident opens; `schedule`, `timezone`, \
+            heartbeats, where `"web-{1..18}"` stands for 18 names; `min_trusted`, the number of trusted or learning nodes below which an incident opens; \
+            `members`, which is [`replaceable` or `permanent`](../explanation/incidents.md#pods-and-servers); `schedule`, `timezone`, \
             `grace`, and `max_duration` for its [jobs](pings.md#when-a-run-is-due); and, instead of the \
-            global values, `retention`, `join_within`, `interval`, `hold`, `on_close`, and \
+            global values, `incidents.after`, `retention`, `join_within`, `interval`, `hold`, `on_close`, and \
             `trust_again_after`.
             """, default: "none")
 
@@ -45,7 +46,8 @@ extension ConfigurationKey {
             isEqual: { $0.policies == $1.policies }),
         reload: .appliedWithAnotherKey,
         meaning: """
-            Settings of single nodes, by `group/name`: `levels`, the policies for the node; and for a job, `schedule`, `timezone`, \
+            Settings of single nodes, by `group/name`: `levels`, the policies for the node; `incidents.after`; \
+            and for a job, `schedule`, `timezone`, \
             `every`, `grace`, and `max_duration`. A job that is listed with a schedule or an interval is expected.
             """, default: "none")
 }

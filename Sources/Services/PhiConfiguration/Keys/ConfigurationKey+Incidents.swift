@@ -9,11 +9,7 @@ extension ConfigurationKey {
                 "incidents.after",
                 .text(
                     \.incidents.after, expected: "a duration from 0s to 30d",
-                    parse: { text in
-                        let time = try Duration(parsing: text)
-                        guard time >= .zero, time <= .seconds(30 * 86_400) else { throw Unexpected() }
-                        return time
-                    }, notation: \.notation),
+                    parse: ValueCodec.wait, notation: \.notation),
                 meaning: "How long a node must stay suspected, or a group below `min_trusted`, until an incident opens."
             ),
             .init(
@@ -39,6 +35,12 @@ extension ConfigurationKey {
 }
 
 extension ValueCodec {
+    @Sendable fileprivate static func wait(_ text: String) throws -> Duration {
+        let time = try Duration(parsing: text)
+        guard time >= .zero, time <= .seconds(30 * 86_400) else { throw Unexpected() }
+        return time
+    }
+
     fileprivate static let domains = ValueCodec(
         parse: { builder, value, path in
             if let text = value.string, WrittenValue.isAuto(text.trimmedSetting) {
@@ -84,7 +86,32 @@ extension ConfigurationBuilder {
         }
         refusePattern(group, at: value.location)
         configuration.incidents.minTrusted[group] = count > 0 ? count : nil
-        minTrusted[group] = count > 0 ? value.location : nil
+        incidentSettings[.group(group), default: [:]]["min_trusted"] = ("\(count)", value.location)
+    }
+
+    mutating func parseMembers(_ value: RawValue, _ path: String, group: String) {
+        let expected = "replaceable or permanent"
+        guard let text = text(of: value, path, expected: expected) else { return }
+        guard let members = IncidentSettings.Members(rawValue: text.lowercased()) else {
+            return report(value, path, expected: expected)
+        }
+        refusePattern(group, at: value.location)
+        configuration.incidents.members[group] = members
+        incidentSettings[.group(group), default: [:]]["members"] = (members.rawValue, value.location)
+    }
+
+    /// - Parameter name: That of the group or the node.
+    mutating func parseOwnIncidents(_ value: RawValue, _ path: String, for scope: PolicyScope, named name: String) {
+        refusePattern(name, at: value.location)
+        entries(of: value, path, expected: "a mapping such as {after: 5m}", keys: ["after"]) { builder, _, value in
+            let expected = "a duration from 0s to 30d"
+            guard let text = builder.text(of: value, "\(path).after", expected: expected) else { return }
+            guard let time = try? ValueCodec.wait(text) else {
+                return builder.report(value, "\(path).after", expected: expected)
+            }
+            builder.configuration.incidents.ownAfter[scope] = time
+            builder.incidentSettings[scope, default: [:]]["incidents"] = ("{after: \(time.notation)}", value.location)
+        }
     }
 
     fileprivate mutating func finishIncidents() {
@@ -101,14 +128,21 @@ extension ServiceConfiguration {
     /// A detector that watches a share of the nodes cannot count those of a group. A reader of all shares can.
     package var incidentsOfDetector: IncidentSettings {
         var settings = incidents
-        if shard != .whole { settings.minTrusted = [:] }
+        if shard != .whole {
+            settings.minTrusted = [:]
+            settings.members = settings.members.filter { $0.value != .replaceable }
+        }
         return settings
     }
 
     var incidentWarnings: [String] {
-        guard incidentsOfDetector != incidents else { return [] }
-        return [
-            "min_trusted has no effect in a detector that watches a share of the nodes: use it with 'phi watch --notify'"
+        let own = incidentsOfDetector
+        let keys = [
+            own.minTrusted == incidents.minTrusted ? nil : "min_trusted",
+            own.members == incidents.members ? nil : "members: replaceable",
         ]
+        return keys.compactMap(\.self).map {
+            "\($0) has no effect in a detector that watches a share of the nodes: use it with 'phi watch --notify'"
+        }
     }
 }

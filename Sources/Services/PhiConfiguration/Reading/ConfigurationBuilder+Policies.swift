@@ -26,13 +26,16 @@ extension ConfigurationBuilder {
             let path = "groups.\(name)"
             entries(
                 of: entry.value, path, expected: "a mapping with keys such as levels and expect",
-                keys: ["levels", "expect", "min_trusted"] + ConfigurationKey.ofGroups.map(\.name) + Self.jobKeysOfGroups
+                keys: ["levels", "expect", "min_trusted", "members", "incidents"]
+                    + ConfigurationKey.ofGroups.map(\.name) + Self.jobKeysOfGroups
             ) {
                 builder, key, value in
                 switch key {
                 case "levels": builder.parseOverrides(value, "\(path).levels", for: .group(name))
                 case "expect": builder.parseExpected(value, "\(path).expect", group: name)
                 case "min_trusted": builder.parseMinTrusted(value, "\(path).min_trusted", group: name)
+                case "members": builder.parseMembers(value, "\(path).members", group: name)
+                case "incidents": builder.parseOwnIncidents(value, "\(path).incidents", for: .group(name), named: name)
                 case _ where Self.jobKeysOfGroups.contains(key):
                     builder.parseJobSetting(key, value, "\(path).\(key)", for: .group(name))
                 default:
@@ -60,10 +63,12 @@ extension ConfigurationBuilder {
             }
             entries(
                 of: entry.value, "nodes.\(name)", expected: "a mapping with keys such as levels and schedule",
-                keys: ["levels"] + Self.jobKeysOfNodes
+                keys: ["levels", "incidents"] + Self.jobKeysOfNodes
             ) { builder, key, value in
                 if key == "levels" {
                     builder.parseOverrides(value, "nodes.\(name).levels", for: .node(node))
+                } else if key == "incidents" {
+                    builder.parseOwnIncidents(value, "nodes.\(name).incidents", for: .node(node), named: name)
                 } else {
                     builder.parseJobSetting(key, value, "nodes.\(name).\(key)", for: .node(node))
                 }

@@ -35,8 +35,8 @@ struct ConfigurationBuilder {
     /// By the name of the group.
     var groupSettings: [String: [GroupSetting]] = [:]
     var jobSettings: [PolicyScope: JobSettings] = [:]
-    /// Where each group's `min_trusted` was set.
-    var minTrusted: [String: SourceLocation] = [:]
+    /// By key, the settings of incidents that each group or node has, as YAML.
+    var incidentSettings: [PolicyScope: [String: (text: String, location: SourceLocation)]] = [:]
     /// Endpoints by key. Their key's check runs after all sources are parsed.
     var endpoints: [String: [(endpoint: Endpoint, location: SourceLocation)]] = [:]
     /// Where each name of version 0.1.0 was used first.

@@ -57,6 +57,9 @@ extension ServiceConfiguration {
                 if let onClose = group.onClose { own.onClose = onClose }
                 return own
             })
+        for (group, members) in incidents.members where members == .permanent {
+            table.groups[group, default: all].isPermanent = true
+        }
         table.jobs = jobs
         return table
     }

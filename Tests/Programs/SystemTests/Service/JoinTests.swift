@@ -24,6 +24,11 @@ extension SystemTests {
             try await TestBed.run("receivers/keys", parts: [part])
         }
 
+        @Test(.tags(.slow), arguments: ["members", "output", "grace", "unknown"])
+        func `tells the person on call`(part: String) async throws {
+            try await TestBed.run("receivers/night", parts: [part])
+        }
+
         @Test(.tags(.slow)) func `lists lasting faults, and refuses a damaged backup`() async throws {
             try await TestBed.run("receivers/join", parts: ["lasting", "backups"])
         }

@@ -13,6 +13,7 @@ struct AlertHistory {
     func run() throws {
         try life.pass(seconds: 100)
         try playLoneCause()
+        try NightHistory(life: life).playOneCause()
         for _ in 0..<life.number(5...12) {
             try playRandomFault()
             try life.pass(seconds: life.pick([0, 1, 5, 15, 15, 40, 40, 150]))
@@ -74,7 +75,7 @@ struct AlertHistory {
         }
     }
 
-    private func crash(_ node: Int, for time: Int) {
+    func crash(_ node: Int, for time: Int) {
         guard life.fleet[node].isRunning else { return }
         life.note("\(life.fleet[node].name) crashes for \(time) s")
         life.fleet[node].isRunning = false

@@ -92,9 +92,7 @@ struct AlertJudge {
                     lastShortage + Self.calm >= lastCaughtUp, .quiet, "the group api has enough nodes, and pages",
                     at: now)
             case .opened(let alert):
-                // Cron does not repeat a run, so a run that is missed around a repair may have its own page.
-                let isAboutRuns = alert.nodes.compactMap(fleet.index).allSatisfy { fleet[$0].isJob }
-                if alert.kind == .unstable { unstablePages += 1 } else if !isAboutRuns { pages += 1 }
+                if alert.kind == .unstable { unstablePages += 1 } else { pages += 1 }
                 judgeMention(of: alert.nodes, in: fleet, at: now)
             case .added(let nodes): judgeMention(of: nodes, in: fleet, at: now)
             case .ended(let alert): if alert.kind != .group { judgeEnd(of: alert, in: fleet, at: now) }

@@ -26,7 +26,10 @@ final class AlertLife {
         random = SplitMix64(seed: seed)
         let layout = Installation.Layout.allCases[Int(seed % 4)]
         settings.level = seed / 4 % 3 == 0 ? "evict" : nil
-        if layout != .shards { settings.minTrusted = ["api": 3] }
+        if layout != .shards {
+            settings.minTrusted = ["api": 3]
+            settings.members = ["pod": .replaceable]
+        }
         let receivers = Self.receivers(seed: seed, using: &random)
         judges = receivers.map { AlertJudge(ModelReceiver($0)) }
         installation = try Installation(layout, holds: seed / 12 % 2 == 0, settings: settings, receivers: receivers)

@@ -8,7 +8,8 @@ from .messages import JSONObject, as_object
 # A later detector may have further values, so let a `match` on one of these have a default case.
 Kind = Literal["transition", "notice", "hold", "tune", "live", "gap", "silent", "listening"]
 Verdict = Literal["new", "learning", "trusted", "suspected", "left", "forgotten"]
-Cause = Literal["timeout", "connection-closed", "failure-reported", "run-timeout", "not-back", "join-timeout", "displaced", "retention", "state-lost", "restored"]
+Cause = Literal["timeout", "connection-closed", "failure-reported", "run-timeout", "not-back", "join-timeout", "displaced", "retention", "state-lost", "restored",
+                "reconfigured"]
 
 
 class Cursor(NamedTuple):

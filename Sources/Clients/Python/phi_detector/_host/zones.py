@@ -53,6 +53,8 @@ def is_unknown(name: str) -> bool:
 
 def options(name: str) -> dict[str, str]:
     """A zone by the keys of the frame. Its rule serves a detector that lacks the name, or that means another zone by it."""
+    if name == "local" and _file(of_cron := os.environ.get("CRON_TZ", "")):
+        name = of_cron
     if name == "local":
         name = machine_zone()
         rule = _setting() if "," in _setting() else _rule(os.path.join(os.environ.get("TZDIR") or _DATABASE, _setting()))

@@ -102,6 +102,8 @@ package struct Evidence: Hashable, Sendable {
         case retention
         /// The detectors of a quorum no longer know the node, because they have lost their state.
         case stateLost = "state-lost"
+        /// A longer grace or limit has put the deadline of a suspected job back into the future.
+        case reconfigured
 
         /// Whether a suspicion with this cause stands although the node said goodbye. Any other may only mean that the detector missed
         /// the goodbye.

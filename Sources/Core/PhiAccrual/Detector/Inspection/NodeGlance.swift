@@ -72,7 +72,7 @@ extension Inspector {
                     missing: isWatched ? missing(slot, at: now) : 0,
                     loss: min(1, Double(node.missing) / (Double(node.sequence) + 1)), gaps: node.recentGaps,
                     budget: isWatched ? allowedMistakes(slot, 0, under: nil) : 0,
-                    isExpected: node.flags.contains(.kept) || clocks[slot].announcedAbsence != nil))
+                    isExpected: nodes.isExpected(slot) || clocks[slot].announcedAbsence != nil))
         }
         return (page, next)
     }

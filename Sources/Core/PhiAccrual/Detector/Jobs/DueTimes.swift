@@ -61,4 +61,18 @@ enum DueTimes {
     }
 
     func gap(after due: Int64) -> Int64 { following(due).subtractingSaturated(due) }
+
+    /// By how many whole hours the last runs have all missed the schedule, as they do in another time zone; nil if they have not.
+    func hoursOff(_ runs: [JobRun]) -> Int? {
+        let starts = runs.suffix(3).map { $0.time.subtractingSaturated($0.duration ?? 0) }
+        guard case .schedule = self, let first = starts.first, let last = starts.last,
+            last.subtractingSaturated(first) > 30 * Self.minute
+        else { return nil }
+        func fits(_ start: Int64, hours: Int) -> Bool {
+            let shifted = start.subtractingSaturated(Int64(hours) * 60 * Self.minute)
+            return following(shifted.subtractingSaturated(20 * Self.minute)) <= shifted.addingSaturated(Self.minute)
+        }
+        guard !starts.contains(where: { fits($0, hours: 0) }) else { return nil }
+        return (1...14).flatMap { [$0, -$0] }.first { hours in starts.allSatisfy { fits($0, hours: hours) } }
+    }
 }

@@ -44,7 +44,7 @@ package struct Job: Hashable, Sendable {
     /// Stands in for an unknown interval where nothing may last for ever. A monthly job runs again before it has passed.
     static let longestInterval: Int64 = 32 * day
     private static let day: Int64 = 86_400_000_000_000
-    private static let minute: Int64 = 60_000_000_000
+    static let minute: Int64 = 60_000_000_000
     /// A run that is late by more than so many margins may have been repeated by hand.
     private static let marginsOfLateRun: Int64 = 3
     /// After so many runs, a change of the interval is news.
@@ -222,7 +222,7 @@ package struct Job: Hashable, Sendable {
     /// Pings that follow each other within this time are one run.
     private var burstGap: Int64 { min(15 * Self.minute, (nextGap ?? 0) / 4) }
     /// The time between the run that is due and the one after it.
-    private var nextGap: Int64? { due.flatMap { dueTimes?.gap(after: $0) } }
+    var nextGap: Int64? { due.flatMap { dueTimes?.gap(after: $0) } }
 
     private mutating func abandonRuns(where isOver: (OpenRuns.Run) -> Bool) {
         for run in open.remove(where: isOver) { log.append(JobRun(time: run.lastStart, status: .unfinished)) }
@@ -329,25 +329,13 @@ package struct Job: Hashable, Sendable {
     }
 
     /// When the run that is due most likely ends, and until when that would be no surprise; nil if that is unknown.
-    private var usualEnd: ClosedRange<Int64>? {
+    var usualEnd: ClosedRange<Int64>? {
         guard let due else { return nil }
         let usual = lateness.usual
         let median = due.addingSaturated(usual?.lowerBound ?? 0)
         // While little is known, the margin says more than the few delays do.
         let share = due.addingSaturated(margin / 3)
         return median...max(median, share, due.addingSaturated(usual?.upperBound ?? 0))
-    }
-
-    private func mayHaveRun(from start: Int64, to end: Int64) -> Bool {
-        guard let usual = usualEnd else { return true }
-        // Many jobs are punctual to the second, and so are restarts by cron.
-        let near = min((nextGap ?? .max) / 10, Self.minute)
-        let median = usual.lowerBound
-        if start < median.addingSaturated(near), end > median.subtractingSaturated(near) { return true }
-        // Otherwise, a restart of seconds in a window of hours must not excuse a run that is missed that day.
-        let spread = usual.upperBound.subtractingSaturated(median)
-        let overlap = min(end, usual.upperBound).subtractingSaturated(max(start, median.subtractingSaturated(spread)))
-        return overlap > spread / 50
     }
 }
 

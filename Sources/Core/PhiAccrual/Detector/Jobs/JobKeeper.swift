@@ -103,6 +103,28 @@ struct JobKeeper {
         return nodes.coldStates[slot].job != before
     }
 
+    /// Ends the suspicion of a late job if a longer grace or limit has given it more time.
+    func retractSuspicion<Model>(
+        _ slot: Int, formerTerms: JobTerms?, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks,
+        at now: Instant, into events: inout [Event]
+    ) {
+        guard let former = formerTerms, nodes[slot].state.isSuspectedAnywhere, nodes.followsJob(slot),
+            let job = nodes.coldStates[slot].job,
+            !job.hasFailed, job.postponement == 0,
+            job.terms.grace != former.grace || job.terms.maxDuration != former.maxDuration,
+            let timeout = JobTimeout(slot, 0, in: nodes)?.time,
+            job.since.addingSaturated(timeout) > nodes.wallTime(of: now)
+        else { return }
+        var change = VerdictChange(of: slot, in: nodes, clocks: clocks, at: now)
+        change.evidence.cause = .reconfigured
+        if nodes[slot].state.phase == .new { nodes.beginLife(slot) }
+        nodes[verdictsOf: slot].trustReport()
+        nodes[slot].confirmations = max(nodes[slot].confirmations, WatchedNode.requiredConfirmations)
+        learner.updateLevels(slot, in: &nodes, after: nil)
+        clocks.jobChanged(slot, in: nodes, at: now)
+        change.emit(in: &nodes, clocks: clocks, into: &events)
+    }
+
     /// Replaces the job by that of another detector. If that is in no trouble, this ends all suspicions.
     func adopt<Model>(
         _ theirs: SharedJob, _ slot: Int, in nodes: inout NodeTable<Model>, clocks: inout SilenceClocks, at now: Instant

@@ -21,6 +21,9 @@ package struct JobStatus: Hashable, Sendable {
     package let rests: RegularRests.Recurrence?
     /// Whether a run that ends now is too late to be the one that is due.
     package let hasMissedRun: Bool
+    package let unknownRun: UnknownRun?
+    /// As `DueTimes.hoursOff` says.
+    package let hoursOff: Int?
 
     init(_ job: Job, at now: Int64) {
         terms = job.terms
@@ -34,6 +37,8 @@ package struct JobStatus: Hashable, Sendable {
         hasFailed = job.hasFailed
         rests = job.rests.recurrence
         hasMissedRun = job.hasMissedRun(at: now)
+        unknownRun = UnknownRun(of: job)
+        hoursOff = job.dueTimes?.hoursOff(runs)
     }
 
     /// Why the last run failed; nil if it did not, or did not say.

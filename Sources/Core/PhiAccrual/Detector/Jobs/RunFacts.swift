@@ -11,6 +11,12 @@ package struct RunFacts: Hashable, Sendable {
     package let followsUnfinished: Bool
     /// The setting `trust_again_after`.
     package let successesNeeded: Int
+    /// What the failed run has printed; nil if its reason says all of that.
+    package private(set) var output: String?
+    /// After a failed run, by when the next one should have ended.
+    package private(set) var nextDeadline: Int64?
+    /// After a missed run, as `DueTimes.hoursOff` says.
+    package private(set) var hoursOff: Int?
 
     init(_ job: Job, isSuspected: Bool, recovery: RecoveryRule, at now: Int64) {
         due = job.due
@@ -21,5 +27,11 @@ package struct RunFacts: Hashable, Sendable {
         guard isSuspected else { return }
         let failure = job.hasFailed ? job.log.runs.last { $0.status == .failed } : nil
         failed = min(now, failure?.time ?? job.deadline ?? now)
+        guard let failure else {
+            hoursOff = job.dueTimes?.hoursOff(job.log.runs)
+            return
+        }
+        if !failure.reason.hasSuffix(failure.output) { output = failure.output }
+        nextDeadline = job.dueTimes?.firstDue(after: now, from: failure.time).addingSaturated(job.margin)
     }
 }

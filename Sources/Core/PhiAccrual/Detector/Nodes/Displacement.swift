@@ -83,7 +83,7 @@ extension Displacement {
     @inline(__always) private static func candidate<Model>(_ slot: Int, in nodes: NodeTable<Model>, at now: Int64)
         -> Candidate?
     {
-        guard slot < nodes.slots.count, nodes.isInUse(slot), nodes[slot].flags.isDisjoint(with: [.kept, .paused])
+        guard slot < nodes.slots.count, nodes.isInUse(slot), !nodes.isExpected(slot), !nodes[slot].isPaused
         else { return nil }
         let node = nodes[slot]
         let rank: Displacement.Rank

@@ -20,6 +20,8 @@ package struct NodeRules: Hashable, Sendable {
     /// Whether `retention` and `joinWithin` are defaults, which last at least `stretchedIntervals` of a node.
     package var (stretchesRetention, stretchesJoinWithin) = (false, false)
 
+    /// Whether each node that was ever heard is expected.
+    package var isPermanent = false
     /// A job that is due within one interval may be late, and miss one run.
     private static let stretchedIntervals = 3.0
 
@@ -48,7 +50,7 @@ extension NodeRules: BinaryCodable {
         writer.write(interval)
         writer.write(UInt8(clamping: confirmations))
         writer.write(joinWithin)
-        for flag in [stretchesRetention, stretchesJoinWithin] { writer.write(flag) }
+        for flag in [stretchesRetention, stretchesJoinWithin, isPermanent] { writer.write(flag) }
     }
     package init(from reader: inout BinaryReader) throws(CorruptData) {
         retention = try reader.optionalTime()
@@ -60,6 +62,7 @@ extension NodeRules: BinaryCodable {
         guard reader.layout >= StateLayout.countdowns else { return }
         joinWithin = try reader.optionalTime()
         (stretchesRetention, stretchesJoinWithin) = (try reader.bool(), try reader.bool())
+        if reader.layout >= StateLayout.absences { isPermanent = try reader.bool() }
     }
 }
 
@@ -87,7 +90,9 @@ package struct RuleTable: Hashable, Sendable {
     /// Whether some node may be away or be kept for another time under the other table.
     func differsInTimes(from other: RuleTable) -> Bool {
         [\NodeRules.retention, \.joinWithin, \.interval].contains { differs(from: other, in: $0) }
-            || [\NodeRules.stretchesRetention, \.stretchesJoinWithin].contains { differs(from: other, in: $0) }
+            || [\NodeRules.stretchesRetention, \.stretchesJoinWithin, \.isPermanent].contains {
+                differs(from: other, in: $0)
+            }
             || jobs != other.jobs
     }
 

@@ -26,7 +26,7 @@ struct Allowance {
             let timeout = nodes.timeout(slot, level) ?? withoutInterval(atLevel: level, isJob: true)
             return of(job, timeout: timeout, hasRun: node.state.phase != .new)
         }
-        let isExpected = node.flags.contains(.kept)
+        let isExpected = nodes.isExpected(slot)
         switch node.state.phase {
         case .learning, .trusted:
             if let timeout = nodes.timeout(slot, level) {
@@ -59,5 +59,12 @@ struct Allowance {
     /// level waits twice as long as the one before.
     @inline(__always) static func withoutInterval(atLevel level: Int, isJob: Bool = false) -> Int64 {
         (isJob ? Job.longestInterval : 300_000_000_000) << Int64(level)
+    }
+}
+
+extension NodeTable {
+    /// Whether the node is never forgotten by itself, and must return after a goodbye.
+    func isExpected(_ slot: Int) -> Bool {
+        self[slot].flags.contains(.kept) || self[slot].state.phase != .new && rules(slot).isPermanent
     }
 }

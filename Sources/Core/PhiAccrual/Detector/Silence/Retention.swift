@@ -13,7 +13,7 @@ enum Retention {
     ) -> Instant {
         let node = nodes[slot]
         // A node that has only announced its name has not become silent.
-        guard !node.flags.contains(.kept), node.state != NodeState(), let retention = nodes.retention(slot) else {
+        guard !nodes.isExpected(slot), node.state != NodeState(), let retention = nodes.retention(slot) else {
             return .never
         }
         var start = max(silence.restart?.lastHeard ?? node.arrivedAt, silence.retainedSince)

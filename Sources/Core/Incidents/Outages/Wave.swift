@@ -1,0 +1,92 @@
+import CMath
+import PhiAccrual
+
+/// The failures around one time. Those that share a domain by more than chance are one outage.
+///
+/// A failure is a single node, or a domain that is down, such as a host with its pods. So two dead hosts count as two failures,
+/// however many pods they have. If both are in one of eight racks, chance hardly explains that. If both are in one of two zones,
+/// it does. Nodes of one group run the same program, so three of them need no such proof, and neither do ten failures anywhere.
+struct Wave {
+    typealias Match = DomainSearch.Match
+
+    private struct Candidate {
+        let id: Domains.ID
+        /// Indices of the failures that lie wholly in the domain.
+        var failures: [Int]
+    }
+    /// A wrong guess costs little, because the page names all nodes.
+    private static let maxChance = 0.26
+
+    let time: Timestamp
+    /// The open outages that began in it. A wider domain may take them over.
+    var outages: [Match] = []
+
+    func includes(_ failure: Timestamp) -> Bool {
+        max(time, failure).earlier(by: IncidentTiming.spreading) <= min(time, failure)
+    }
+
+    func matches(among nodes: [Fleet.Slot], mostlyDown: [Match], in fleet: Fleet) -> [Match] {
+        let explained = Set(mostlyDown.lazy.flatMap(\.nodes))
+        let new = mostlyDown.map(\.nodes) + nodes.filter { !explained.contains($0) }.map { [$0] }
+        let open = outages.map { outage in outage.nodes.filter { fleet[$0].domains.contains(outage.domain) } }
+        let failures = (new + open).filter { $0.contains { includes(fleet.lastFailure(of: $0)) } }
+        guard failures.count > 1 else { return [] }
+
+        var remaining = Set(failures.indices)
+        var found: [Match] = []
+        for var candidate in ranked(domainsOf: failures, in: fleet) {
+            candidate.failures.removeAll { !remaining.contains($0) }
+            let members = candidate.failures.flatMap { failures[$0] }
+            guard members.count >= DomainSearch.minNodes,
+                isTelling(candidate, among: remaining.count, in: fleet) || isMany(candidate, in: fleet)
+            else { continue }
+            remaining.subtract(candidate.failures)
+            // Only a domain that may soon be mostly down is worth a delay of the page.
+            let mayWait =
+                members.count == candidate.failures.count && 10 * members.count >= fleet.domains[candidate.id].watched
+            found.append(Match(domain: candidate.id, nodes: members, isConclusive: true, mayWait: mayWait))
+        }
+        return found
+    }
+
+    /// The least likely coincidence comes first. Of the others, the domain with the most failures does.
+    private func ranked(domainsOf failures: [[Fleet.Slot]], in fleet: Fleet) -> [Candidate] {
+        var inside: [Domains.ID: [Int]] = [:]
+        for (index, nodes) in failures.enumerated() {
+            for id in fleet[nodes[0]].domains where nodes.allSatisfy({ fleet[$0].domains.contains(id) }) {
+                inside[id, default: []].append(index)
+            }
+        }
+        // A node that such an outage has not taken in has outlived it.
+        for outage in outages { inside[outage.domain] = nil }
+        let ranks = inside.filter { $0.value.count > 1 }.map { id, indices in
+            let candidate = Candidate(id: id, failures: indices)
+            let domain = fleet.domains[id]
+            let chance = min(log(Self.maxChance), logChance(of: candidate, among: failures.count, in: fleet))
+            let kind =
+                switch domain.key {
+                case .group: 0
+                case .fleet: 1
+                case .label: 2
+                }
+            return (candidate, rank: (chance, -indices.count, domain.watched, kind, domain.key.subject))
+        }
+        return ranks.sorted { $0.rank < $1.rank }.map(\.0)
+    }
+
+    private func isTelling(_ candidate: Candidate, among count: Int, in fleet: Fleet) -> Bool {
+        logChance(of: candidate, among: count, in: fleet) < log(Self.maxChance)
+    }
+
+    private func isMany(_ candidate: Candidate, in fleet: Fleet) -> Bool {
+        if case .group = fleet.domains[candidate.id].key { return candidate.failures.count >= DomainSearch.minNodes }
+        return candidate.failures.count >= DomainSearch.minNodesOfFleet
+    }
+
+    /// A bound on the chance that so many of `count` unrelated failures fall into one domain of this size.
+    private func logChance(of candidate: Candidate, among count: Int, in fleet: Fleet) -> Double {
+        let share = Double(fleet.domains[candidate.id].watched) / Double(fleet.domains[Domains.fleet].watched)
+        let ways = candidate.failures.indices.reduce(0) { $0 + log(Double(count - $1) / Double($1 + 1)) }
+        return ways + Double(candidate.failures.count - 1) * log(share)
+    }
+}

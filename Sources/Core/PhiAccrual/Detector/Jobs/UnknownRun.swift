@@ -1,0 +1,72 @@
+/// A run that a downtime of the detector has excused. It may have succeeded, failed, or not happened. Times are Unix nanoseconds.
+package struct UnknownRun: Hashable, Sendable {
+    /// When it began, or was due.
+    package let time: Int64
+    /// From when on people must be told, because its report can no longer be expected; nil if the next run will soon show more.
+    package let alertTime: Int64?
+
+    private static let farAway: Int64 = 1_800_000_000_000
+
+    /// Nil if no run was excused, or a later ping has made that irrelevant.
+    init?(of job: Job) {
+        guard job.isExcusedByDowntime, !job.hasFailed, !job.hasBegunDueRun, let due = job.due else { return nil }
+        let deadline: Int64
+        if let run = job.log.runs.last, run.status == .unfinished, run.time >= job.since {
+            time = run.time
+            deadline = time.addingSaturated(min(job.maxDuration, job.terms.maxDuration ?? job.margin))
+        } else if job.postponement > 0 {
+            time = due.subtractingSaturated(job.postponement)
+            deadline = time.addingSaturated(job.margin)
+        } else {
+            return nil
+        }
+        let wait = min(due.subtractingSaturated(deadline), job.period ?? .max)
+        alertTime = wait > Self.farAway ? deadline : nil
+    }
+}
+
+extension Job {
+    /// Whether the ping of the run that is due was probably lost in this downtime.
+    func mayHaveRun(from start: Int64, to end: Int64) -> Bool {
+        guard let usual = usualEnd else { return true }
+        guard !wouldHaveBeenHeard(despiteDowntimeFrom: start, to: end) else { return false }
+        // Many jobs are punctual to the second, and so are restarts by cron.
+        let near = min((nextGap ?? .max) / 10, Self.minute)
+        let median = usual.lowerBound
+        if start < median.addingSaturated(near), end > median.subtractingSaturated(near) { return true }
+        // Otherwise, a restart of seconds in a window of hours must not excuse a run that is missed that day.
+        let spread = usual.upperBound.subtractingSaturated(median)
+        let overlap = min(end, usual.upperBound).subtractingSaturated(max(start, median.subtractingSaturated(spread)))
+        return overlap > spread / 50
+    }
+
+    /// Whether the run that is due would have sent a ping outside this downtime.
+    private func wouldHaveBeenHeard(despiteDowntimeFrom start: Int64, to end: Int64) -> Bool {
+        guard let due else { return false }
+        let second: Int64 = 1_000_000_000
+        guard terms.schedule == nil else {
+            let reportsStarts =
+                log.runs.last?.duration != nil
+                && lateness.usual?.upperBound ?? 0 <= (durations.usual?.upperBound ?? 0).addingSaturated(30 * second)
+            let earliest = due.addingSaturated(min(0, lateness.usual?.lowerBound ?? 0))
+            return end < earliest || reportsStarts && start > due.addingSaturated(60 * second)
+        }
+        // An interval counts from the last run, so a run can be as early as others were late.
+        let usual = lateness.usual ?? 0...0
+        let lead = max(usual.upperBound, Int64(0).subtractingSaturated(usual.lowerBound), second)
+        return end.addingSaturated(lead).addingSaturated(lead) < due
+    }
+}
+
+extension Inspector {
+    /// The jobs whose last run is unknown, and that no level suspects.
+    package var unknownRuns: [(job: NodeIdentity, run: UnknownRun, isPaused: Bool)] {
+        nodes.slots.compactMap { slot in
+            guard nodes.followsJob(slot), !nodes[slot].state.isSuspectedAnywhere,
+                let name = nodes.coldStates[slot].identity,
+                let run = nodes.coldStates[slot].job.flatMap(UnknownRun.init(of:))
+            else { return nil }
+            return (name, run, nodes[slot].isPaused)
+        }
+    }
+}

@@ -1,0 +1,35 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// What the detector loop does for incidents from time to time: it forgets replaced nodes, and reports unknown runs.
+struct IncidentChores {
+    private var next = Instant(nanoseconds: .min)
+    /// The offset of the wall clock at which no run was unknown. Only a start or a step of that clock makes one so.
+    private var quietOffset: Int64?
+
+    private static let interval = Duration.seconds(2)
+    private static let maxNamed = 8
+
+    mutating func perform<Model>(in fleet: inout WatchedFleet<Model>, _ links: ServiceLinks, at now: Instant) {
+        guard now >= next else { return }
+        let replaced = links.downNodes.replaced.withLock { $0 }
+        next = now + Self.interval + .milliseconds(replaced.count)
+        for node in replaced { fleet.forget(replaced: node, at: now) }
+
+        guard quietOffset.map({ fleet.wallOffset.subtractingSaturated($0).magnitude > 1_000_000_000 }) ?? true else {
+            return
+        }
+        let runs = fleet.detector.inspector.unknownRuns
+        quietOffset = runs.isEmpty ? fleet.wallOffset : nil
+        let time = fleet.civilTime(of: now).unixNanoseconds
+        let due = runs.filter { !$0.isPaused && $0.run.alertTime ?? .max <= time }
+        let summaries = Dictionary(grouping: due, by: \.job.group).mapValues { runs in
+            let named = runs.map { "\($0.job) (\(Timestamp(unixNanoseconds: $0.run.time).forPeople))" }.sorted().prefix(
+                Self.maxNamed)
+            let rest = runs.count > named.count ? ", and \(runs.count - named.count) more" : ""
+            return
+                "The result of the last run is unknown, because the detector was down: \(named.joined(separator: ", "))\(rest)"
+        }
+        links.downNodes.unknownRuns.withLock { $0 = summaries }
+    }
+}
