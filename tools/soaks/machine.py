@@ -158,13 +158,14 @@ class Site:
         self.monitor.run("systemctl disable --now phi-probe phi-watch")
 
     def full_disk(self) -> None:
-        """the detector returns from a kill, reloads, and alerts"""
+        """the detector returns from a kill, reloads, alerts, and knows its nodes after a clean stop"""
         self.monitor.run("""fallocate -l 4G /filler || true; cat /dev/zero >> /filler || true
             mkdir -p /filler.d/{1..3000} 2>/dev/null || true; systemctl kill --signal=KILL phi""")
         self.monitor.until("systemctl reload phi; curl -fsS localhost:7780/beat/jobs/full/1")
         self.monitor.until("grep jobs/full /run/alerts")
-        self.monitor.run("rm -rf /filler*")
-        self.monitor.until(f"""{API}/status | jq -e 'all(.problems[]; .kind != "store")'""")
+        self.monitor.run("systemctl stop phi; cat /dev/zero >> /filler || true; systemctl start phi")
+        self.await_node("jobs/dump", ".job != null")
+        self.monitor.run("rm -rf /filler*; systemctl restart phi")
 
     def power_cut(self) -> None:
         """the detector keeps a new invitation, and alerts for the node that has not returned from its reboot"""

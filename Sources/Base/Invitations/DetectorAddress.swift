@@ -67,7 +67,7 @@ extension DetectorAddress {
     package var isWildcard: Bool { host == "0.0.0.0" || host == "[::]" }
 
     /// A name can lead to any address of the machine: through NAT, through a proxy, or after a change in DNS.
-    private var takesAllAddresses: Bool {
+    package var takesAllAddresses: Bool {
         isWildcard || endpoint(.events).hostName != nil && endpoint(.events).isRemote
     }
 

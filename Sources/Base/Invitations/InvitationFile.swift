@@ -76,7 +76,11 @@ package struct InvitationFile: Sendable {
     }
 
     package func write(_ invitations: [Invitation]) throws(InvalidInvitation) {
-        for slash in path.indices.dropFirst() where path[slash] == "/" { mkdir(String(path[..<slash]), 0o755) }
+        for slash in path.indices.dropFirst() where path[slash] == "/" {
+            let folder = String(path[..<slash])
+            // The umask must not keep the group from the file of the system.
+            if mkdir(folder, 0o755) == 0, isOfSystem { chmod(folder, 0o755) }
+        }
         let tokens = invitations.map(\.token).joined(separator: "\n" + Self.also)
         let text = "# The invitations of this machine to a Phi detector. Do not share this file.\n\(tokens)\n"
         guard text.utf8.count <= Self.maxSize else {

@@ -18,7 +18,7 @@ struct NodeTroubles: Sendable {
     var unstable = UnstableNodes()
     var shortages: Shortages
     var replacements = Replacements()
-    private var settings: IncidentSettings
+    private(set) var settings: IncidentSettings
     /// A node may be paused before its first verdict.
     private(set) var pauses = NodePauses()
     /// When the detector dropped each node that is still followed here.
@@ -78,7 +78,7 @@ struct NodeTroubles: Sendable {
         for pair in replacements.match(in: fleet) where settings.isReplaceable(fleet[pair.dead].identity) {
             replace(pair, at: now)
         }
-        for slot in outages.advance(to: now, in: fleet) { unstable.remove(slot, .merged, in: fleet) }
+        for slot in outages.advance(to: moment, in: &fleet) { unstable.remove(slot, .merged, in: fleet) }
         unstable.advance(to: now, in: fleet)
         shortages.advance(to: now)
     }
@@ -148,7 +148,7 @@ struct NodeTroubles: Sendable {
             if fleet.isFlapping(slot, at: now) { outages.joinOpenOutage(slot, in: fleet, at: now) }
         }
         if isBackAndFlapping, !awaitsSteadiness, !isPaused {
-            unstable.insert(slot, after: settings.after, in: fleet, at: now)
+            unstable.insert(slot, under: settings, in: fleet, at: now)
         }
         if verdict.verdict == .left { unstable.remove(slot, .left, in: fleet) }
         noteChange(of: slot)
@@ -236,18 +236,18 @@ struct NodeTroubles: Sendable {
 
     /// The successor continues the series of failures, so that a crash loop shows under ever new names too.
     private mutating func replace(_ pair: Replacements.Pair, at now: Instant) {
-        if var series = fleet.flapping[pair.dead] {
+        if let successor = pair.successor, var series = fleet.flapping[pair.dead] {
             series.recover(at: now)
-            fleet.flapping[pair.successor] = series
-            if series.isFlapping(at: now), !outages.contains(pair.successor) {
-                unstable.insertSuccessor(pair.successor, in: fleet)
+            fleet.flapping[successor] = series
+            if series.isFlapping(at: now), !outages.contains(successor) {
+                unstable.insertSuccessor(successor, in: fleet)
             }
-            noteChange(of: pair.successor)
+            noteChange(of: successor)
         }
         retire(pair.dead, at: now)
     }
 
-    private mutating func retire(_ slot: Slot, at now: Instant) {
+    mutating func retire(_ slot: Slot, at now: Instant) {
         let identity = fleet[slot].identity
         let isStillReported = dropped[identity] == nil
         outages.table.removeReplaced(slot, in: fleet, at: now)
@@ -295,7 +295,7 @@ struct NodeTroubles: Sendable {
         }
         guard fleet.isFlapping(slot, at: now) else { return }
         unstable.noteRestart(of: slot)
-        if !node.isDown { unstable.insert(slot, after: settings.after, in: fleet, at: now) }
+        if !node.isDown { unstable.insert(slot, under: settings, in: fleet, at: now) }
         steadyTimers[slot] = fleet.flapping[slot]?.steadyAt
     }
 
@@ -304,7 +304,7 @@ struct NodeTroubles: Sendable {
         guard let slot = fleet.slots[identity] else { return }
         if fleet.flapping[slot]?.isOver(at: now) ?? true { fleet.flapping[slot] = Flapping(at: now) }
         fleet.flapping[slot]?.noteDamping()
-        if !outages.contains(slot) { unstable.insert(slot, after: settings.after, in: fleet, at: now) }
+        if !outages.contains(slot) { unstable.insert(slot, under: settings, in: fleet, at: now) }
         outages.delay(slot, by: Flapping.steadyTimes.upperBound)
         noteChange(of: slot)
     }

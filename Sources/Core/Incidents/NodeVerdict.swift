@@ -23,7 +23,9 @@ package struct NodeVerdict: Hashable, Sendable {
     package var lastHeard: Timestamp?
     package var labels: [String: String]
     /// Whether the node has just appeared, as opposed to one that is back or was restored.
-    var isFirstTrust = false
+    package var isFirstTrust = false
+    /// The time that the gaps behind the verdict cover. The node is at least that old.
+    var learnedSpan = Duration.zero
 
     var isJob: Bool { run != nil }
     /// Whether a new setting has ended the suspicion.
@@ -57,6 +59,7 @@ package struct NodeVerdict: Hashable, Sendable {
         isFirstTrust = isTrust && cause == nil && transition.from != .suspected && transition.from != .left
         silence = Duration(bounding: transition.silenceSeconds)
         interval = Duration(bounding: transition.expectedSeconds)
+        learnedSpan = Duration(bounding: Double(transition.samples) * (transition.expectedSeconds ?? 0))
         timeout = Duration(bounding: transition.threshold.seconds)
         lastHeard = transition.place.at.earlier(by: silence)
         guard transition.isJob || transition.run != nil else { return }

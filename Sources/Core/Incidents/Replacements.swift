@@ -12,7 +12,8 @@ struct Replacements: Sendable {
 
     struct Pair {
         let dead: Slot
-        let successor: Slot
+        /// Nil if it is gone too.
+        let successor: Slot?
     }
     private struct Entry {
         let slot: Slot
@@ -48,7 +49,9 @@ struct Replacements: Sendable {
         if node.isHeard, before.verdict == .new, verdict.isFirstTrust {
             changes.append((node.appeared, node.identity.group, .arrival(Entry(slot: slot, time: node.appeared))))
         } else if node.isSuspected, !before.isSuspected {
-            noteDeath(of: slot, lastHeard: verdict.lastHeard ?? verdict.since, appeared: before.appeared, in: fleet)
+            let lastHeard = verdict.lastHeard ?? verdict.since
+            let appeared = before.verdict == .new ? lastHeard.earlier(by: verdict.learnedSpan) : before.appeared
+            noteDeath(of: slot, lastHeard: lastHeard, appeared: appeared, in: fleet)
         } else if node.verdict == .left, before.verdict != .left {
             changes.append((verdict.since, node.identity.group, .goodbye))
         }
@@ -83,20 +86,25 @@ struct Replacements: Sendable {
         let recently = time.earlier(by: Self.overlap)
         switch change {
         case .arrival(let newcomer):
-            guard isAlive(newcomer, in: fleet) else { return nil }
+            if let goodbye = places.goodbyes.last,
+                goodbye >= max(time.earlier(by: IncidentTiming.grace), places.vacancies.last?.time ?? .distantPast)
+            {
+                places.goodbyes.removeLast()
+                return nil
+            }
             // The newest vacancy comes first: an older one has paged already.
             while let vacancy = places.vacancies.popLast() {
-                if isOpen(vacancy, in: fleet) { return Pair(dead: vacancy.slot, successor: newcomer.slot) }
+                if isOpen(vacancy, in: fleet) {
+                    return Pair(dead: vacancy.slot, successor: slot(of: newcomer, in: fleet))
+                }
             }
             if places.goodbyes.popLast() ?? .distantPast < recently { places.spares.append(newcomer) }
         case .death(let vacancy, let earliest):
             guard isOpen(vacancy, in: fleet) else { return nil }
-            while let last = places.spares.last, !isAlive(last, in: fleet) { places.spares.removeLast() }
+            // A spare that has died since counts too, because it leaves a vacancy of its own.
             let first = places.spares.partitioningIndex { $0.time >= earliest }
-            if let index = places.spares[first...].firstIndex(where: { isAlive($0, in: fleet) }) {
-                let successor = places.spares[index].slot
-                places.spares.removeSubrange(first...index)
-                return Pair(dead: vacancy.slot, successor: successor)
+            if first < places.spares.count {
+                return Pair(dead: vacancy.slot, successor: slot(of: places.spares.remove(at: first), in: fleet))
             }
             places.vacancies.append(vacancy)
         case .goodbye:
@@ -109,8 +117,8 @@ struct Replacements: Sendable {
         return nil
     }
 
-    private func isAlive(_ spare: Entry, in fleet: Fleet) -> Bool {
-        fleet[spare.slot].isHeard && fleet[spare.slot].appeared == spare.time
+    private func slot(of spare: Entry, in fleet: Fleet) -> Slot? {
+        fleet[spare.slot].isHeard && fleet[spare.slot].appeared == spare.time ? spare.slot : nil
     }
 
     private func isOpen(_ vacancy: Entry, in fleet: Fleet) -> Bool {
@@ -120,7 +128,7 @@ struct Replacements: Sendable {
 
     /// Keeps the lists in proportion to the group.
     private func prune(_ places: inout Places, to size: Int, in fleet: Fleet) {
-        if places.spares.count > 2 * size { places.spares.removeAll { !isAlive($0, in: fleet) } }
+        if places.spares.count > 2 * size { places.spares = places.spares.suffix(size) }
         if places.goodbyes.count > 2 * size { places.goodbyes = places.goodbyes.suffix(size) }
         guard places.vacancies.count > 2 * size else { return }
         var seen: Set<Slot> = []

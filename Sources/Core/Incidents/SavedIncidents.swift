@@ -14,6 +14,7 @@ struct SavedIncidents {
         var longestPhase = Duration.zero
         var onset: Onset?
         var failedRun: FailedRun?
+        var isReplaced = false
     }
     struct Open {
         var incident: Incident
@@ -123,7 +124,8 @@ extension SavedIncidents.Open {
             return SavedIncidents.Node(
                 verdict: verdict, pause: node.isPaused ? troubles.pauses.present(of: node.identity, at: moment) : nil,
                 failures: series?.savedFailures ?? 0, longestPhase: series?.longestPhase ?? .zero,
-                onset: troubles.fleet.onsets[slot], failedRun: troubles.fleet.failedRuns[slot])
+                onset: troubles.fleet.onsets[slot], failedRun: troubles.fleet.failedRuns[slot],
+                isReplaced: troubles.replacements.replaced.contains(node.identity))
         }
     }
 }
@@ -141,7 +143,12 @@ extension NodeTroubles {
         for slot in outage.members.sorted() where fleet.failedRuns[slot] == nil {
             replacements.noteDeath(of: slot, lastHeard: time, appeared: time, in: fleet)
         }
-        return outages.table.restore(outage)
+        guard outages.table.restore(outage) else { return false }
+        for node in open.nodes.filter(\.isReplaced).map(\.verdict.node) {
+            replacements.replaced.insert(node)
+            if settings.isReplaceable(node), let slot = fleet.slots[node] { retire(slot, at: moment.now) }
+        }
+        return true
     }
 }
 
@@ -174,6 +181,7 @@ extension BinaryWriter {
         write(node.onset) { $0.write($1) }
         write(node.failedRun) { $0.write($1) }
         write(node.failedRun?.output) { $0.write($1) }
+        write(node.isReplaced)
     }
 }
 
@@ -224,6 +232,7 @@ extension BinaryReader {
             let output = try text()
             node.failedRun?.output = output
         }
+        if version > 3 { node.isReplaced = try bool() }
         return node
     }
 

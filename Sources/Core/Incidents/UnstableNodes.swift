@@ -40,11 +40,12 @@ struct UnstableNodes: Sendable {
 
     mutating func noteRestart(of slot: Slot) { restarting.insert(slot) }
 
-    mutating func insert(_ slot: Slot, after: Duration, in fleet: Fleet, at now: Instant) {
+    mutating func insert(_ slot: Slot, under settings: IncidentSettings, in fleet: Fleet, at now: Instant) {
         guard !contains(slot) else { return }
         singles[fleet[slot].identity.group, default: []].insert(slot)
-        // The node must not be steady again before it has an incident.
-        dueTimers[slot] = now + min(after, Flapping.steadyTimes.lowerBound / 2)
+        // The node must not be steady again before it has an incident, unless it was given a longer wait of its own.
+        let wait = settings.after(for: fleet[slot].identity)
+        dueTimers[slot] = now + (wait > settings.after ? wait : min(wait, Flapping.steadyTimes.lowerBound / 2))
     }
 
     /// Adds a node whose predecessors kept dying. Their names change, so the incident is that of the group.

@@ -35,3 +35,17 @@ package final class OwnAddresses: Sendable {
         }
     }
 }
+
+extension AccessControl {
+    /// At a start, the known nodes of other machines if they may not be able to connect yet. Behind a wildcard, no one can tell which
+    /// address is still to come, so it counts that the machine has just booted, or has no address at all.
+    package func nodesAwaitingNetwork(at bound: [Endpoint]) -> [NodeIdentity] {
+        let isEarly =
+            Duration.nanoseconds(SystemClock.monotonic) < OwnAddresses.grace || InternetAddress.firstOfMachine == nil
+        guard bound.contains(where: { $0.numericHost?.isMissing == true || $0.host == "0.0.0.0" && isEarly }) else {
+            return []
+        }
+        let records = senders.book.withLock { $0.records }
+        return records.filter { $0.value.address.flatMap { InternetAddress($0) }?.isLoopback == false }.map(\.key)
+    }
+}

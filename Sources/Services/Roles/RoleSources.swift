@@ -9,9 +9,12 @@ package struct RoleSources: Sendable {
 
     /// Nil without role files.
     package init?(_ settings: SecuritySettings) throws(InvalidSecurity) {
-        // Version 0.5 ignored these files beside stated ones, so an error in them must not prevent the start.
+        // An error in the files of the state directory is a problem, but does not prevent the start.
         if let path = settings.rolesOfState { folders.append(RoleFolder(toleratingProblemsAt: path)) }
-        if let path = settings.roles { folders.append(try RoleFolder(at: path)) }
+        if let path = settings.roles {
+            folders.append(
+                settings.areRolesOnlyForListen ? RoleFolder(toleratingProblemsAt: path) : try RoleFolder(at: path))
+        }
         if folders.isEmpty { return nil }
         revocations = settings.state.map(Revocations.init)
         try readRevocations()

@@ -9,7 +9,10 @@ import Testing
         arrival: Double
     ) throws {
         if arrival < 100 { watch.set(["api/new"], .learning, at: arrival) }
-        watch.set(["api/api-1"], .suspected, at: 100)
+        watch.set(["api/api-1"], .suspected, at: 100) {
+            $0.samples = 100
+            $0.expectedSeconds = 1
+        }
         if arrival >= 100 { watch.set(["api/new"], .learning, at: arrival) }
         try watch.restart(at: 120)
         watch.run(to: 1000)
@@ -40,6 +43,22 @@ import Testing
         #expect(watch.opened.map(\.subject) == ["api/new-1"])
     }
 
+    @Test(arguments: [["api/api-1", "api/a"], ["api/a", "api/api-1"]])
+    mutating func `counts two replacements whose suspicions a pause has delayed`(order: [String]) {
+        watch.set(["api/a", "api/b"], .learning, at: 100, apart: 20)
+        watch.set(order, .suspected, at: 500, apart: 1) { $0.silenceSeconds = $0.node == "a" ? 382 : 402 }
+        watch.run(to: 600)
+        #expect(watch.lines == [])
+    }
+
+    @Test mutating func `keeps a hole while another node is exchanged`() {
+        watch.set(["api/api-1"], .suspected, at: 100)
+        watch.set(["api/api-2"], .left, at: 200)
+        watch.set(["api/a"], .learning, at: 202)
+        watch.run(to: 300)
+        #expect(watch.tracker.open.count == 1)
+    }
+
     @Test mutating func `has no spare among nodes that start together`() {
         watch.set(["api/a", "api/b", "api/c"], .learning, at: 100, apart: 1)
         watch.set(["api/a"], .suspected, at: 106)
@@ -58,12 +77,13 @@ import Testing
         #expect(watch.opened.count == 1 && watch.tracker.open.isEmpty)
     }
 
-    @Test mutating func `is suggested, and the key then ends the old alerts`() {
+    @Test mutating func `is suggested, and the key then ends the old alerts`() throws {
         watch.change { $0.members = [:] }
         watch.set(["api/api-1", "api/api-2"], .suspected, at: 100)
         watch.set(["api/a", "api/b"], .learning, at: 101)
         watch.run(to: 200)
         #expect(watch.tracker.open.count == 2 && watch.tracker.advice.count == 1 && watch.tracker.replacedNodes.isEmpty)
+        try watch.restart(at: 200)
         watch.change { $0.members["api"] = .replaceable }
         watch.run(to: 201)
         #expect(watch.tracker.open.isEmpty && watch.tracker.advice.isEmpty)
@@ -90,9 +110,10 @@ import Testing
         #expect(watch.opened.count == 3)
     }
 
-    @Test mutating func `leaves out the nodes that wait longer`() {
+    @Test mutating func `leaves out the nodes that wait longer`() throws {
         watch.change { $0.ownAfter = [.group("web"): .seconds(600), .node(identity("web/web-5")): .seconds(10)] }
         watch.set(watch.nodes(with: "rack", "1"), .suspected, at: 0)
+        try watch.restart(at: 300)
         watch.run(to: 599)
         #expect(watch.tracker.open.map(\.count) == [31])
         watch.run(to: 601)

@@ -40,7 +40,9 @@ extension InternetAddress {
         var first: UnsafeMutablePointer<ifaddrs>?
         guard getifaddrs(&first) == 0, let first else { return nil }
         defer { freeifaddrs(first) }
-        let all = sequence(first: first, next: \.pointee.ifa_next).compactMap {
+        let all = sequence(first: first, next: \.pointee.ifa_next).filter {
+            Int($0.pointee.ifa_flags) & Int(IFF_RUNNING) != 0
+        }.compactMap {
             $0.pointee.ifa_addr.flatMap { InternetAddress($0) }
         }
         return all.first { !$0.isIPv6 && !$0.isLoopback }

@@ -47,6 +47,7 @@ struct Outages: Sendable {
     private var nextSearch = Instant(nanoseconds: .min)
     private var settings: IncidentSettings
     private var newMembers: [Slot] = []
+    private var newWaits: [Slot] = []
 
     init(_ settings: IncidentSettings) { self.settings = settings }
 
@@ -66,7 +67,10 @@ struct Outages: Sendable {
         let together = min(max(verdict.silence, IncidentTiming.together.lowerBound), IncidentTiming.together.upperBound)
         let wait = max(settings.after(for: verdict.node), Self.timeForNextRun(of: slot, verdict, in: fleet, at: now))
         let due = now + max(wait, minDelay)
-        if wait > settings.after { fleet.waits[slot] = now + wait }
+        if wait > settings.after {
+            fleet.waits[slot] = now + wait
+            newWaits.append(slot)
+        }
         recent[slot] = Recent(
             suspectedAt: now, expectedAt: isSilence ? now - verdict.silence + verdict.interval : nil, due: due,
             together: together)
@@ -144,7 +148,16 @@ struct Outages: Sendable {
     // MARK: Time
 
     /// - Returns: The nodes that have joined an outage.
-    mutating func advance(to now: Instant, in fleet: Fleet) -> [Slot] {
+    mutating func advance(to moment: Moment, in fleet: inout Fleet) -> [Slot] {
+        let now = moment.now
+        // A long wait must not begin anew at each restart.
+        for slot in exchange(&newWaits, with: []) {
+            guard let end = fleet.waits[slot], let suspicion = recent[slot], suspicion.due == end, !contains(slot)
+            else { continue }
+            let due = max(now + settings.after, moment.instant(of: fleet[slot].since) + (end - suspicion.suspectedAt))
+            fleet.waits[slot] = min(end, due)
+            setDue(slot, min(end, due))
+        }
         while let slot = dueTimers.popDue(at: now) { due.append(slot) }
         if !due.isEmpty, now >= nextSearch { placeDueNodes(in: fleet, at: now) }
         while let cause = repairTimers.popDue(at: now) { releaseStragglers(of: cause, in: fleet, at: now) }

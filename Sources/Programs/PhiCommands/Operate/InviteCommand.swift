@@ -128,7 +128,7 @@ struct InviteCommand: ParsableCommand {
         Console.note(
             "This token is a secret: whoever has it can \(invitation.rights). 'phi invite --revoke \(given)\(state.map { " --state \($0)" } ?? "")' ends that."
         )
-        if stated.isEmpty, detector.address.isWildcard {
+        if stated.isEmpty, detector.address.takesAllAddresses {
             Console.note(
                 "Machines will connect to \(invitation.address). If they need another address or a name, use --address."
             )
@@ -147,7 +147,9 @@ struct InviteCommand: ParsableCommand {
             Console.error("no invitation has this name or key: 'phi invite --list' shows them")
             throw ExitCode(1)
         }
-        try keys.revoke(entry)
+        do { try keys.revoke(entry) } catch {
+            throw InvalidSecurity("\(error); the key may still work, so revoke it again")
+        }
         Console.print(
             "Revoked \(entry.name) (\(entry.fingerprint)). The detector refuses its key within a few seconds.")
         if let living = users.living(with: entry) {

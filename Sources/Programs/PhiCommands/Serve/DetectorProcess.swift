@@ -45,6 +45,10 @@ struct DetectorProcess {
         access.addresses.watch(
             access.listening(.heartbeats) + configuration.heartbeats + configuration.events + configuration.control,
             http: configuration.http?.host)
+        if let listen = stated.listen, listen.takesAllAddresses, !listen.isWildcard {
+            logger.warning(
+                "listen is the name \(listen.host), so the detector listens at all addresses of this machine")
+        }
         for problem in access.addresses.problems + access.lockouts { logger.error("\(problem)") }
     }
 
@@ -195,7 +199,7 @@ private struct ReloadOnHangUp: Service {
                     .reload,
                     to: reload.refused.isEmpty ? nil : "a part of the last reload needs a restart: the log says which")
                 logger.info("configuration reloaded")
-                ServiceManager.reportReload(isAccepted: true)
+                ServiceManager.reportReload(isAccepted: access.status.problems.isEmpty)
             } catch {
                 let lines = (error as? InvalidConfiguration)?.lines ?? ["\(error)"]
                 // The errors may quote a secret of the file, so only the log has them.

@@ -23,7 +23,9 @@ extension VerdictSnapshot {
         else { return nil }
         guard verdict == .suspected || isAboutJob(event), case .transition(var transition)? = try? EventMessage(event)
         else {
-            return NodeVerdict(node, verdict, since: Timestamp(unixNanoseconds: event.at), labels: labels[node])
+            var plain = NodeVerdict(node, verdict, since: Timestamp(unixNanoseconds: event.at), labels: labels[node])
+            plain.isFirstTrust = verdict == .learning || event.json(after: #""from":"learning""#) != nil
+            return plain
         }
         transition.labels = labels[node]
         return NodeVerdict(transition)

@@ -95,6 +95,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
                 flushRecording(at: awake)
                 intake.noteUsage(of: &fleet, at: awake)
                 fleet.pauses.removeEnded(at: awake)
+                if !turn.isAdvancing { chores.perform(in: &fleet, links, at: awake) }
+                publish()
             }
             learnedState?.proceed(with: &fleet, receivedUntil: turn.receivedUntil, at: awake)
         }
@@ -244,7 +246,6 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
 
     private mutating func serveRequests(at awake: Instant) {
         if !turn.isAdvancing { answerRequests(at: awake) }
-        if !turn.isAdvancing { chores.perform(in: &fleet, links, at: awake) }
         publish(reply: requests.continueLongRequest(in: &fleet, at: awake))
         requests.continueCensus(of: fleet, intake)
     }

@@ -56,11 +56,8 @@ struct DetectorLoopStart: ModelVisitor {
         let session = RecordingSession(bounds: configuration.record, detector: configuration.model.description)
         var recording = LoopRecording(session)
         try recording.startUnlessDiskIsFull(&fleet, links)
-        if bound.contains(where: { $0.numericHost?.isMissing == true }) {
-            // The nodes with keys are those of other machines, which cannot connect yet.
-            for node in access.senders.book.withLock({ $0.awaited }) where fleet.detector.trusts(NodeKey(of: node)) {
-                fleet.apply(.absence(NodeKey(of: node), for: OwnAddresses.grace, at: clocks.now))
-            }
+        for node in access.nodesAwaitingNetwork(at: bound) where fleet.detector.trusts(NodeKey(of: node)) {
+            fleet.apply(.absence(NodeKey(of: node), for: OwnAddresses.grace, at: clocks.now))
         }
         let detectorLoop = try DetectorLoop(
             fleet, HeartbeatIntake(sockets, newNodes: configuration.limits.newNodes, queueReader: queueReader, links),

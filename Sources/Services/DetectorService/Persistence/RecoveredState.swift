@@ -33,7 +33,8 @@ struct RecoveredState {
         do throws(StoreError) { opened = try open() } catch {
             guard case .lost = error else { throw error }
             store = try StoreWriter(.failure(error), in: folder) { try? open() }
-            kept = nil
+            // The known nodes must be watched even so.
+            kept = StateStore.openCopy(of: folder, at: Self.unixMilliseconds)
             return
         }
         opened.found.updateStateWithPresentLives()

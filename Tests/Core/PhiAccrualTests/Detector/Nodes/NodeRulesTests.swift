@@ -81,3 +81,10 @@ import Testing
         #expect(held(nil) == 0 && held(HoldRule()) == 10)
     }
 }
+
+extension Detector {
+    mutating func apply(_ rules: RuleTable, at now: Instant) {
+        var events: [Event] = []
+        apply(.rules(rules, at: now), into: &events)
+    }
+}
