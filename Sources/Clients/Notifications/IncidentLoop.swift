@@ -57,6 +57,7 @@ package struct IncidentLoop: ~Copyable {
     private var reportedDrops = 0
     private var nextDropReport: Instant
     private var nextReplacementReport = Instant(nanoseconds: .min)
+    private var replacedNodes: Set<NodeIdentity> = []
     private var advice: [String] = []
 
     /// - Parameter files: Nil without a state folder.
@@ -183,7 +184,8 @@ package struct IncidentLoop: ~Copyable {
         guard start >= nextReplacementReport else { return }
         let former = exchange(&advice, with: tracker.advice)
         for sentence in advice where !former.contains(sentence) { host.warn(sentence) }
-        host.note(replacedNodes: tracker.replacedNodes, advice: advice)
+        if exchange(&replacedNodes, with: tracker.replacedNodes) != replacedNodes { isSaved = false }
+        host.note(replacedNodes: replacedNodes, advice: advice)
         nextReplacementReport = max(start + Self.tick, endOfRest(afterWorkSince: start))
     }
 

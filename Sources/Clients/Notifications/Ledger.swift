@@ -94,7 +94,12 @@ struct Ledger: Sendable {
         }
         for id in ending.values.sorted(by: { $0.number < $1.number }).map(\.id) {
             guard let state = states[id.incident] else { continue }
-            end(id, of: state, departures: departures, at: now, time: time)
+            if let alert = alerts[id], let successor = successor(of: alert, among: states, departures: departures) {
+                alerts[successor]?.inheritKey(of: alert)
+                alerts[id] = nil
+            } else {
+                end(id, of: state, departures: departures, at: now, time: time)
+            }
         }
         let hasEnded = endTakenOverAlerts(departures: departures, at: now, time: time)
         return hasChanged || !ending.isEmpty || hasEnded
@@ -107,10 +112,6 @@ struct Ledger: Sendable {
         guard var alert = alerts[id] else { return }
         if id.lacksScope, state.incident.ended == nil {
             alert.end(.merged, "continues in a new alert: \(state.incident.summary)", at: now, time: time)
-        } else if let successor = successor(of: alert, in: state, departures: departures, time: time) {
-            alerts[successor]?.inheritKey(of: alert)
-            alerts[id] = nil
-            return
         } else if traits.announcesEachEnd, alert.isBeingTakenOver(in: state, departures: departures) {
             alert.noteTakeover()
         } else {
@@ -123,14 +124,15 @@ struct Ledger: Sendable {
     /// The new alert of a failure that has just spread. It updates the first page, unless the receiver knows alerts by their labels,
     /// which must keep saying what an alert is about.
     private func successor(
-        of alert: Alert, in state: IncidentState, departures: [NodeKey: Incident.EndReason], time: Timestamp
+        of alert: Alert, among states: [String: IncidentState], departures: [NodeKey: Incident.EndReason]
     ) -> Alert.ID? {
         guard traits.keepsAlerts, !traits.ignoresUpdates, alert.record.key?.scope != nil,
-            state.incident.maySpread(at: time),
+            let state = states[alert.id.incident], state.incident.kind != .unstable,
             alert.isBeingTakenOver(in: state, departures: departures), let nodes = alert.unpausedNodes
         else { return nil }
         return alerts.values.first {
-            !$0.record.wasSent && $0.record.phase == .firing && $0.unpausedNodes?.isSuperset(of: nodes) == true
+            states[$0.id.incident]?.hasSpread == true && !$0.record.wasSent && $0.record.phase == .firing
+                && $0.unpausedNodes?.isSuperset(of: nodes) == true
         }?.id
     }
 

@@ -64,6 +64,7 @@ enum Finding {
         var renewal: Renewal?
         /// Whether it has taken nodes from another incident. Subscribers must learn that before the other one ends.
         var hasTakenOver = false
+        var hasSpread = false
     }
     struct End {
         var reason: Incident.EndReason

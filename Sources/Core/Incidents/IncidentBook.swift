@@ -110,6 +110,7 @@ struct IncidentBook: Sendable {
         state.pauses = trouble.pauses
         state.severity = trouble.severity
         state.wasRepaired = trouble.wasRepaired
+        state.hasSpread = trouble.hasSpread
         return state
     }
 

@@ -32,6 +32,8 @@ package struct IncidentState: Sendable {
     package var severity = 0
     /// Whether its cause was repaired, so that only nodes that did not come back were left.
     package var wasRepaired = false
+    /// Whether the incidents that it has just taken over were the beginning of the same failure.
+    package var hasSpread = false
 
     package init(_ incident: Incident) { self.incident = incident }
 
@@ -81,10 +83,3 @@ extension Incident.EndReason {
 }
 
 func isOrAre(_ count: Int) -> String { count == 1 ? "is" : "are" }
-
-extension Incident {
-    /// Whether it is so young that a wider outage is still the same failure.
-    package func maySpread(at time: Timestamp) -> Bool {
-        (kind == .node || kind == .domain) && time.earlier(by: IncidentTiming.spreading + IncidentTiming.grace) <= began
-    }
-}

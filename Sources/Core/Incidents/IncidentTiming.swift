@@ -23,7 +23,6 @@ package enum IncidentTiming {
 
     /// A job that has failed in a pause gets its next run first if that must end within this time.
     static let runAfterPause = Duration.seconds(900)
-    /// For how long after its own incident opened a node can become part of a wider one. A node's long timeout extends
-    /// this time, because its neighbours may be suspected that much later.
+    /// Timeouts that differ by less than the lower bound are alike. Failures further apart than the upper bound have no common cause.
     static let together = Duration.seconds(20)...Duration.seconds(600)
 }

@@ -336,7 +336,10 @@ package struct IncidentTracker: Sendable {
     package func saved(at now: Instant, time: Timestamp) -> [UInt8] {
         let moment = Moment(now: now, time: time)
         let open = book.open.map { SavedIncidents.Open($0, in: book, troubles, at: moment) }
-        return SavedIncidents(level: level, lastEventTime: lastEventTime, closed: book.closed, open: open).bytes
+        return SavedIncidents(
+            level: level, lastEventTime: lastEventTime, closed: book.closed, open: open,
+            replaced: troubles.savedReplacements
+        ).bytes
     }
 
     /// The open incidents about nodes. Each observer knows the pauses itself, and one that has ended must not silence an incident.
@@ -372,6 +375,7 @@ package struct IncidentTracker: Sendable {
                 throw CorruptData("two incidents in it have the same subject or node, or one has no valid subject")
             }
         }
+        troubles.restore(replaced: saved.replaced, at: now)
         // Version 0.3 kept a node that was down in its incident of unstable nodes too.
         for slot in troubles.outages.table.causes.keys { troubles.unstable.remove(slot, .merged, in: troubles.fleet) }
     }

@@ -91,7 +91,7 @@ struct NodeTroubles: Sendable {
     ) {
         guard verdict.verdict != .new else { return }
         if replacements.replaced.contains(verdict.node) {
-            if verdict.verdict == .suspected, self[verdict.node] == nil { return }
+            if verdict.verdict == .suspected, settings.isReplaceable(verdict.node) { return }
             if verdict.isTrust || verdict.verdict == .left { replacements.replaced.remove(verdict.node) }
         }
         if let due = timeToCount(verdict, at: now) {
@@ -247,7 +247,7 @@ struct NodeTroubles: Sendable {
         retire(pair.dead, at: now)
     }
 
-    mutating func retire(_ slot: Slot, at now: Instant) {
+    private mutating func retire(_ slot: Slot, at now: Instant) {
         let identity = fleet[slot].identity
         let isStillReported = dropped[identity] == nil
         outages.table.removeReplaced(slot, in: fleet, at: now)

@@ -14,7 +14,6 @@ struct SavedIncidents {
         var longestPhase = Duration.zero
         var onset: Onset?
         var failedRun: FailedRun?
-        var isReplaced = false
     }
     struct Open {
         var incident: Incident
@@ -36,6 +35,8 @@ struct SavedIncidents {
     var lastEventTime: Timestamp?
     var closed: [Incident] = []
     var open: [Open] = []
+    /// The dead nodes that have a successor, as `group/name`.
+    var replaced: [String] = []
 
     var bytes: [UInt8] {
         var writer = BinaryWriter()
@@ -54,6 +55,7 @@ struct SavedIncidents {
             writer.write(open.onset?.unixNanoseconds)
             writer.write(open.isPartial)
         }
+        writer.write(list: replaced) { $0.write($1) }
         return writer.bytes
     }
 
@@ -95,6 +97,7 @@ extension SavedIncidents {
             if version > 3 { entry.isPartial = try reader.bool() }
             open.append(entry)
         }
+        for _ in 0..<(version > 3 ? try reader.count(ofBytes: 4) : 0) { replaced.append(try reader.text()) }
         guard reader.isAtEnd else { throw CorruptData("it has bytes after its end") }
     }
 }
@@ -124,13 +127,19 @@ extension SavedIncidents.Open {
             return SavedIncidents.Node(
                 verdict: verdict, pause: node.isPaused ? troubles.pauses.present(of: node.identity, at: moment) : nil,
                 failures: series?.savedFailures ?? 0, longestPhase: series?.longestPhase ?? .zero,
-                onset: troubles.fleet.onsets[slot], failedRun: troubles.fleet.failedRuns[slot],
-                isReplaced: troubles.replacements.replaced.contains(node.identity))
+                onset: troubles.fleet.onsets[slot], failedRun: troubles.fleet.failedRuns[slot])
         }
     }
 }
 
 extension NodeTroubles {
+    var savedReplacements: [String] { replacements.replaced.map(\.description).sorted() }
+
+    mutating func restore(replaced names: [String], at now: Instant) {
+        replacements.replaced.formUnion(names.compactMap { try? NodeIdentity(writtenAs: $0) })
+        change(settings, at: now)
+    }
+
     /// - Returns: False if it has no valid subject, or one of its nodes is in another outage.
     mutating func restore(outage open: SavedIncidents.Open, savedAt time: Timestamp, at moment: Moment) -> Bool {
         guard let cause = Outage.Cause(Subject(of: open.incident)) else { return false }
@@ -143,12 +152,7 @@ extension NodeTroubles {
         for slot in outage.members.sorted() where fleet.failedRuns[slot] == nil {
             replacements.noteDeath(of: slot, lastHeard: time, appeared: time, in: fleet)
         }
-        guard outages.table.restore(outage) else { return false }
-        for node in open.nodes.filter(\.isReplaced).map(\.verdict.node) {
-            replacements.replaced.insert(node)
-            if settings.isReplaceable(node), let slot = fleet.slots[node] { retire(slot, at: moment.now) }
-        }
-        return true
+        return outages.table.restore(outage)
     }
 }
 
@@ -181,7 +185,6 @@ extension BinaryWriter {
         write(node.onset) { $0.write($1) }
         write(node.failedRun) { $0.write($1) }
         write(node.failedRun?.output) { $0.write($1) }
-        write(node.isReplaced)
     }
 }
 
@@ -232,7 +235,6 @@ extension BinaryReader {
             let output = try text()
             node.failedRun?.output = output
         }
-        if version > 3 { node.isReplaced = try bool() }
         return node
     }
 

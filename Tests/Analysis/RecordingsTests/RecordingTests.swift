@@ -207,11 +207,11 @@ import Testing
             #expect(!RecordingReader.isRecording(file))
         }
         var bytes = SegmentStart(.specimen()).bytes
-        bytes[8] = 12
+        bytes[8] = 13
         let newer = try scratch.file(holding: bytes)
         #expect(
             throws: RecordingError(
-                path: newer, reason: "unsupported recording format 12: this program reads formats 3 to 11")
+                path: newer, reason: "unsupported recording format 13: this program reads formats 3 to 12")
         ) { try RecordingReader.parts([newer]) }
         #expect(RecordingReader.isRecording(newer) && RecordingReader.isRecording(scratch.folder))
         let other = Scratch()

@@ -50,6 +50,8 @@ import Testing
         notice.incident = Incident()
         notice.incident?.runs = ["jobs/backup: it missed a run"]
         notice.reason = "new disk"
+        notice.output = "a\nb"
+        notice.incident?.outputs = ["a\nb"]
         let incident = try JSONSerialization.jsonObject(with: Data(WireJSON.encode(notice.incident)))
         #expect(try names(in: ["Fields of incidents"]) == Set(#require(incident as? [String: Any]).keys))
         #expect(try names(in: ["Fields of all events", "Fields of notices"]) == keys(of: .notice(notice)))

@@ -198,13 +198,14 @@ import Testing
         #expect(watch.opened.map(\.kind) == [.node, .node, .node, .node])
     }
 
-    @Test func `is not made by independent crashes, or by a rolling deploy`() {
+    @Test func `is not made by independent crashes, and a rolling deploy does not blame the old version`() {
         let (start, names) = (Watch(datacenter), datacenter.keys.sorted())
         for seed in seeds(1000, quickly: 60) {
             var (watch, random) = (start, SplitMix64(seed: seed))
             var steps: [(at: Double, name: String, verdict: Verdict, isDeploy: Bool)] = []
-            for name in names.shuffled(using: &random).prefix(.random(in: 3...30, using: &random)) {
-                let time = Double.random(in: 0..<(seed % 2 == 0 ? 5 : 300), using: &random)
+            for (index, name) in names.shuffled(using: &random).prefix(.random(in: 3...10, using: &random)).enumerated()
+            {
+                let time = Double(index / 2) * 75 + Double.random(in: 0..<5, using: &random)
                 steps += [
                     (time, name, .suspected, false),
                     (time + .random(in: 1..<600, using: &random), name, .trusted, false),
@@ -225,7 +226,10 @@ import Testing
                 watch.set([step.name], step.verdict, at: step.at)
             }
             watch.run(to: 9999)
-            #expect(watch.opened.allSatisfy { $0.kind == .node } && watch.tracker.open.isEmpty, "seed \(seed)")
+            let domains = watch.messages.filter { $0.incident.kind != .node }
+            #expect(
+                domains.allSatisfy { $0.at > 1000 && $0.incident.subject != "version=old" }
+                    && watch.tracker.open.isEmpty, "seed \(seed)")
         }
     }
 }

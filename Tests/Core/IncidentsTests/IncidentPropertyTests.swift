@@ -54,9 +54,9 @@ import Testing
         #expect(watch.messages.map { "\($0.change.step) \($0.incident.kind)" } == ["opened domain", "closed domain"])
     }
 
-    @Test func `make no domain of a rolling restart`() throws {
+    @Test func `make few incidents of a rolling restart`() throws {
         let watch = try watch(["at 1s restart all group=web after=20s apart=2s"], seed: 1)
-        #expect(!watch.opened.isEmpty && watch.opened.allSatisfy { $0.kind == .node })
+        #expect((1...10).contains(watch.opened.count) && watch.opened[0].subject == "web", "\(watch.lines)")
     }
 }
 
@@ -158,7 +158,10 @@ private struct Coverage {
         for isDown in [true, false] {
             let snapshot = nodes.enumerated().map { index, node in
                 let verdict: Verdict = isDown && index % every == 0 ? .suspected : .trusted
-                return NodeVerdict(node, verdict, since: watch.time, labels: ["host": node.name])
+                // The minority has died one after the other.
+                let since = Timestamp(
+                    unixNanoseconds: watch.time.unixNanoseconds - Int64(every == 1 ? 0 : index) * 100_000_000_000)
+                return NodeVerdict(node, verdict, since: since, labels: ["host": node.name])
             }
             watch.apply(snapshot: snapshot)
             watch.run(to: watch.now + .seconds(100))

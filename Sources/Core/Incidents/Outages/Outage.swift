@@ -52,6 +52,7 @@ struct Outage: Sendable {
     /// Whether it is too old to explain the failure of a node.
     func isOutlived(by slot: Fleet.Slot, in fleet: Fleet) -> Bool {
         if isPartial, losses[.recovered] ?? 0 > members.count { return true }
+        if isPartial, members.allSatisfy({ fleet[$0].isJob && fleet[$0].cause != fleet[slot].cause }) { return true }
         if isFirstRunWithSameError(slot, in: fleet) { return false }
         if fleet.hasOutlived(slot, onset) { return true }
         // A dead machine explains a run that is missed much later. The failures of other jobs do not.

@@ -45,6 +45,10 @@ struct OutageReport {
         trouble.lastReturn = outage.lastReturn
         trouble.renewal = outage.renewal
         trouble.hasTakenOver = outage.hasTakenOver
+        let wave = Wave(time: fleet[chronological[0]].since, now: moment.now)
+        trouble.hasSpread =
+            outage.hasTakenOver
+            && ordered.allSatisfy { wave.includes(fleet[$0].since) && !fleet.hasOutlived($0, wave.time) }
         return trouble
     }
 

@@ -64,7 +64,8 @@ struct Outages: Sendable {
         let cause = verdict.cause.flatMap(Evidence.Cause.init)
         let isSilence =
             verdict.isJob ? cause == .timeout && verdict.timeout <= IncidentTiming.nextRun : cause != .failureReported
-        let together = min(max(verdict.silence, IncidentTiming.together.lowerBound), IncidentTiming.together.upperBound)
+        let together = min(
+            max(verdict.silence, IncidentTiming.spreading - IncidentTiming.grace), IncidentTiming.together.upperBound)
         let wait = max(settings.after(for: verdict.node), Self.timeForNextRun(of: slot, verdict, in: fleet, at: now))
         let due = now + max(wait, minDelay)
         if wait > settings.after {
@@ -218,11 +219,14 @@ struct Outages: Sendable {
     ) -> Set<Slot> {
         guard !roots.isEmpty else { return [] }
         let dueSince = Dictionary(roots.map { ($0.root, $0.due) }, uniquingKeysWith: min)
-        let candidates = recent.keys.filter {
-            fleet.downParent(of: $0) == nil && explanation(of: $0, among: failing, in: fleet) == nil
+        let newest = roots.map(\.root).max { fleet.lastFailure(of: $0) < fleet.lastFailure(of: $1) } ?? roots[0].root
+        let wave = wave(around: newest, failing, in: fleet, at: now)
+        let candidates = recent.keys.filter { slot in
+            let isEarlierFailure = contains(slot) && fleet.hasOutlived(newest, fleet.lastFailure(of: slot))
+            return !isEarlierFailure && fleet.downParent(of: slot) == nil
+                && explanation(of: slot, among: failing, in: fleet) == nil
         }
         var postponed: Set<Slot> = []
-        let wave = wave(around: roots.map { fleet.lastFailure(of: $0.root) }.max() ?? .distantPast, failing)
         for match in DomainSearch.matches(among: candidates.sorted(), wave: wave, in: fleet, at: now) {
             guard let firstDue = match.nodes.compactMap({ dueSince[$0] }).min() else { continue }
             let lastFailure = match.nodes.compactMap { recent[$0]?.suspectedAt }.max() ?? now
@@ -237,10 +241,11 @@ struct Outages: Sendable {
         return postponed
     }
 
-    private func wave(around time: Timestamp, _ failing: [Domains.ID: Cause]) -> Wave {
-        var wave = Wave(time: time)
+    private func wave(around slot: Slot, _ failing: [Domains.ID: Cause], in fleet: Fleet, at now: Instant) -> Wave {
+        var wave = Wave(time: fleet.lastFailure(of: slot), now: now)
         for (id, cause) in failing.sorted(by: { $0.key < $1.key }) {
-            guard let outage = table.outages[cause], wave.includes(outage.onset) else { continue }
+            guard let outage = table.outages[cause], wave.includes(outage.onset), !fleet.hasOutlived(slot, outage.onset)
+            else { continue }
             wave.outages.append(DomainSearch.Match(domain: id, nodes: outage.members.sorted(), isConclusive: true))
         }
         return wave

@@ -18,6 +18,7 @@ struct Wave {
     private static let maxChance = 0.26
 
     let time: Timestamp
+    let now: Instant
     /// The open outages that began in it. A wider domain may take them over.
     var outages: [Match] = []
 
@@ -27,7 +28,8 @@ struct Wave {
 
     func matches(among nodes: [Fleet.Slot], mostlyDown: [Match], in fleet: Fleet) -> [Match] {
         let explained = Set(mostlyDown.lazy.flatMap(\.nodes))
-        let new = mostlyDown.map(\.nodes) + nodes.filter { !explained.contains($0) }.map { [$0] }
+        let singles = nodes.filter { !explained.contains($0) && includes(fleet.lastFailure(of: $0)) }
+        let new = mostlyDown.map(\.nodes) + Self.withoutLoneJobs(singles, in: fleet).map { [$0] }
         let open = outages.map { outage in outage.nodes.filter { fleet[$0].domains.contains(outage.domain) } }
         let failures = (new + open).filter { $0.contains { includes(fleet.lastFailure(of: $0)) } }
         guard failures.count > 1 else { return [] }
@@ -47,6 +49,12 @@ struct Wave {
             found.append(Match(domain: candidate.id, nodes: members, isConclusive: true, mayWait: mayWait))
         }
         return found
+    }
+
+    /// The jobs of a group are different programs. One that hangs has nothing in common with one that reports an error.
+    private static func withoutLoneJobs(_ nodes: [Fleet.Slot], in fleet: Fleet) -> [Fleet.Slot] {
+        let alike = Dictionary(grouping: nodes.filter { fleet[$0].isJob }) { fleet[$0].cause }
+        return nodes.filter { !fleet[$0].isJob || alike[fleet[$0].cause]?.count ?? 0 >= DomainSearch.minNodes }
     }
 
     /// The least likely coincidence comes first. Of the others, the domain with the most failures does.
@@ -69,7 +77,7 @@ struct Wave {
                 case .fleet: 1
                 case .label: 2
                 }
-            return (candidate, rank: (chance, -indices.count, domain.watched, kind, domain.key.subject))
+            return (candidate, rank: (chance, -indices.count, size(of: id, in: fleet), kind, domain.key.subject))
         }
         return ranks.sorted { $0.rank < $1.rank }.map(\.0)
     }
@@ -83,9 +91,13 @@ struct Wave {
         return candidate.failures.count >= DomainSearch.minNodesOfFleet
     }
 
+    private func size(of id: Domains.ID, in fleet: Fleet) -> Int {
+        Int(fleet.domains[id].down) + fleet.domains[id].exceptions(at: now)
+    }
+
     /// A bound on the chance that so many of `count` unrelated failures fall into one domain of this size.
     private func logChance(of candidate: Candidate, among count: Int, in fleet: Fleet) -> Double {
-        let share = Double(fleet.domains[candidate.id].watched) / Double(fleet.domains[Domains.fleet].watched)
+        let share = Double(size(of: candidate.id, in: fleet)) / Double(size(of: Domains.fleet, in: fleet))
         let ways = candidate.failures.indices.reduce(0) { $0 + log(Double(count - $1) / Double($1 + 1)) }
         return ways + Double(candidate.failures.count - 1) * log(share)
     }

@@ -186,6 +186,7 @@ struct HistoryGenerator {
         rules.joinWithin = (Self.joinWithin * pick([1, 2])).nanoseconds
         rules.stretchesRetention = chance(0.5)
         rules.stretchesJoinWithin = chance(0.5)
+        rules.isPermanent = chance(0.2)
         return rules
     }
 

@@ -32,6 +32,8 @@ struct SilenceJudge {
         var absence: Double?
         /// Until when a watched node was known to be away.
         var awayUntil = 0.0
+        /// The values of `isPermanent` that were in force.
+        var permanence: Set<Bool> = []
         var mayBeHeld = false
         var mayNeedPeers = false
         var contenders = 0
@@ -177,6 +179,7 @@ struct SilenceJudge {
     }
 
     private mutating func noteSettings() {
+        silence.permanence.insert(rules.isPermanent)
         if rules.hold != nil { silence.mayBeHeld = true }
         if rules.confirmations > 0, !sender.isJob { silence.mayNeedPeers = true }
         for level in policies.indices {
@@ -258,7 +261,9 @@ struct SilenceJudge {
     private func judgeSuspicion(_ change: Transition, at now: Double) throws(Breach) {
         if isPaused(at: now) { throw Breach(promise: .notEarly, details: "in a pause at \(now)") }
         var allowance = silence.shortest[change.level]
-        if life.presence == .left, !life.isExpected, !hasStartedRun, !silence.kinds.contains(.noExpectation) {
+        if life.presence == .left, !life.isExpected, !silence.permanence.contains(true), !hasStartedRun,
+            !silence.kinds.contains(.noExpectation)
+        {
             allowance = silence.absence ?? .infinity
         }
         if sender.isJob, isRunExcused { allowance += HistoryGenerator.jobInterval.nanoseconds.seconds }
@@ -273,7 +278,9 @@ struct SilenceJudge {
     }
 
     private func judgeLateness(at now: Double) throws(Breach) {
-        guard life.presence == .heard || life.isExpected || life.presence == .left && silence.absence != nil,
+        guard
+            life.presence == .heard || life.isExpected
+                || life.presence == .left && (silence.absence != nil || silence.permanence == [true]),
             !isPaused(at: now)
         else { return }
         let interval = (sender.isJob ? HistoryGenerator.jobInterval : HistoryGenerator.interval).nanoseconds.seconds

@@ -52,7 +52,7 @@ struct NightHistory {
         return 1...1
     }
 
-    private func addPod() throws -> Int { try life.fleet.add(to: "pod", life.labels([:]), at: life.now) }
+    private func addPod() throws -> Int { try life.fleet.add(to: "pod", ["team": "a", "env": "prod"], at: life.now) }
 
     private func startPods() throws -> [Int] {
         let pods = try (0..<6).map { _ in try addPod() }

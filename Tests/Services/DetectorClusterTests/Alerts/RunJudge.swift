@@ -64,7 +64,7 @@ struct RunJudge {
     /// - Parameter workingSince: Since when all parts of Phi have run.
     /// - Returns: The broken promise; nil if all are kept.
     mutating func breach(chat: ModelReceiver, pager: ModelReceiver, workingSince: Int, at now: Int) -> String? {
-        let hasOwnAlert = pager.alerts.keys.contains { $0.hasSuffix("/node/" + name) }
+        let hasOwnAlert = pager.alerts.contains { $0.hasSuffix("/node/" + name) && $1.nodes == [name] }
         if !hasOwnAlert || isInTrouble { lastFitting = now }
         if now - lastFitting > Self.delay { return "\(name) is well, and has an alert" }
         func isDue(_ time: Int) -> Bool { now > max(time, pausedUntil, workingSince) + Self.delay }
