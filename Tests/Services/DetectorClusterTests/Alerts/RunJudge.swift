@@ -18,6 +18,8 @@ struct RunJudge {
     private var lastFitting = 0
     private var wasCovered = false
     private var pausedUntil = 0
+    /// A job that has failed only during a pause gets its next run first, which must have ended by then.
+    private var secondChanceUntil = 0
 
     /// `incidents.after`, the wait for a domain, the wait of an update, and a chat's rate limit. The wait of an update may begin again
     /// once, if the job moves to another incident.
@@ -27,7 +29,9 @@ struct RunJudge {
 
     var isInTrouble: Bool { troubleSince != nil || mayAlert }
 
-    mutating func failed(_ reason: String, at now: Int) {
+    /// - Parameter nextDeadline: Nil for a job without due times.
+    mutating func failed(_ reason: String, at now: Int, nextDeadline: Int?) {
+        if now < pausedUntil, let nextDeadline { secondChanceUntil = nextDeadline }
         // A newer reason replaces one that waits for its message.
         debts = [Debt(time: now, words: reason)]
         troubleSince = troubleSince ?? now
@@ -50,6 +54,7 @@ struct RunJudge {
         troubleSince = nil
         mayAlert = false
         wasCovered = false
+        secondChanceUntil = 0
     }
 
     mutating func paused(until end: Int) {
@@ -67,7 +72,7 @@ struct RunJudge {
         let hasOwnAlert = pager.alerts.contains { $0.hasSuffix("/node/" + name) && $1.nodes == [name] }
         if !hasOwnAlert || isInTrouble { lastFitting = now }
         if now - lastFitting > Self.delay { return "\(name) is well, and has an alert" }
-        func isDue(_ time: Int) -> Bool { now > max(time, pausedUntil, workingSince) + Self.delay }
+        func isDue(_ time: Int) -> Bool { now > max(time, pausedUntil, secondChanceUntil, workingSince) + Self.delay }
         for debt in debts where isDue(debt.time) {
             // An interval counts from the end of a run, so a deadline may be a little earlier than the judge's.
             let earliest = debt.time - 30

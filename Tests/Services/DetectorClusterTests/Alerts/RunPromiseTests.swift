@@ -126,7 +126,8 @@ private final class JobSite {
         guard fleet.isConnected(jobs[index].node) else { return }
         jobs[index].openRuns[id] = nil
         ping(fails ? .failed : .alive, of: index, id: id)
-        guard !fails else { return jobs[index].judge.failed(reason, at: now) }
+        let nextDeadline = jobs[index].terms.hasTiming ? now + Self.period + jobs[index].grace : nil
+        guard !fails else { return jobs[index].judge.failed(reason, at: now, nextDeadline: nextDeadline) }
         jobs[index].lastSuccess = now
         jobs[index].judge.succeeded()
     }
