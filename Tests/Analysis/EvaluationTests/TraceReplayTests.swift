@@ -106,13 +106,9 @@ private func fixture(_ name: String) -> String {
     URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Fixtures/\(name)").path
 }
 
-/// The `*.csv.gz` files in the folder that PHI_TRACES names, else in `shared/traces` beside the package.
+/// The `*.csv.gz` files in the folder that PHI_TRACES names.
 private let recordings: [String] = {
-    let package = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent()
-    let folder =
-        ProcessInfo.processInfo.environment["PHI_TRACES"]
-        ?? package.deletingLastPathComponent().appendingPathComponent("shared/traces").path
+    guard let folder = ProcessInfo.processInfo.environment["PHI_TRACES"] else { return [] }
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
     return names.filter { $0.hasSuffix(".csv.gz") }.sorted().map { "\(folder)/\($0)" }
 }()

@@ -84,9 +84,9 @@ import Traces
 }
 
 private let recordings =
-    ProcessInfo.processInfo.environment["PHI_TRACES"].map { URL(fileURLWithPath: $0) } ?? folder("shared/traces")
+    ProcessInfo.processInfo.environment["PHI_TRACES"].map { URL(fileURLWithPath: $0) }
 
-@Suite(.enabled(if: recordings != nil, "no recordings: set PHI_TRACES or put them into ../shared/traces"))
+@Suite(.enabled(if: recordings != nil, "no recordings: set PHI_TRACES to a directory of *.csv.gz"))
 struct `The recordings` {
     @Test func `are read to the end`() throws {
         let files = try FileManager.default.contentsOfDirectory(atPath: try #require(recordings).path)

@@ -8,17 +8,14 @@ import Testing
 @testable import Comparison
 
 @Suite struct `A built-in profile` {
-    private static let folder =
-        ProcessInfo.processInfo.environment["PHI_TRACES"]
-        ?? URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent().path + "/../shared/traces"
+    private static let folder = ProcessInfo.processInfo.environment["PHI_TRACES"] ?? ""
 
     /// The tables are valid only while the detector counts lateness as it did when they were fitted. If that changes,
     /// fit all profiles again. The test tolerates one heartbeat in twenty in another bucket.
     @Test(
         .enabled(
             if: FileManager.default.fileExists(atPath: folder),
-            "no recordings beside the package, nor in the directory that PHI_TRACES names"),
+            "no recordings: set PHI_TRACES to a directory of *.csv.gz"),
         arguments: inFull(NetworkProfile.builtInNames, quickly: ["lan", "satellite"]))
     func `matches a new fit of its recordings`(name: String) throws {
         let profile = try #require(try NetworkProfile.builtIn(name))

@@ -82,7 +82,7 @@ extension SystemTests {
             .tags(.slow),
             .enabled(
                 if: !Recordings.all.isEmpty,
-                "no recordings beside the package, nor in the directory that PHI_TRACES names"
+                "no recordings: set PHI_TRACES to a directory of *.csv.gz"
             ),
             arguments: Recordings.all)
         func `of a real recording succeeds`(recording: String) async throws {
@@ -126,7 +126,7 @@ func madeUpTrace() -> String {
 
 /// Real arrivals, which are not part of this repository.
 enum Recordings {
-    static let folder = ProcessInfo.processInfo.environment["PHI_TRACES"] ?? TestBed.root + "/../shared/traces"
+    static let folder = ProcessInfo.processInfo.environment["PHI_TRACES"] ?? ""
     static let all = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [])
         .filter { $0.hasSuffix(".csv.gz") }.sorted()
     static func path(_ name: String) -> String { folder + "/" + name }
