@@ -34,9 +34,7 @@ def killed(folder: Path) -> list[str]:
 
 def silent(*network: str | Path) -> list[str]:
     plan = phi("plan", *network, *(f"--every={every}" for every in INTERVALS), "--nodes=3", "--no-timing")
-    return [
-        f"{duration(row['detection_time_median_seconds'])} ({row['false_suspicions_per_month']:,.0f})"
-        for row in plan["policies"] if row["level"] == "suspect"]
+    return [duration(row["detection_time_median_seconds"]) for row in plan["policies"] if row["level"] == "suspect"]
 
 
 def quiet_link(folder: Path) -> Path:
@@ -52,7 +50,7 @@ def show(name: str, cells: list[str]) -> None:
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as name:
-        show("killed process", killed(Path(name)))
+        show("killed process, at most", killed(Path(name)))
         show("silent, quiet link (±2 ms)", silent(quiet_link(Path(name))))
     for profile in PROFILES:
         show(f"silent, `{profile}`", silent("--profile", profile))
