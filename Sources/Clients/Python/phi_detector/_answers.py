@@ -46,6 +46,7 @@ class NodeStatus(TypedDict, total=False):
     discarded: int
     pause: Pause
     job: str
+    runs: dict[str, str]
     levels: dict[str, NodeAtLevel]
 
 

@@ -211,6 +211,8 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
         public var pause: Pause?
         /// The rule of a job in words, as in `JobAnswer`; nil for other nodes.
         public var job: String?
+        /// The last and the next run of a job; nil for other nodes.
+        public var runs: JobAnswer.Summary?
 
         package init(
             group: String?, node: String?, key: String, state: String?, late: Bool?, incarnation: UInt32, life: UInt32?,
@@ -230,7 +232,7 @@ public struct NodesAnswer: Codable, Hashable, Sendable {
         static let fields = CodingKeys.allCases.map(\.rawValue)
         private enum CodingKeys: String, CodingKey, CaseIterable {
             case group, node, key, state, since, cause, late, incarnation, life, restarts, sequence, phi, missing, lost
-            case discarded, samples, labels, levels, pause, job
+            case discarded, samples, labels, levels, pause, job, runs
             case silenceIsMinimum = "silence_is_minimum"
             case silenceSeconds = "silence_seconds"
             case expectedSeconds = "expected_seconds"

@@ -22,6 +22,29 @@ public struct JobAnswer: Codable, Hashable, Sendable {
             case durationSeconds = "duration_seconds"
         }
     }
+    /// The last and the next run, for a list of many jobs.
+    public struct Summary: Codable, Hashable, Sendable {
+        /// The result of the last run: `succeeded`, `failed`, or `unknown`; nil before the first.
+        public var result: String?
+        /// When the last run ended; nil unless its result is known.
+        public var ended: Timestamp?
+        /// When the run began that has not ended; nil if there is none.
+        public var started: Timestamp?
+        /// When the next run is due; nil while that is unknown.
+        public var due: Timestamp?
+
+        package init(_ job: JobStatus) {
+            if job.unknownRun != nil {
+                result = "unknown"
+            } else if let last = job.runs.last(where: { $0.status != .unfinished }) {
+                result = last.status.rawValue
+                ended = Timestamp(unixNanoseconds: last.time)
+            }
+            started = job.started.map(Timestamp.init(unixNanoseconds:))
+            due = job.due.map(Timestamp.init(unixNanoseconds:))
+        }
+    }
+
     /// The job's rule in words, such as `it runs every 24 h, and may be 72 min late (learned from 90 runs)`.
     public var rule: String
     /// Its cron expression; nil without one.

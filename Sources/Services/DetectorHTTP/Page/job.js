@@ -44,16 +44,14 @@ function nextRun(job) {
 
 /**
  * The last and the next run, for the job's row.
- * @param {Job} job
+ * @param {{result?: string, ended?: string, started?: string, due?: string}} runs
  */
-export function brief(job) {
-  const run = job.runs.find(({ status }) => status !== 'unfinished');
-  let last = run ? `last run ${run.status} ${ago(run.at)}` : 'no run yet';
-  if (job.unknown_run) last = 'last run unknown';
-  if (job.started) return `${last}; a run began ${ago(job.started)}`;
-  if (!job.due) return last;
-  const left = Math.round(secondsUntil(job.due));
-  return `${last}; ${left > 0 ? `next in ${duration(left)}` : `due ${ago(job.due)}`}`;
+export function brief({ result, ended, started, due }) {
+  const last = result ? `last run ${result}${ended ? ` ${ago(ended)}` : ''}` : 'no run yet';
+  if (started) return `${last}; a run began ${ago(started)}`;
+  if (!due) return last;
+  const left = Math.round(secondsUntil(due));
+  return `${last}; ${left > 0 ? `next in ${duration(left)}` : `due ${ago(due)}`}`;
 }
 
 /** @param {Run} run */

@@ -767,6 +767,14 @@ components:
         samples: {type: integer}
         labels: {$ref: "#/components/schemas/Labels"}
         job: {type: string, description: The rule of a job in words}
+        runs:
+          type: object
+          description: The last and the next run of a job
+          properties:
+            result: {type: string, enum: [succeeded, failed, unknown]}
+            ended: {type: string}
+            started: {type: string}
+            due: {type: string}
         pause: {type: object, properties: {reason: {type: string}, seconds_left: {type: number}}}
         levels: {type: object, additionalProperties: {$ref: "#/components/schemas/Level"}}
     Level:

@@ -66,7 +66,7 @@ const refresher = new Refresher(async (signal) => {
   const { by, hasRows } = view;
   const { node, label, state, isExact } = view.selection();
   const period = await availability({ node, label, limit: hasRows ? 500 : 0 }, signal);
-  const { nodes } = hasRows ? await get('nodes', { node, label, state, fields: 'group,node,since,levels,job', limit: 1000 }, signal) : { nodes: [] };
+  const { nodes } = hasRows ? await get('nodes', { node, label, state, fields: 'group,node,since,levels,runs', limit: 1000 }, signal) : { nodes: [] };
   const sections = new Map(isExact && !by ? period.groups.map((group) => [group.group, group]) : []);
   const labelled = isExact && by ? listed().filter(({ value }) => value != null).slice(0, MAX_REQUESTS) : [];
   for (const { title } of labelled) sections.set(title, (await availability({ node, label: [...label, title], limit: 0 }, signal)).total);
@@ -133,7 +133,7 @@ function showSection(row, section) {
  */
 function showNode(row, member) {
   const node = known.nodes.get(member.name);
-  const runs = node?.job ? brief(node.job) : '';
+  const runs = node?.runs ? brief(node.runs) : '';
   if (isOutdated(row.cells[0], [member, runs, view.by, view.address('')])) {
     update(row.cells[0], element('a', { href: nodeAddress(member.name) }, view.by ? nodeName(member.name) : marked(member.node)),
       ...[...member.labels].filter(([name]) => name !== view.by).flatMap(([name, value]) => [' ', element('span', { class: 'label' }, marked(`${name}=${value}`))]),

@@ -75,6 +75,7 @@ extension WatchedFleet {
                     )
                 }))
         node.job = status.job?.rule
+        node.runs = status.job.map { JobAnswer.Summary($0) }
         node.pause = status.pause.map {
             NodesAnswer.Pause(secondsLeft: ($0.until - now).nanoseconds.seconds, reason: $0.reason)
         }

@@ -19,7 +19,7 @@ import Testing
             ("policy", Policy.self), ("origin", Origin.self), ("recovery rule", RecoveryRule.self),
             ("hold rule", HoldRule.self), ("holds", ActiveHolds.self), ("no holds", ActiveHolds.self),
             ("closed connections", RecentClosings.self), ("no closed connections", RecentClosings.self),
-            ("job with runs", Job.self),
+            ("job with runs", Job.self), ("clock", StoredClock.self),
         ]
     }
 

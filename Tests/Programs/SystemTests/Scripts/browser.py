@@ -223,6 +223,7 @@ def sizes(run):
     urllib.request.urlopen(f"http://{detector.address}/beat/jobs/backup/fail", markup.encode()).close()
     expect(page.locator("#open-incidents .cause")).to_contain_text(markup)
     expect(page.locator("#rows .node")).to_contain_text("down")
+    expect(page.locator("#rows .runs")).to_contain_text("last run failed")
     page.click("#open-incidents summary")
     expect(page.locator("#open-incidents .events")).to_contain_text(markup)
 

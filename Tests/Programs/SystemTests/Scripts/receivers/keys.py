@@ -220,6 +220,7 @@ def advice(run):
     """no node is lost by what the errors of a detector advise"""
     site = History(run)
     for option, file, path in (("--token you", "tokens", "/api/v1/status"), ("--ping cron/b", "pings", "/ping/" + "a" * 22)):
+        site.restart()  # the log would only count a second refusal
         assert site.fetch(path, Host="phi.example.org") >= 400
         site.detector.program.line(f"keys/roles/{file} in the state directory")
         site.monitor.call(f"phi keygen {option} >> fleet/keys/roles/{file}")

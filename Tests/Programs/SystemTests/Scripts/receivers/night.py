@@ -57,7 +57,7 @@ def output(run):
     site = Site(run)
     site.machine.call("CRON_TZ=Asia/Tokyo phi beat --once --node jobs/a --schedule @daily --send-output -- sh -c 'echo the error; seq 200; false'", 1)
     site.await_alert("Output of jobs/a:\n| the error\n| 1\n| 2\n")
-    assert site.nodes()["a"]["job"]["timezone"] == "Asia/Tokyo"
+    assert "(Asia/Tokyo)" in site.nodes()["a"]["job"]
 
 
 def grace(run):
@@ -85,9 +85,10 @@ def grace(run):
 def unknown(run):
     """a run that ends while the detector is down is no success"""
     site = Site(run)
-    for step in ("start", "0", "start"):
+    # The first run teaches Phi how long a run takes.
+    for step, seconds in (("start", 4), ("0", 0), ("start", 0)):
         site.ping(f"jobs/a/{step}?every=1d&max_duration=20s")
-        time.sleep(0 if step == "0" or site.nodes()["a"]["job"]["runs"] else 4)
+        time.sleep(seconds)
     site.detector.program.stop()
     site.detector.start()
     site.await_alert("is unknown, because the detector was down: jobs/a")
