@@ -13,6 +13,8 @@ package struct FeedMirror: Sendable {
 
     /// What is read, such as an address. It is the subject of the blind incident.
     private let source: String
+    /// The state of a quorum has the time of its vote, and so does not show which nodes are new.
+    private let isQuorum: Bool
     private let connectsBy: Instant
     /// The setting `incidents.level`.
     private var wantedLevel: String?
@@ -34,8 +36,9 @@ package struct FeedMirror: Sendable {
     /// For each node, the number of levels at which a quorum has been undecided for long.
     private var undecided: [NodeIdentity: Int] = [:]
 
-    package init(source: String, level: String?, at now: Instant) {
+    package init(source: String, isQuorum: Bool = false, level: String?, at now: Instant) {
         self.source = source
+        self.isQuorum = isQuorum
         wantedLevel = level
         connectsBy = now + Self.timeToConnect
     }
@@ -62,7 +65,8 @@ package struct FeedMirror: Sendable {
     package mutating func receive(_ message: EventMessage) -> [Input] {
         switch message {
         case .transition(let transition):
-            guard let verdict = NodeVerdict(transition) else { break }
+            guard var verdict = NodeVerdict(transition) else { break }
+            if isQuorum, !isTracking { verdict.isFirstTrust = false }
             verdicts[transition.level, default: [:]][verdict.node] = transition.to == .forgotten ? nil : verdict
         case .notice(let notice) where notice.code == NodeNotice.relabelledCode:
             guard let node = message.node else { break }

@@ -90,6 +90,7 @@ struct NodeTroubles: Sendable {
         _ verdict: NodeVerdict, followsFirstLevel: Bool, endReason: Incident.EndReason = .recovered, at now: Instant
     ) {
         guard verdict.verdict != .new else { return }
+        if settings.isReplaceable(verdict.node) { replacements.recall(verdict, at: now) }
         if replacements.replaced.contains(verdict.node) {
             if verdict.verdict == .suspected, settings.isReplaceable(verdict.node) { return }
             if verdict.isTrust || verdict.verdict == .left { replacements.replaced.remove(verdict.node) }
@@ -224,7 +225,7 @@ struct NodeTroubles: Sendable {
 
     mutating func forget(_ identity: NodeIdentity, _ reason: Incident.EndReason = .forgotten, at now: Instant) {
         noteWatched(identity)
-        replacements.replaced.remove(identity)
+        replacements.forget(identity, at: now)
         pauses.remove(identity)
         guard let slot = fleet.slots[identity] else { return }
         outages.clear(slot, reason, in: &fleet, at: now)

@@ -34,13 +34,31 @@ struct Replacements: Sendable {
 
     /// How long a node and its successor may overlap. Kubernetes gives an old pod 30 s to end.
     private static let overlap = Duration.seconds(60)
+    /// For so long after a cluster has forgotten a node, a member that was away may report its death again.
+    private static let memory = Duration.seconds(600)
 
     private var groups: [String: Places] = [:]
     private var changes: [(time: Timestamp, group: String, change: Change)] = []
     /// The dead nodes that have a successor, and that their detector still reports.
     var replaced: Set<NodeIdentity> = []
+    /// Until when each replaced node is remembered that no detector reports any more.
+    private var forgotten = Timers<NodeIdentity>()
 
     var hasChanges: Bool { !changes.isEmpty }
+
+    mutating func forget(_ node: NodeIdentity, at now: Instant) {
+        guard replaced.remove(node) != nil else { return }
+        while forgotten.popDue(at: now) != nil {}
+        forgotten[node] = now + Self.memory
+    }
+
+    /// A forgotten node stays replaced if it is suspected again without having been heard.
+    mutating func recall(_ verdict: NodeVerdict, at now: Instant) {
+        guard verdict.verdict != .forgotten, let end = forgotten[verdict.node] else { return }
+        forgotten[verdict.node] = nil
+        let isExpected = verdict.cause == Evidence.Cause.joinTimeout.rawValue
+        if verdict.verdict == .suspected, !isExpected, now < end { replaced.insert(verdict.node) }
+    }
 
     /// Call it after the node has got the verdict.
     mutating func note(_ verdict: NodeVerdict, on slot: Slot, before: Fleet.Node, in fleet: Fleet) {

@@ -26,7 +26,8 @@ package final class SubscriberIncidentHost: IncidentHost {
 
     package init(_ feed: VerdictFeed, file: NotifyFile, scope: SubscriberScope) throws {
         let settings = file.incidents
-        let mirror = FeedMirror(source: feed.name, level: settings.level, at: MonotonicClock.now)
+        let isQuorum = if case .quorum = feed { true } else { false }
+        let mirror = FeedMirror(source: feed.name, isQuorum: isQuorum, level: settings.level, at: MonotonicClock.now)
         state = Mutex(State(mirror: mirror, scope: scope, page: file.page))
         inputs = try Mailbox()
         poller = DetectorPoller(feed)

@@ -37,7 +37,7 @@ import Testing
         Mistake("groups:\n  edge:\n    level: {}", #"phi.yaml:3: unknown key "level": did you mean "levels"?"#),
         Mistake(
             "groups: {edge: {state: s}}",
-            #"phi.yaml:1: unknown key "state": expected one of levels, expect, min_trusted, retention, join_within, interval, hold, on_close, trust_again_after, schedule, timezone, grace, max_duration"#
+            #"phi.yaml:1: unknown key "state": expected one of levels, expect, min_trusted, members, incidents, retention, join_within, interval, hold, on_close, trust_again_after, schedule, timezone, grace, max_duration"#
         ),
         Mistake(
             "groups:\n  edge-*:\n    retention: 1h",
@@ -48,7 +48,7 @@ import Testing
             "phi.yaml:1: hold.share must be a number above 0 and at most 1, found \"2\""),
         Mistake(
             "nodes: {a/b: {expect: []}}",
-            #"phi.yaml:1: unknown key "expect": expected one of levels, every, schedule, timezone, grace, max_duration"#
+            #"phi.yaml:1: unknown key "expect": expected one of levels, incidents, every, schedule, timezone, grace, max_duration"#
         ),
         Mistake(
             "state: a\nlog: json\nlog: logfmt\nstate: b",

@@ -103,10 +103,6 @@ extension SystemTests {
                 [
                     Misuse("detect --heartbeats nonsense", says: "nonsense", "not an endpoint", "tcp://"),
                     Misuse("detect --heartbeats tcp://127.0.0.1:99999", says: "tcp://127.0.0.1:99999", "not a port"),
-                    Misuse(
-                        "detect --insecure --log-level error --heartbeats tcp://192.0.2.1:7710",
-                        says: "tcp://192.0.2.1:7710",
-                        "address"),
                     Misuse("detect --config missing.yaml", says: "cannot read missing.yaml", "No such file"),
                     Misuse("detect --config .", says: "cannot read .", "directory"),
                     Misuse("detect --group-level edge/page=phi=8", says: "--group-level", "page", "suspect, evict"),

@@ -32,7 +32,7 @@ final class AlertSender {
     var isRunning: Bool { process != nil }
 
     /// - Parameter run: Nil for a subscriber.
-    func start(beside run: DetectorRun?, at now: Instant) throws {
+    func start(beside run: DetectorRun?, isQuorum: Bool = false, at now: Instant) throws {
         let time = Timestamp(virtual: now)
         let tracker =
             try savedIncidents.map { try IncidentTracker(settings, restoring: $0, at: now, time: time) }
@@ -41,7 +41,8 @@ final class AlertSender {
             receivers, restoring: try savedLedgers.map(SavedLedgers.init) ?? SavedLedgers(), seed: 1, at: now)
         reconciler.origin = Origin(scope: scope, page: nil)
         reconciler.synchronize(open: tracker.open, closed: tracker.recentlyClosed, at: now, time: time)
-        let mirror = run == nil ? FeedMirror(source: "the source", level: settings.level, at: now) : nil
+        let mirror =
+            run == nil ? FeedMirror(source: "the source", isQuorum: isQuorum, level: settings.level, at: now) : nil
         process = Process(tracker: tracker, reconciler: reconciler, run: run, mirror: mirror)
         apply(process?.mirror?.note(levels: Installation.levels), at: now)
         guard let run else { return }

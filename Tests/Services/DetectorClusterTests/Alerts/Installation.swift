@@ -116,7 +116,7 @@ final class Installation {
 
     func startSubscriber() throws {
         guard !senders[0].isRunning else { return }
-        try senders[0].start(beside: nil, at: now)
+        try senders[0].start(beside: nil, isQuorum: layout == .quorum, at: now)
         guard layout == .quorum else { return }
         senders[0].note(labels: runs.compactMap(\.self).first?.labelsOfSuspects ?? [:], at: now)
         let addresses = try runs.indices.map { try VantagePoint(events: .init("tcp://detector-\($0):7711")) }

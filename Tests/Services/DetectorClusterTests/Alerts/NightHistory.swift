@@ -45,11 +45,14 @@ struct NightHistory {
 
     private func failJobs() -> ClosedRange<Int> {
         life.note("three jobs lose their database")
-        for job in nodes(of: "job").prefix(3) {
+        let jobs = nodes(of: "job").prefix(3)
+        for job in jobs {
             life.fleet[job].isFailing = true
             life.after(100) { life.fleet[job].isFailing = false }
         }
-        return 1...1
+        // Two failures show no common cause, and their pages must not wait for a third.
+        let runs = jobs.map { life.fleet[$0].nextBeat }.sorted()
+        return runs.count == 3 && runs[2] - runs[1] < 10 ? 1...1 : 1...2
     }
 
     private func addPod() throws -> Int { try life.fleet.add(to: "pod", ["team": "a", "env": "prod"], at: life.now) }
