@@ -37,15 +37,17 @@ struct PingRoutes: Sendable {
         guard [.get, .head, .post].contains(request.method) || url.dialect == .kuma && request.method != .options else {
             throw Failure(.methodNotAllowed, .unknownRequest, "this method is not allowed: use GET, HEAD, or POST")
         }
+        // The secret may be revoked while the ping is delivered.
+        let owner = url.secret.flatMap { access.rules[pingSecret: $0] }
         let target = try url.secret.map { try self.target(of: $0, from: address) }
         let holder = target == nil ? try holder(of: request, from: address) : nil
         let asked = try url.request(for: target, body: body, agent: request.headerFields[.userAgent])
         var isNew = false
         if let ping = asked.ping {
             isNew = try await deliver(ping, of: holder, from: address)
-            if let sender = holder ?? url.secret.flatMap({ access.rules[pingSecret: $0] }) {
+            if let sender = holder ?? owner {
                 access.noteAdmission(of: ping.node.identity, with: sender, from: nil, isWatched: true)
-            } else {
+            } else if target == nil {
                 access.noteAdmissionWithoutKey(of: ping.node.identity)
             }
         }
