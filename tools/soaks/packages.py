@@ -123,6 +123,10 @@ def contents(run: Run) -> None:
         call(*machine.command("/usr/bin/phi", "demo"))
     invitation = machine.root / "etc/phi/invitation"
     invitation.touch()
+    if not machine.system:
+        # dpkg puts off the triggers of a package whose dependencies are missing.
+        status = machine.root / "var/lib/dpkg/status"
+        status.write_text(re.sub(r"(?m)^Depends:.*\n", "", status.read_text()))
     machine.change("purge", "phi")
     run.expect((machine.root / "usr/bin/phi").exists() and invitation.exists(), "the agent keeps 'phi join' and its invitation")
     machine.change("purge", "phi-agent")

@@ -51,6 +51,15 @@ extension NodesAnswer.Node {
         }
         add("phi", ifPresent: phi)
         add("restarts", ifPresent: restarts)
+        if let runs, isWanted("runs") {
+            line.begin("runs")
+            line.open()
+            line.add("due", ifPresent: runs.due)
+            line.add("ended", ifPresent: runs.ended)
+            line.add("result", ifPresent: runs.result)
+            line.add("started", ifPresent: runs.started)
+            line.close()
+        }
         add("samples", ifPresent: samples)
         add("sequence", ifPresent: sequence)
         add("silence_is_minimum", ifPresent: silenceIsMinimum)
