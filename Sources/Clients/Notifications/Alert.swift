@@ -145,6 +145,10 @@ struct Alert: Sendable {
         let severity = record.digest == nil ? view.severity : record.severity
         told = Knowledge(nodes: isTold ? view.unpausedNodes : [], severity: isTold ? severity : -1)
         offered = record.acknowledged?.phase == .silenced ? nil : told
+        // Its first message may have arrived. If nothing has changed since, the next one is a retry, and no second page.
+        if isSame, record.acknowledged == nil, record.changed == nil {
+            offered = Knowledge(nodes: view.unpausedNodes, severity: severity)
+        }
     }
 
     private var present: Knowledge? { unpausedNodes.map { Knowledge(nodes: $0, severity: record.severity) } }

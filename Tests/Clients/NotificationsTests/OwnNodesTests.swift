@@ -43,6 +43,20 @@ import Testing
         #expect(bench.accepted.last?.messages.first?.key?.lastNumber == [.alertmanager: 2, .pagerduty: 1][kind])
     }
 
+    @Test(arguments: [false, true]) func `and a restart before an answer pages again only for a further node`(
+        hasGrown: Bool
+    ) throws {
+        var bench = Bench(.alertmanager)
+        let first = IncidentState.rack([.init("db/1"), .init("db/2")])
+        let last = hasGrown ? IncidentState.rack(first.members + [.init("db/3")]) : first
+        bench.update([first])
+        _ = bench.reconciler.next(for: bench.reconciler.keys[0], at: bench.now)
+        bench.update([last])
+        try bench.restart(with: [Receiver(.alertmanager, "http://receiver.invalid/topic")], open: [last.incident])
+        bench.run(for: .seconds(100))
+        #expect(bench.accepted.last?.messages.first?.key?.lastNumber == (hasGrown ? 2 : 1))
+    }
+
     @Test(arguments: kinds) func `and learns of one that came back and failed again`(kind: Receiver.Kind) {
         var bench = bench(kind)
         for count in [4, 3, 4] {
