@@ -45,16 +45,32 @@ extension Job {
         guard let due else { return false }
         let second: Int64 = 1_000_000_000
         guard terms.schedule == nil else {
-            let reportsStarts =
-                log.runs.last?.duration != nil
-                && lateness.usual?.upperBound ?? 0 <= (durations.usual?.upperBound ?? 0).addingSaturated(30 * second)
             let earliest = due.addingSaturated(min(0, lateness.usual?.lowerBound ?? 0))
-            return end < earliest || reportsStarts && start > due.addingSaturated(60 * second)
+            return end < earliest || start > due.addingSaturated(timeToFirstPing ?? .max)
         }
         // An interval counts from the last run, so a run can be as early as others were late.
         let usual = lateness.usual ?? 0...0
         let lead = max(usual.upperBound, Int64(0).subtractingSaturated(usual.lowerBound), second)
         return end.addingSaturated(lead).addingSaturated(lead) < due
+    }
+
+    /// How soon after its due time a run has sent its start, or else its end, with room to spare. Nil if that is unknown.
+    private var timeToFirstPing: Int64? {
+        let delayOfEnd = lateness.count >= 3 ? lateness.usual?.upperBound : nil
+        guard let delay = longestDelayOfStart ?? delayOfEnd else { return nil }
+        let slack: Int64 = 5_000_000_000
+        return max(0, delay.addingSaturated(delay)).addingSaturated(slack)
+    }
+
+    /// Nil unless the job reports its starts, and they are punctual. Runs by hand do not count.
+    private var longestDelayOfStart: Int64? {
+        let halfMinute = Self.minute / 2
+        guard let dueTimes, log.runs.last?.duration != nil,
+            lateness.usual?.upperBound ?? 0 <= (durations.usual?.upperBound ?? 0).addingSaturated(halfMinute)
+        else { return nil }
+        let starts = log.runs.compactMap { run in run.duration.map(run.time.subtractingSaturated) }
+        let delays = starts.map { $0.subtractingSaturated(dueTimes.following($0.subtractingSaturated(halfMinute))) }
+        return delays.filter { $0 >= -halfMinute }.max() ?? halfMinute
     }
 }
 

@@ -118,4 +118,29 @@ private func terms(_ cron: String, grace: Double? = nil) throws -> JobTerms {
         for run in 201..<500 { job.ping(at: Double(run) * day + (run % 30 == 0 && run > 260 ? 7 * hour : minute)) }
         #expect(job.suspicions.count == 3)
     }
+
+    /// Its runs begin 1 s after they are due, and take 4 s.
+    @Test(arguments: [false, true], [(-5.0, true), (0.5, true), (18, false), (28, false), (-40, false)])
+    func `is excused only by a restart that could have lost its pings`(
+        reportsStarts: Bool, restart: (at: Double, isExcused: Bool)
+    ) throws {
+        var job = try RunningJob()
+        job.details.terms = try terms("*/5 * * * *")
+        for due in stride(from: 0, to: 30 * minute, by: 5 * minute) {
+            if reportsStarts { job.start(at: due + 1) }
+            job.ping(at: due + 5)
+        }
+        job.restart(from: 30 * minute + restart.at, to: 30 * minute + restart.at + 20)
+        job.advance(to: 35 * minute)
+        #expect(job.suspicions.isEmpty == restart.isExcused)
+        #expect((job.status?.job?.unknownRun != nil) == restart.isExcused)
+    }
+
+    @Test(arguments: [(0.0, nil), (2, 2), (-5, -5), (1.5, nil)] as [(Double, Int?)])
+    func `says by how many whole hours it is off`(shift: Double, hint: Int?) throws {
+        var job = try RunningJob()
+        job.details.terms = try terms("0 1 * * *")
+        for run in 1...4 { job.ping(at: Double(run) * day + shift * hour + minute) }
+        #expect(job.status?.job?.hoursOff == hint)
+    }
 }
