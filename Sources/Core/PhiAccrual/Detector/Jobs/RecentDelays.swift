@@ -20,6 +20,7 @@ struct RecentDelays: Hashable, Sendable {
     private static let weightOfGuess = 4.0
 
     var count: Int { delays.count }
+    var shortest: Int64? { delays.min() }
 
     mutating func append(_ delay: Int64) { delays = (delays + [delay]).suffix(Self.capacity) }
 

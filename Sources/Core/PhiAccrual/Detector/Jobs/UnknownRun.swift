@@ -46,7 +46,8 @@ extension Job {
         let second: Int64 = 1_000_000_000
         guard terms.schedule == nil else {
             let earliest = due.addingSaturated(min(0, lateness.usual?.lowerBound ?? 0))
-            return end < earliest || start > due.addingSaturated(timeToFirstPing ?? .max)
+            return end < earliest || endsAfterDowntime(until: end, due: due)
+                || start > due.addingSaturated(timeToFirstPing ?? .max)
         }
         // An interval counts from the last run, so a run can be as early as others were late.
         let usual = lateness.usual ?? 0...0
@@ -54,11 +55,19 @@ extension Job {
         return end.addingSaturated(lead).addingSaturated(lead) < due
     }
 
+    /// Whether the detector was back before half the time of the quickest run. A downtime includes the time in which nodes connect
+    /// again, but a job connects for each ping.
+    private func endsAfterDowntime(until end: Int64, due: Int64) -> Bool {
+        guard lateness.count >= 3, let shortest = lateness.shortest, shortest > 0 else { return false }
+        return end.subtractingSaturated(SelfObservation.reconnectionTime.nanoseconds)
+            < due.addingSaturated(shortest / 2)
+    }
+
     /// How soon after its due time a run has sent its start, or else its end, with room to spare. Nil if that is unknown.
     private var timeToFirstPing: Int64? {
         let delayOfEnd = lateness.count >= 3 ? lateness.usual?.upperBound : nil
         guard let delay = longestDelayOfStart ?? delayOfEnd else { return nil }
-        let slack: Int64 = 5_000_000_000
+        let slack: Int64 = 2_000_000_000
         return max(0, delay.addingSaturated(delay)).addingSaturated(slack)
     }
 

@@ -120,7 +120,7 @@ private func terms(_ cron: String, grace: Double? = nil) throws -> JobTerms {
     }
 
     /// Its runs begin 1 s after they are due, and take 4 s.
-    @Test(arguments: [false, true], [(-5.0, true), (0.5, true), (18, false), (28, false), (-40, false)])
+    @Test(arguments: [false, true], [(-5.0, true), (0.5, true), (13, false), (28, false), (-18, false), (-40, false)])
     func `is excused only by a restart that could have lost its pings`(
         reportsStarts: Bool, restart: (at: Double, isExcused: Bool)
     ) throws {
