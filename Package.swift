@@ -142,7 +142,7 @@ let services: [Target] = [
         [
             "BinaryCoding", "DurableFiles", "Evaluation", "EventLoop", "HeartbeatProtocol", "Incidents",
             "Notifications", "PhiAccrual", "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService",
-            "Recordings", "Roles", "StateStore", "Tuning", "ZeroMQ", .deque, .heap, .logging, .ordered,
+            "Recordings", "Roles", "StateStore", "Tuning", "ZeroMQ", .deque, .heap, .logging,
             .serviceLifecycle,
         ]),
     .module(
@@ -155,7 +155,8 @@ let services: [Target] = [
     .module(
         .services, "DetectorCluster",
         [
-            "Curl", "DetectorService", "DurableFiles", "EventLoop", "HeartbeatProtocol", "PhiAccrual", "PhiClient",
+            "Curl", "DetectorService", "DurableFiles", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher",
+            "Incidents", "PhiAccrual", "PhiClient",
             "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", "Roles", .deque, .logging,
             .serviceLifecycle,
         ], settings: .computing),

@@ -94,7 +94,7 @@ package struct HeartbeatSender: ~Copyable {
     package var connectsToNames: Bool { connector.hasNames }
 
     /// Whether a detector may be about to subscribe for the first time: a connection is under way, or none has come to a bound endpoint.
-    var awaitsSubscribers: Bool {
+    package var awaitsSubscribers: Bool {
         connector.isStarting || subscriptions.peerCount < connector.connectedCount
             || !boundEndpoints.isEmpty && subscriptions.peerCount == 0
     }
@@ -113,7 +113,7 @@ package struct HeartbeatSender: ~Copyable {
 
     borrowing func send(_ reason: FailureReason) throws(ZeroMQError) { try socket.send(reason.frame) }
 
-    borrowing func send(_ ping: Ping) throws(ZeroMQError) {
+    package borrowing func send(_ ping: Ping) throws(ZeroMQError) {
         for frame in ping.frames { try socket.send(frame) }
     }
 

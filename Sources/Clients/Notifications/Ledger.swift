@@ -300,6 +300,12 @@ struct Ledger: Sendable {
         for message in messages { alerts[message.alertID]?.retries.noteFailure() }
     }
 
+    mutating func notePendingPagesAsFailed() {
+        for (id, alert) in alerts where alert.record.isPending && alert.record.phase == .firing {
+            alerts[id]?.retries.noteFailure()
+        }
+    }
+
     /// Drops the ended alerts that the receiver keeps refusing while it takes others.
     ///
     /// - Returns: Whether there were any.

@@ -22,6 +22,7 @@ package final class Notifier: Sendable {
     /// Whether the last save failed. Locked while saving, so that an older state cannot overwrite a newer one.
     private let isUnsaved = Mutex(false)
     private let canJudge: @Sendable () -> Bool
+    private let wallClock: @Sendable () -> Int64
     private let file: DurableFile?
     private let share: (@Sendable ([UInt8]) -> Void)?
     private let log: @Sendable (_ sentence: String, _ isProblem: Bool) -> Void
@@ -34,6 +35,7 @@ package final class Notifier: Sendable {
     /// - Throws: At the system's limits on threads and open files.
     package init(
         _ receivers: [Receiver], files: AlertFiles?, share: (@Sendable ([UInt8]) -> Void)? = nil,
+        wallClock: @escaping @Sendable () -> Int64 = { WallClock.now },
         canJudge: @escaping @Sendable () -> Bool,
         log: @escaping @Sendable (_ sentence: String, _ isProblem: Bool) -> Void
     ) throws {
@@ -45,6 +47,7 @@ package final class Notifier: Sendable {
             receivers, restoring: ledgers, isInCluster: share != nil, seed: .random(in: 0 ... .max),
             at: MonotonicClock.now)
         self.canJudge = canJudge
+        self.wallClock = wallClock
         self.log = log
         self.share = share
         file = files?.ledgers
@@ -54,17 +57,19 @@ package final class Notifier: Sendable {
         change { _ in }
     }
 
+    private var present: Timestamp { Timestamp(unixNanoseconds: wallClock()) }
+
     /// Nil until it is set.
     package var scope: String? { state.withLock { $0.reconciler.origin?.scope } }
     package var receivers: [ReceiverStatus] { state.withLock { $0.reconciler }.statuses }
 
     /// As `Reconciler.synchronize`.
     func synchronize(open: [Incident], closed: [Incident]) {
-        change { $0.synchronize(open: open, closed: closed, at: MonotonicClock.now, time: .present) }
+        change { $0.synchronize(open: open, closed: closed, at: MonotonicClock.now, time: present) }
     }
 
     func update(_ update: IncidentUpdate) {
-        if !update.states.isEmpty { change { $0.update(update, at: MonotonicClock.now, time: .present) } }
+        if !update.states.isEmpty { change { $0.update(update, at: MonotonicClock.now, time: present) } }
     }
 
     /// Receivers get nothing before the first call.
@@ -74,11 +79,11 @@ package final class Notifier: Sendable {
 
     /// As `Reconciler.assume`.
     package func assume(_ role: SendingRole?, inheritance: [UInt8]) {
-        change { $0.assume(role, inheritance: inheritance, at: MonotonicClock.now, time: .present) }
+        change { $0.assume(role, inheritance: inheritance, at: MonotonicClock.now, time: present) }
     }
 
     package func reload(_ receivers: [Receiver]) {
-        change { $0.reload(receivers, at: MonotonicClock.now, time: .present) }
+        change { $0.reload(receivers, at: MonotonicClock.now, time: present) }
     }
 
     /// Gives what is due a second and a half to be delivered, and saves the state.
@@ -118,11 +123,11 @@ package final class Notifier: Sendable {
             switch turn {
             case .wait(let time): bell.wait(for: time.map { $0 - MonotonicClock.now })
             case .send(let delivery):
-                let outcome = sender.send(delivery, at: .present)
+                let outcome = sender.send(delivery, at: present)
                 let (entries, isStopped) = state.withLock { state in
                     let now = MonotonicClock.now
                     return (
-                        state.reconciler.finish(delivery, for: key, with: outcome, at: now, time: .present),
+                        state.reconciler.finish(delivery, for: key, with: outcome, at: now, time: present),
                         state.isStopped
                     )
                 }
@@ -164,7 +169,7 @@ package final class Notifier: Sendable {
                 return state.reconciler
             }
             guard let reconciler else { return false }
-            if let alerts = state.withLock({ $0.reconciler.shared(at: .present) }),
+            if let alerts = state.withLock({ $0.reconciler.shared(at: present) }),
                 let json = try? WireJSON.encode(alerts)
             {
                 share?(json)
@@ -193,8 +198,4 @@ private final class Bell: Sendable {
         let end: DispatchTime = time.map { .now() + .nanoseconds(Int(max(0, $0.nanoseconds))) } ?? .distantFuture
         if semaphore.wait(timeout: end) == .success { isRinging.store(false, ordering: .releasing) }
     }
-}
-
-extension Timestamp {
-    fileprivate static var present: Timestamp { Timestamp(unixNanoseconds: WallClock.now) }
 }

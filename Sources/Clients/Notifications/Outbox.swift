@@ -84,6 +84,14 @@ struct Outbox: Sendable {
         ledger.retire(at: now, time: time)
     }
 
+    /// Leaves alerts to another detector, which knows from now on whether the receiver works.
+    mutating func standBy(at now: Instant, leaving isLeft: (Incident) -> Bool) {
+        ledger.abandon(where: isLeft)
+        guard ledger.pending == 0 else { return }
+        forgetFailures()
+        nextRetry = now
+    }
+
     // MARK: What to send
 
     mutating func next(from origin: Origin, at now: Instant) -> Reconciler.Turn {

@@ -220,7 +220,7 @@ extension Reconciler {
         isUnsaved = true
         duty?.change(to: role)
         guard role != .standby else {
-            for key in configured { outboxes[key]?.ledger.abandon { !former.isOwn($0) } }
+            for key in configured { outboxes[key]?.standBy(at: now) { !former.isOwn($0) } }
             return
         }
         let nothing = SharedAlerts(at: Timestamp(unixNanoseconds: .min), ledgers: SavedLedgers())
@@ -230,6 +230,8 @@ extension Reconciler {
         let firing = Set(ledgers.receivers.values.joined().filter { $0.end == nil }.map { Alert.Topic($0.incident) })
         shared.ledgers = shared.ledgers.filter { !firing.contains(Alert.Topic($0)) }
         restore(shared.ledgers, at: now)
+        // The role goes round while no detector can deliver. Each new sender would otherwise call the dead man's switch.
+        for key in configured { outboxes[key]?.ledger.notePendingPagesAsFailed() }
         for state in duty?.inherit(shared, open: Set(open.keys), at: now, time: time) ?? [] {
             updateLedgers(with: [OpenIncident(state)], departures: [:], at: now, time: time)
         }

@@ -81,7 +81,7 @@ package struct ProblemFacts {
         if let cluster, cluster.scope == .local, let reason = cluster.problem {
             all.append(Problem(.cluster, "this detector takes no part in its cluster: \(reason)"))
         }
-        all += (cluster?.differences ?? []).map { Problem(.cluster, $0) }
+        all += ((cluster?.problems ?? []) + (cluster?.differences ?? [])).map { Problem(.cluster, $0) }
         all += invalidRoles.map { Problem(.roles, "invalid role file, whose old rules stay in effect: \($0)") }
         all += receivers.filter { $0.failure != nil }.map { Problem(.receiver, "the receiver \($0.name) fails") }
         all += incidents.filter { !$0.isSilenced }.map { Problem(.incident, $0.summary) }

@@ -30,15 +30,7 @@ package struct ClusterFeed: ~Copyable {
     package var mirrorsState = false
     /// Whether the subscriber uses the votes on an event. If it does not, the event comes without them.
     package var needsVotes: @Sendable (EventMessage) -> Bool = { _ in true }
-    /// If set, it reads only the events of at most so many past revisions, and then ends. Older ones count as compacted.
-    var backlogLimit: Int64?
-    /// Whether it also delivers the notices of `SharedHistory`.
-    var readsHistory = false
-    /// If set, it gets the sequence that the live feed has reached, about once a second. That rises with etcd's revision even without
-    /// events, and may then be a moment ahead of the watch.
-    var onProgress: ((_ epoch: UInt64, _ sequence: UInt64) -> Void)?
-    /// It waits while the cluster has an id for which this is false.
-    var isWanted: @Sendable (_ id: String) -> Bool = { _ in true }
+
     private let reader: ClusterReader
     private let start: PhiEvents.Start
     /// Nil if that of the position is not known.
@@ -62,7 +54,6 @@ package struct ClusterFeed: ~Copyable {
         let reader = reader
         var (isCompacted, needsState) = (false, position == nil && start == .snapshot)
         try reader.repeatSessions { definition, revision in
-            guard isWanted(definition.id) else { return reader.etcd.pause(.milliseconds(300)) }
             let end = ClusterEvent.lastSequence(of: revision)
             // After a restore, other programs may have moved the revision past the position.
             if let old = position, try epoch ?? definition.epoch != definition.epoch || old > end || isNewestLost() {
@@ -76,22 +67,13 @@ package struct ClusterFeed: ~Copyable {
             if isCompacted || needsState { try readState(definition, deliver) }
             (isCompacted, needsState) = (false, false)
             do {
-                let oldest = backlogLimit.map { revision > $0 ? ClusterEvent.lastSequence(of: revision - $0) : 0 } ?? 0
-                if oldest > position ?? 0 {
-                    deliver(.compacted(after: Int64((position ?? 0) / ClusterEvent.perRevision)))
-                }
-                try follow(definition, from: max(oldest, position ?? (start == .now ? end : 0)), revision, deliver)
+                try follow(definition, from: position ?? (start == .now ? end : 0), revision, deliver)
             } catch let error as EtcdError where error.reason == .compacted {
                 isCompacted = true
             }
         } onProblem: {
             deliver(.problem($0))
         }
-    }
-
-    /// Those that the detectors have shared; empty if etcd fails.
-    func readIncidents() -> [UInt8] {
-        SharedHistory.incidents(in: try? reader.etcd.read(reader.keys.incidents).version)
     }
 
     private func isNewestLost() throws(EtcdError) -> Bool {
@@ -132,15 +114,14 @@ package struct ClusterFeed: ~Copyable {
         var lastChange: Instant? = MonotonicClock.now
         var lag = LagMeter()
         try reader.watch(reader.keys.feed, after: whole, in: definition) {
-            [onDetectors, needsVotes, backlogLimit, readsHistory, onProgress] changes, news in
+            [onDetectors, needsVotes] changes, news in
             if let news { deliver(.note(news)) }
             if lastChange == nil, let count = reader.detectors { onDetectors?(count) }
             let newestRevision = max(reader.lastRevision, changes.last?.revision ?? 0)
             lag.noteEnd(ClusterEvent.lastSequence(of: newestRevision), at: MonotonicClock.now)
             // Other programs change etcd too, so revisions say neither whether events are missing nor how many.
             if changes.isEmpty, let report = lag.reportWhenIdle(after: .max) { deliver(.lag(report)) }
-            var events = changes.compactMap { ClusterEvent($0, needsVotes: needsVotes) }
-            if readsHistory { events += changes.flatMap { SharedHistory.events(in: $0, of: reader.keys) } }
+            let events = changes.compactMap { ClusterEvent($0, needsVotes: needsVotes) }
             for event in events.inOrder(epoch: definition.epoch) where event.message.place.sequence > last {
                 if var report = lag.report(before: event.message.place.sequence, at: MonotonicClock.now) {
                     report.events = nil
@@ -150,16 +131,11 @@ package struct ClusterFeed: ~Copyable {
             }
             if let change = changes.last { last = max(last, ClusterEvent.lastSequence(of: change.revision)) }
             (position, newest) = (last, changes.last { $0.value != nil } ?? newest)
-            if lastChange == nil {
-                onProgress?(
-                    definition.epoch, changes.isEmpty ? max(last, ClusterEvent.lastSequence(of: newestRevision)) : last)
-            }
             if !changes.isEmpty, lastChange != nil { lastChange = MonotonicClock.now }
             guard let since = lastChange,
                 last >= ClusterEvent.lastSequence(of: present) || MonotonicClock.now - since >= .seconds(1)
             else { return }
             lastChange = nil
-            reader.isDone = backlogLimit != nil
             deliver(.live(epoch: definition.epoch, sequence: last))
         }
     }
@@ -167,7 +143,7 @@ package struct ClusterFeed: ~Copyable {
 
 extension [ClusterEvent] {
     /// Events that outlast a restore of etcd were stored with the epoch before it.
-    fileprivate func inOrder(epoch: UInt64) -> Self {
+    func inOrder(epoch: UInt64) -> Self {
         var events = sorted { $0.message.place.sequence < $1.message.place.sequence }
         for index in events.indices { events[index].message.place.epoch = epoch }
         return events

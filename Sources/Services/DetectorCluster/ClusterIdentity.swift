@@ -11,8 +11,8 @@ struct ClusterIdentity: Sendable {
     private let acceptsAnyReplicas: Bool
     /// Nil until it has joined, unless it is configured or stored.
     private(set) var id: String?
-    /// Whether etcd had a cluster with that id.
-    private(set) var isAdmitted = false
+    /// The id of the cluster from which the detector has a backup. It founds a cluster under this id, but joins any.
+    var formerID: String?
 
     init(cluster: String, id: String?, levels: [String], replicas: Int?, presence: String?) {
         (self.cluster, self.id) = (cluster, id)
@@ -25,7 +25,7 @@ struct ClusterIdentity: Sendable {
     /// For a cluster that does not exist, or no longer.
     func newDefinition(at time: Timestamp) -> ClusterDefinition {
         var definition = settings
-        definition.id = id ?? String(UInt64.random(in: 1 << 60 ... .max), radix: 16)
+        definition.id = id ?? formerID ?? String(UInt64.random(in: 1 << 60 ... .max), radix: 16)
         definition.epoch = UInt64(clamping: time.unixNanoseconds / 1_000_000)
         definition.presenceLease = .random(in: 1..<1 << 53)
         return definition
@@ -43,12 +43,8 @@ struct ClusterIdentity: Sendable {
         }
         if acceptsAnyReplicas { settings.replicas = found.replicas }
         if let difference = found.difference(from: settings) { throw refusal(difference) }
-        (id, isAdmitted) = (found.id, true)
+        id = found.id
         return found
-    }
-
-    func refusal(ofName name: String) -> ClusterRefusal {
-        refusal("another detector is up under the name \(name): give each detector its own --name")
     }
 
     private func refusal(_ reason: String) -> ClusterRefusal { ClusterRefusal(cluster: cluster, reason: reason) }

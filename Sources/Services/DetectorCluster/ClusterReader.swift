@@ -10,13 +10,13 @@ final class ClusterReader {
     private(set) var detectors: Int?
     /// The revision that etcd had at the last check of the present watch.
     private(set) var lastRevision: Int64 = 0
-    /// Set it to end the reading.
-    var isDone = false
     private var hasDetectors = true
     private let cluster: String
 
     /// A silent watch looks like a calm cluster, so requests check the member and the detectors this often.
     private static let checkInterval = Duration.seconds(1)
+    /// After this silence, it asks whether the watch has missed a key. etcd reads the whole range for that.
+    private static let proofInterval = Duration.seconds(10)
 
     init(cluster: String, etcd: EtcdAccess, stop: WakeUp) {
         (self.etcd, keys, self.cluster) = (EtcdClient(etcd, stop: stop), ClusterKeys(cluster: cluster), cluster)
@@ -25,9 +25,9 @@ final class ClusterReader {
     /// Runs `session` with the cluster's definition and the present revision, again and again until the reader is stopped.
     /// - Parameter onProblem: Called after each attempt that fails, unless another member may still work.
     func repeatSessions(_ session: (ClusterDefinition, Int64) throws -> Void, onProblem: (String) -> Void) throws {
-        while !etcd.isStopped, !isDone {
+        while !etcd.isStopped {
             do {
-                try etcd.logIn()
+                try etcd.connect()
                 let (version, revision) = try etcd.read(keys.definition)
                 if let definition = Stored<ClusterDefinition>(version).value {
                     try session(definition, revision)
@@ -37,7 +37,9 @@ final class ClusterReader {
                     etcd.pause(.milliseconds(300))
                 }
             } catch let error as EtcdError {
-                if etcd.failOver(), !etcd.isStopped { onProblem("\(error)") }
+                guard etcd.failOver(), !etcd.isStopped else { continue }
+                onProblem("\(error)")
+                etcd.backOff()
             }
         }
     }
@@ -52,10 +54,22 @@ final class ClusterReader {
         etcd.watch(range, after: revision)
         detectors = nil
         lastRevision = 0
+        var proof = WatchProof(after: revision)
+        var examined = (revision: revision, at: MonotonicClock.now)
         var nextCheck = MonotonicClock.now + Self.checkInterval
-        while !etcd.isStopped, !isDone {
+        while !etcd.isStopped {
             etcd.wait(for: nextCheck - MonotonicClock.now)
             let changes = try etcd.dequeueChanges()
+            if let last = changes.last {
+                proof.noteChanges(upTo: last.revision, at: MonotonicClock.now)
+                examined = (last.revision, MonotonicClock.now)
+            } else if proof.isStalled(at: MonotonicClock.now) {
+                throw etcd.error(.unreachable("its watch is silent"))
+            } else if lastRevision > examined.revision, MonotonicClock.now - examined.at >= Self.proofInterval {
+                proof.expect(
+                    try etcd.revision(ofAnyKeyIn: range, after: examined.revision) ?? 0, at: MonotonicClock.now)
+                examined = (lastRevision, MonotonicClock.now)
+            }
             var news: String?
             if MonotonicClock.now >= nextCheck {
                 let (version, present) = try etcd.read(keys.definition)

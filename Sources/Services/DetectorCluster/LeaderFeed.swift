@@ -47,7 +47,7 @@ package struct LeaderFeed: ~Copyable {
         guard let node = try? NodeIdentity(group: group, name: leader.node) else { return }
         for attempt in 1... {
             do {
-                try reader.etcd.logIn()
+                try reader.etcd.connect()
                 let stored = Stored<LeaderRecord>(try reader.etcd.read(key).version)
                 guard Leader(stored) == leader else { return }
                 _ = try reader.etcd.commit(

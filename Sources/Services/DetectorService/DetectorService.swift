@@ -11,10 +11,10 @@ import ZeroMQ
 
 /// The service: heartbeats in, suspicion events out.
 ///
-/// Two threads do the work. `DetectorLoop` owns the heartbeat sockets and the detector. `EventPublisher` owns the
+/// Two threads lead from a heartbeat to an event. `DetectorLoop` owns the heartbeat sockets and the detector. `EventPublisher` owns the
 /// sockets for events and requests. Each has a mailbox, and `ServiceLinks` has what they share. This type binds the sockets,
 /// and starts and stops the threads. A state store has a thread of its own, which ends with the publisher, and so
-/// has `IncidentService`.
+/// has `IncidentService`. In a cluster, `ClusterLink` leads to two further threads.
 package final class DetectorService: Service {
     package let endpoints: ServiceEndpoints
     package let monitor: ServiceMonitor
@@ -48,6 +48,8 @@ package final class DetectorService: Service {
         access: AccessControl = .localOnly, clocks: ServiceClocks,
         queueReader: SystemQueueReader = .system, logger: Logger
     ) throws {
+        let agreedClock = AgreedClock()
+        let clocks = configuration.cluster.name == nil ? clocks : agreedClock.correcting(clocks)
         // Before any socket is bound: of two services on one folder, only one may receive heartbeats.
         let recovered = try RecoveredState(of: configuration, clocks: clocks, logger: logger)
         let (context, delivered) = (try source?.context ?? Context(), source?.agent?.delivered ?? DeliveredBytes())
@@ -68,7 +70,7 @@ package final class DetectorService: Service {
             limits: LimitLedger(configuration.limits), delivered: delivered, access: access, clocks: clocks,
             logger: logger)
         let feed = FeedReport(levels: configuration.levels.count)
-        let cluster = try Self.linkToCluster(configuration, recovered, links)
+        let cluster = try Self.linkToCluster(configuration, recovered, agreedClock, links)
         self.cluster = cluster
         let labels = recovered.labels(of: configuration)
         var start = DetectorLoopStart(
@@ -98,7 +100,7 @@ package final class DetectorService: Service {
             connectionWatch = try ConnectionWatch(of: endpoints, agent: source?.agent, links)
             let outbox = try cluster.map {
                 ClusterOutbox(
-                    $0, try ClusterJournal(configuration, hasOwnPast: log.lastSequence > 0, $0.alerts.nodes, links))
+                    $0, try ClusterJournal(configuration, hasOwnPast: log.lastSequence > 0, links))
             }
             publisher = try SocketThread(
                 name: "phi-feed",
@@ -119,15 +121,14 @@ package final class DetectorService: Service {
     }
 
     private static func linkToCluster(
-        _ configuration: ServiceConfiguration, _ recovered: RecoveredState, _ links: ServiceLinks
+        _ configuration: ServiceConfiguration, _ recovered: RecoveredState, _ clock: AgreedClock, _ links: ServiceLinks
     ) throws -> ClusterLink? {
         guard let name = configuration.cluster.name else { return nil }
         let link = try ClusterLink(
-            ClusterStatus(name: name, detector: configuration.cluster.detectorName), configuration, links)
-        let verdicts = recovered.verdicts()
-        link.reports.put(.restored { verdicts })
+            ClusterStatus(name: name, detector: configuration.cluster.detectorName), clock: clock, links)
+        links.access.admitOtherDetectors()
+        link.reports.put(.restored(recovered.verdicts()))
         link.reports.put(.paused(Array(recovered.nodePauses.keys)))
-        link.alerts.change { $0.receive(own: verdicts, at: $1, time: $2) }
         return link
     }
 

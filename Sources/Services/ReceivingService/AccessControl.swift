@@ -126,6 +126,24 @@ package final class AccessControl: Sendable {
         return rules[peer.key] ?? .nobody
     }
 
+    /// Lets the other detectors of a cluster send to `listen`.
+    package func admitOtherDetectors() {
+        guard settings.listen != nil else { return }
+        folder.withLock { folder in
+            var rules = rules
+            rules.clusterKey = listenKey?.publicKey.bytes
+            rules.apply(folder?.files ?? [:], revoked: folder?.revoked ?? [], at: Self.now)
+            current.withLock { $0.rules = rules }
+            changes.add(1, ordering: .releasing)
+        }
+    }
+
+    /// Where this detector can send to another one of its cluster that has this `listen`.
+    package func endpoint(ofDetectorAt address: String) -> Endpoint? {
+        guard settings.listen != nil, let listenKey else { return nil }
+        return DetectorAddress(address)?.endpoint(.heartbeats).with(.keys(listenKey, server: listenKey.publicKey))
+    }
+
     /// Reads the role files now.
     package func reload() {
         problems.removeRefusals()

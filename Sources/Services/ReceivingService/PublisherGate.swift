@@ -55,6 +55,8 @@ package struct PublisherGate: Sendable {
     ) -> Bool {
         followRules()  // the key may be newer than the batch
         guard let holder = rules[peer.key] else { return false }
+        // The detector that has passed a ping on knows who sent it.
+        if holder == .cluster { return true }
         // Both names, since a peer may search for one with the same key as another's node.
         for name in [known ?? announced, announced ?? known] where !holder.rights.mayPublish(for: name) {
             access.audit.refuse(

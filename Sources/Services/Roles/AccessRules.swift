@@ -15,6 +15,13 @@ package struct AccessRules: Sendable {
 
         package var isInvited: Bool { name.hasPrefix("\(InvitedKeys.marker) ") }
 
+        /// Stands for the other detectors of a cluster, which have the key of this one, and may pass pings on.
+        package static let cluster = {
+            var holder = Holder(name: "cluster")
+            holder.rights.nodes = (try? [NodePattern("*")]) ?? []
+            return holder
+        }()
+
         /// Stands for the sender of a message that has no key.
         package static let nobody = Holder(name: "none")
         /// Stands for a subscriber at an endpoint that needs no key.
@@ -40,6 +47,8 @@ package struct AccessRules: Sendable {
     /// The holders that will expire, the earliest first, and when the warning of that begins.
     private var expiries: [(holder: Holder, warnsFrom: Int64)] = []
 
+    /// The key of `Holder.cluster`, from the next `apply` on.
+    package var clusterKey: [UInt8]?
     private static let timeToWarn: Int64 = 7 * 86_400_000_000_000  // ns
 
     package init() {}
@@ -101,6 +110,7 @@ package struct AccessRules: Sendable {
                 listed[holder.fingerprint] = self[numbers[line.credential]] ?? holder
             }
         }
+        if let clusterKey { add(.cluster, clusterKey) }
         planWarnings(at: now.unixNanoseconds)
     }
 

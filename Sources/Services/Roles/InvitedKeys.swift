@@ -22,7 +22,7 @@ package struct InvitedKeys: ~Copyable {
     private static let roles = [Role.publishers, .operators]
 
     /// New lines go into the first one.
-    private let folders: [String]
+    let folders: [String]
     private let revocations: Revocations
     private let lock: Int32
 
@@ -127,11 +127,11 @@ package struct InvitedKeys: ~Copyable {
         }
     }
 
-    private static func lines(in text: String) -> [String] {
+    static func lines(in text: String) -> [String] {
         text.split(omittingEmptySubsequences: false) { ["\n", "\r", "\r\n"].contains($0) }.map(String.init)
     }
 
-    private func edit(_ role: Role, in folder: String? = nil, _ change: (inout [String]) -> Void) throws {
+    func edit(_ role: Role, in folder: String? = nil, _ change: (inout [String]) -> Void) throws {
         let path = "\(folder ?? folders[0])/\(role.rawValue)"
         let status = FileStatus(of: path)
         var lines = Self.lines(in: try RoleFolder.text(of: path))

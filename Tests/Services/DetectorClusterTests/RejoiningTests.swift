@@ -55,7 +55,7 @@ import Testing
         let events = [EventMessage.transition(message)]
         if !isRestored { cluster.members["a"]?.receive(.published(events), at: cluster.now) }
         rejoin(andPass: .seconds(1))
-        if isRestored { cluster.members["a"]?.receive(.restored { events }, at: cluster.now) }
+        if isRestored { cluster.members["a"]?.receive(.restored(events), at: cluster.now) }
         cluster.settle()
         #expect(cluster.leader.exists)
         cluster.pass(.seconds(7))

@@ -78,7 +78,7 @@ import Testing
         for name in ["new-1", "new-2", "new-3"] { try life.start(name) }
         life.pass(seconds: 30)
         #expect(life.detectors["old"]?.shards.count == 256)
-        #expect(life.detectors["new-1"]?.session.member.warning?.hasPrefix("new-1 hears none of the nodes") == true)
+        #expect(life.detectors["new-1"]?.part.member.warning?.hasPrefix("new-1 hears none of the nodes") == true)
         life.detectors["old"] = nil
         life.pass(seconds: 40)
         #expect(life.view.groups[GroupName("g")]?.present.count == 6)
@@ -113,7 +113,7 @@ import Testing
 
 @Suite struct `The limit of a batch` {
     @Test func `halves while etcd is slow, but goes below ten only for failures`() {
-        var limit = BatchLimit()
+        var limit = WriteLimits()
         let slow = (0..<5).map { _ in
             limit.noteSuccess(after: .milliseconds(1500))
             return limit.count

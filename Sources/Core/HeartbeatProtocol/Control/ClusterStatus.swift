@@ -20,7 +20,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var detectors = 0
     /// How many of the 256 shards it watches.
     public var shards = 0
-    /// Which nodes do not send their heartbeats to the detectors that should watch them; nil if this detector knows of none.
+    /// What the cluster works around, such as nodes that do not reach the detectors that should watch them; nil if nothing.
     public var warning: String?
 
     /// The random id of the cluster; nil until it is known, and from a detector before version 0.5, as are the following.
@@ -33,6 +33,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var sender: String?
     /// A sentence for each detector whose settings or version differ from those of this one.
     public var differences: [String]?
+    /// What else is wrong at any detector of the cluster, such as its clock; nil from a detector before version 0.6.
+    public var problems: [String]?
 
     package init(name: String, detector: String) { (self.name, self.detector) = (name, detector) }
 }

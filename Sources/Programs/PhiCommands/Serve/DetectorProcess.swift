@@ -74,7 +74,7 @@ struct DetectorProcess {
             http?.show(yaml: $1.yaml, pending: $0.refused)
         }
         let health = HealthReports(monitor: service.monitor, http: http) { logReady(service.endpoints, address) }
-        let member = try service.cluster.map { try ClusterService($0, configuration, logger: logger) }
+        let member = try service.cluster.map { try ClusterService($0, configuration, access: access, logger: logger) }
         // The last service ends first.
         let services: [(any Service)?] = [last, service, member, first, reloads, health]
         try await ServiceGroup(

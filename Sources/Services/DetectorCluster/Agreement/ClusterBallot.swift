@@ -51,6 +51,19 @@ struct ClusterBallot {
         return suspicions > 0 && suspicions == verdicts.count { $0 == .trusted }
     }
 
+    /// The one detector that has heard the node, until another one does.
+    var formerOnlyListener: String? {
+        guard let name = record?.heardOnlyBy else { return nil }
+        return voters.contains { $0.name != name && $0.opinion?.isEstablished == true } ? nil : name
+    }
+
+    /// Whether the only detector that has heard the node is away. That the others miss it then says nothing.
+    var isUnheard: Bool {
+        guard let name = formerOnlyListener, record?[0] == .trusted else { return false }
+        return !voters.contains { $0.name == name && $0.opinion != nil }
+            && voters.contains { $0.opinion?.isMiss == true }
+    }
+
     /// Whether every detector that knew the node has forgotten it.
     var isForgotten: Bool {
         let opinions = voters.compactMap(\.opinion)
@@ -59,9 +72,9 @@ struct ClusterBallot {
         return !opinions.isEmpty && opinions.allSatisfy(\.isForgotten)
     }
 
-    /// Whether most voters miss the node at a level, with those at which a pause spares it the suspicion.
+    /// Whether most voters miss a node that is spared the suspicion, because it is paused or unheard.
     func isAway(level: Int) -> Bool {
-        guard voters.contains(where: { $0.opinion?.isAway == true }), !isSearchOpen else { return false }
+        guard isUnheard || voters.contains(where: { $0.opinion?.isAway == true }), !isSearchOpen else { return false }
         let isKnown = !established.isEmpty
         let votes = count(.suspected, level: level, hasVote: { !isKnown || $0?.isEstablished == true }) {
             $0.isAway == true || $0[level].verdict == .suspected
@@ -110,7 +123,7 @@ struct ClusterBallot {
 
     /// No detector has heard this start: it died while it had no owner, or is only expected. Then all that listen for it vote on their silence.
     private func silence(of incarnation: UInt32, level: Int) -> Motion? {
-        guard !isSearchOpen else { return nil }
+        guard !isSearchOpen, !isUnheard else { return nil }
         let hasLeft = voters.contains { $0.opinion?.incarnation == incarnation && $0.opinion?[level].verdict == .left }
         var motion = count(hasLeft ? .left : .suspected, level: level, hasVote: { _ in true }) {
             [.suspected, .left].contains($0[level].verdict)

@@ -63,6 +63,17 @@ extension ClusterEvent {
     }
 }
 
+extension ClusterKeys {
+    /// The events that a detector finds in these keys, in order. It needs no votes.
+    func events(in versions: [KeyVersion], epoch: UInt64) -> [ClusterEvent] {
+        let folder = feed.start
+        return versions.filter { $0.key.hasPrefix(folder) }.flatMap { version in
+            ClusterEvent(version, needsVotes: { _ in false }).map { [$0] }
+                ?? SharedHistory.events(in: version, of: self)
+        }.inOrder(epoch: epoch)
+    }
+}
+
 extension [ClusterEvent] {
     /// The state that follows from the last events of all keys, which are in order. Living nodes have their present life and labels.
     func presentState(withAmendments: Bool) -> [ClusterEvent] {

@@ -6,7 +6,7 @@ struct ClusterKeys: Sendable {
     /// What a key that detectors read stands for.
     enum Meaning: Equatable {
         case definition, formerLife, sender, alerts
-        case member(String), record(SharedRecord.Name)
+        case member(String), report(String), olderPings(String), runs(NodeIdentity), record(SharedRecord.Name)
         case detector(String), hold(GroupName), leader(GroupName)
         case node(NodeIdentity), opinion(NodeIdentity, detector: String), presence(NodeIdentity)
     }
@@ -25,21 +25,27 @@ struct ClusterKeys: Sendable {
     var detectors: KeyRange { .below(prefix + "detectors/") }
     func detector(_ name: String) -> String { detectors.start + name }
     func hold(_ scope: GroupName) -> String { "\(prefix)hold/\(scope)" }
+    var leaders: KeyRange { .below(prefix + "leader/") }
     func leader(_ group: GroupName) -> String { "\(prefix)leader/\(group)" }
     func node(_ node: NodeIdentity) -> String { "\(prefix)nodes/\(node)" }
     func opinions(on node: NodeIdentity) -> KeyRange { .below("\(prefix)opinions/\(node)/") }
     func opinion(on node: NodeIdentity, of detector: String) -> String { opinions(on: node).start + detector }
+    func report(of detector: String) -> String { "\(prefix)reports/\(detector)" }
+    func runs(of node: NodeIdentity) -> KeyRange { .below("\(prefix)runs/\(node)/") }
+    /// Detectors before version 0.6 pass pings on through these keys.
     var pings: KeyRange { .below(prefix + "pings/") }
     func pings(at detector: String) -> String { pings.start + detector }
+    var presence: KeyRange { .below(prefix + "present/") }
     func presence(_ node: NodeIdentity) -> String { "\(prefix)present/\(node)" }
 
-    /// The events. They sort last, so one watch gives a detector all other keys.
+    /// The events.
     var feed: KeyRange { .below(prefix + "verdicts/") }
-    var state: KeyRange { KeyRange(start: prefix, end: feed.start) }
+    var all: KeyRange { .below(prefix) }
+    var nodeNotices: KeyRange { .below("\(feed.start)-/node/") }
     func verdict(on node: NodeIdentity, level: String) -> String { "\(feed.start)\(level)/\(node)" }
     func restartNotice(_ node: NodeIdentity) -> String { "\(feed.start)-/restarted/\(node)" }
     /// Notices about nodes that may have no other key. They share 2,048 keys, so a later one replaces an earlier one at some time.
-    func nodeNotice(_ number: Int64) -> String { "\(feed.start)-/node/\(number % 2048)" }
+    func nodeNotice(_ number: Int64) -> String { "\(nodeNotices.start)\(number % 2048)" }
     var history: String { "\(feed.start)-/history" }
     func holdNotice(_ scope: GroupName) -> String { "\(feed.start)-/hold/\(scope)" }
 
@@ -61,14 +67,16 @@ struct ClusterKeys: Sendable {
         case ("sender", 1): .sender
         case ("alerts", 1): .alerts
         case ("members", 2): .member(parts[1])
+        case ("pings", 2): .olderPings(parts[1])
+        case ("reports", 2): .report(parts[1])
+        case ("runs", 4): node.map(Meaning.runs)
         default: SharedRecord.Name(parts: parts).map(Meaning.record)
         }
     }
 
-    func recordName(of key: String) -> SharedRecord.Name? {
-        if case .record(let name)? = meaning(of: key) { name } else { nil }
-    }
 }
+
+typealias KeyChange = (meaning: ClusterKeys.Meaning, version: KeyVersion)
 
 /// The name of a group, compared by its bytes as keys are.
 struct GroupName: Hashable, Sendable, Codable, CustomStringConvertible {

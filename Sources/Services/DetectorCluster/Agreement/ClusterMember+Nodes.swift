@@ -16,10 +16,10 @@ extension ClusterMember {
     ) -> Transaction? {
         let all = view.nodes[node] ?? ClusterView.Node()
         let stored = ClusterView.Node(record: all.record, opinions: all.opinions.filter { view.isCurrent($1, of: $0) })
-        if locals[node]?.isForgotten == true, !stored.record.exists || locals[node]?.opinion == nil {
-            locals[node] = nil
+        if table[own: node]?.isForgotten == true, !stored.record.exists || table[own: node]?.opinion == nil {
+            table[own: node] = nil
         }
-        if hasDroppedAfterMissedGoodbye(node, stored.record.value) { locals[node] = nil }
+        if hasDroppedAfterMissedGoodbye(node, stored.record.value) { table[own: node] = nil }
         let shard = NodeKey(of: node).firstByte
         let (nodeOwners, isWatched) = (owners[shard], shards.contains(shard))
         waits.due[node] = nil
@@ -35,7 +35,7 @@ extension ClusterMember {
             operations.append(.put(ownKey, json: own, lease: own.lease == nil ? lease : 0))
         }
         if own == nil, all.opinions[name] != nil { operations.append(.delete(ownKey)) }
-        if own?.isMiss == true, view.records[.job(node)] == nil,
+        if own?.isMiss == true, !view.hasJob(node),
             stored.opinions.values.contains(where: { $0.value?.isUp == true })
         {
             hearing.noteMissOfHeardNode()
@@ -44,7 +44,9 @@ extension ClusterMember {
         operations += stale.map { .delete(keys.opinion(on: node, of: $0)) }
 
         let ballot = ballot(on: node, stored, own: own, owners: nodeOwners, at: now)
-        ties.note(node, isTied: ballot.isTied && pauses[node] == nil, at: now)
+        doubts.ties.note(node, isIncluded: ballot.isTied && pauses[node] == nil, at: now)
+        doubts.heardByOne.note(node, isIncluded: onlyListener(of: node, ballot) != nil, at: now)
+        doubts.unheard.note(node, isIncluded: ballot.isUnheard && pauses[node] == nil, at: now)
         let shared = isWatched ? sharedWrites(for: node, ballot, presenceLease: presenceLease, &events, at: now) : []
         func unchanged(_ detector: String) -> Transaction.Condition {
             .revision(of: keys.opinion(on: node, of: detector), is: all.opinions[detector]?.revision ?? 0)
@@ -69,7 +71,7 @@ extension ClusterMember {
     /// A detector that catches up drops the jobs that have left meanwhile. That is no vote to forget them: an operator's request has
     /// a record of its own.
     private func hasDroppedAfterMissedGoodbye(_ node: NodeIdentity, _ record: NodeRecord?) -> Bool {
-        guard registration.since != nil, record?[0] == .left, let last = locals[node]?.transitions[0] else {
+        guard registration.since != nil, record?[0] == .left, let last = table[own: node]?.transitions[0] else {
             return false
         }
         return last.to == .forgotten && last.from != .left && last.cause == nil
@@ -81,11 +83,12 @@ extension ClusterMember {
     ) {
         let trusted = stored.record.value?.verdicts.firstIndex(of: .trusted)
         let isSearched = if case .search = shards.need(of: node) { isWatched } else { false }
-        if isOwner || isSearched, let trusted, locals[node]?.isHeard != true {
+        if isOwner || isSearched, let trusted, table[own: node]?.isHeard != true {
             let time = timeToHear(stored.record.value?.timeouts.dropFirst(trusted).first ?? nil)
             // Again, if nothing came of it: the detector may have had no room for the node, or was made to forget it.
             let end = waits.expected[node].map { $0 + time + SelfObservation.reconnectionTime }
-            if end.map({ locals[node] == nil && pauses[node] == nil && !isBefore($0, for: node, at: now) }) ?? true {
+            if end.map({ table[own: node] == nil && pauses[node] == nil && !isBefore($0, for: node, at: now) }) ?? true
+            {
                 waits.expected[node] = now
                 requests.append(.expect(node, within: time))
                 waits.due[node] = now + time + SelfObservation.reconnectionTime
@@ -94,7 +97,7 @@ extension ClusterMember {
             requests.append(.expectNoLonger(node))
         }
         let isOrphan =
-            isOwner && trusted == nil && stored.record.exists && stored.opinions.isEmpty && locals[node] == nil
+            isOwner && trusted == nil && stored.record.exists && stored.opinions.isEmpty && table[own: node] == nil
         waits.orphans[node] = isOrphan ? waits.orphans[node] ?? now + retention : nil
         if let end = waits.orphans[node] { waits.due[node] = end }
         let group = GroupName(node.group)
@@ -106,12 +109,12 @@ extension ClusterMember {
     /// Whether this detector trusts the node at the level of presence, and not just because of a pause.
     func isUp(_ node: NodeIdentity) -> Bool {
         guard let level = presenceLevel, registration.isListening else { return false }
-        return locals[node]?.opinion?[level].verdict == .trusted && pauses[node] ?? .heard == .heard
+        return table[own: node]?.opinion?[level].verdict == .trusted && pauses[node] ?? .heard == .heard
     }
 
     /// What the detector says about a node, as far as it has listened long enough to contradict the cluster.
     private mutating func opinion(on node: NodeIdentity, _ stored: Stored<NodeRecord>, at now: Instant) -> Opinion? {
-        guard let local = locals[node], var opinion = local.opinion else {
+        guard let local = table[own: node], var opinion = local.opinion else {
             return opinionOnUnheard(node, stored.value, at: now)
         }
         if pauses[node] == .away { opinion.isAway = true }
@@ -119,7 +122,7 @@ extension ClusterMember {
         let hasNews = local.newsAt.map { $0 > joined } ?? false
         var upToDate = hasNews ? now : joined + timeToHear(local.transitions[0]?.threshold.seconds ?? 0)
         // A job is up to date as soon as the other detectors have shared the pings that they got while etcd was away.
-        if view.records[.job(node)] != nil, local.transitions[0]?.isJob == true {
+        if view.hasJob(node), local.transitions[0]?.isJob == true {
             upToDate = connected + Self.timeToShareJobs
         }
         guard let record = stored.value else {
@@ -128,7 +131,7 @@ extension ClusterMember {
         }
         // A start ends only once, however long ago. A probed node has no incarnation, and may be back.
         if opinion[0].verdict == .left, opinion.incarnation == record.incarnation, hasNews || record.incarnation != 0 {
-            locals[node]?.missedGoodbye = nil
+            table[own: node]?.missedGoodbye = nil
             return opinion
         }
         if let began = waits.expected[node] {
@@ -147,7 +150,7 @@ extension ClusterMember {
             // Trust may only mean that this detector waits longer. Without a heartbeat since the verdict, it would revive the dead.
             guard local.heardAtRevision < stored.revision, opinion[0].cause != Evidence.Cause.reconfigured.rawValue
             else { return opinion }
-            locals[node]?.awaited = local.awaited ?? (now, view.revision)
+            table[own: node]?.awaited = local.awaited ?? (now, view.revision)
             requests.append(.reportSilence(node))
             waits.due[node] = now
             return nil
@@ -171,13 +174,13 @@ extension ClusterMember {
             record.verdicts.contains(.left),
             opinion[0].cause.flatMap(Evidence.Cause.init)?.outweighsGoodbye != true
         else {
-            locals[node]?.missedGoodbye = nil
+            table[own: node]?.missedGoodbye = nil
             return false
         }
-        if case .due(let instant) = locals[node]?.missedGoodbye {
+        if case .due(let instant) = table[own: node]?.missedGoodbye {
             return instant.map { !isBefore($0, for: node, at: now) } ?? false
         }
-        locals[node]?.missedGoodbye = .asked
+        table[own: node]?.missedGoodbye = .asked
         requests.append(.reportSilence(node))
         return false
     }
@@ -242,16 +245,20 @@ extension ClusterMember {
         }
         let isOver = ballot.record != nil && (ballot.isForgotten || waits.orphans[node].map { $0 <= now } == true)
         var (record, operations) = verdicts(on: node, ballot, isOver: isOver, &events)
-        if let record, !operations.isEmpty { operations.append(.put(keys.node(node), json: record)) }
+        record?.heardOnlyBy = onlyListener(of: node, ballot) ?? ballot.formerOnlyListener
+        if let record, record != ballot.record || !operations.isEmpty {
+            operations.append(.put(keys.node(node), json: record))
+        }
         guard let level = presenceLevel else { return operations }
 
         // A new start is a new presence, so it does not inherit the lead.
         let isPresent = view.presence(of: node) != 0
         // A detector of release 0.2.0 would restore the presence of a paused node again and again.
-        let isTrusted = record?[level] == .trusted && !(ballot.isAway(level: level) && view.isUpgraded)
+        let isTrusted =
+            record?[level] == .trusted && !(ballot.isAway(level: level) && view.isUpgraded)
         if isTrusted, isPresent, record?.life == ballot.record?.life { return operations }
         // After the lease of presence has ended, a verdict alone may be out of date.
-        if isTrusted, isUp(node), let local = locals[node],
+        if isTrusted, isUp(node), let local = table[own: node],
             ballot.voters.contains(where: { $0.name == name && $0.opinion?[level].verdict == .trusted })
         {
             return operations + [.put(keys.presence(node), json: local.labels, lease: presenceLease)]
@@ -263,7 +270,7 @@ extension ClusterMember {
     private func verdicts(
         on node: NodeIdentity, _ ballot: ClusterBallot, isOver: Bool, _ events: inout EventWriter
     ) -> (NodeRecord?, [Transaction.Operation]) {
-        let local = locals[node]
+        let local = table[own: node]
         guard isOver || local?.opinion != nil else { return (ballot.record, []) }
         var record =
             ballot.record

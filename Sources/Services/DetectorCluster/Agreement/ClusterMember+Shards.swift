@@ -11,7 +11,7 @@ extension ClusterMember {
         let opinions = owners.filter { !view.isDeaf($0) }.map { stored.opinions[$0]?.value }
         let isMissed = opinions.contains { $0?.isMiss == true }
         let before = shards.need(of: node)
-        if let own = locals[node]?.opinion, own.isEstablished {
+        if let own = table[own: node]?.opinion, own.isEstablished {
             guard !owners.contains(name), opinions.contains(where: { $0?.isEstablished != true }) else { return nil }
             let isUp = own[0].verdict == .trusted
             if isMissed || before != nil && before != .handover {
@@ -32,6 +32,29 @@ extension ClusterMember {
             registration.value?.version != nil && !view.isDeaf(detector) && detector != name
                 && stored.opinions[detector] == nil
         }
+    }
+
+    /// The detector that hears a trusted node, if the others have waited for it in vain.
+    func onlyListener(of node: NodeIdentity, _ ballot: ClusterBallot) -> String? {
+        let listeners = ballot.voters.filter { $0.opinion?.isEstablished == true }
+        guard listeners.count == 1, let only = listeners.first, only.opinion?.isUp == true,
+            ballot.record?[0] == .trusted, !view.hasJob(node)
+        else { return nil }
+        let others = view.detectors.keys.filter { $0 != only.name }
+        let isMissed =
+            ballot.voters.contains { $0.opinion?.isMiss == true } || !others.isEmpty && others.allSatisfy(view.isDeaf)
+        return isMissed ? only.name : nil
+    }
+
+    /// Names the nodes that would be unwatched after the loss of one detector; nil if there are none.
+    var problem: String? {
+        let nodes = doubts.heardByOne.lasting
+        guard let first = nodes.min(by: { ($0.group, $0.name) < ($1.group, $1.name) }),
+            let listener = view.nodes[first]?.record.value?.heardOnlyBy
+        else { return nil }
+        let others = nodes.count > 1 ? ", and only one detector hears \(counted(nodes.count - 1, "other node"))" : ""
+        return "only the detector \(listener) hears \(first)\(others): "
+            + "join with a new invitation and restart the sender, or give all detectors the same probes"
     }
 
     /// What an operator has to mend; nil if nothing.

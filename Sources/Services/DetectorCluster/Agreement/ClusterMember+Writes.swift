@@ -10,12 +10,11 @@ extension ClusterMember {
     private static var maxExamined: Int { 2000 }
 
     /// Whether `nextTransaction` may find something without a further change.
-    var hasWork: Bool { isRegistered && !(pending.isEmpty && pendingGroups.isEmpty && notices.isEmpty) }
+    var hasWork: Bool { isRegistered && !(pending.isEmpty && pendingGroups.isEmpty && notices.pending.isEmpty) }
 
     /// The next writes. Call it again once the view has them, or if they failed.
     /// - Parameter limit: Maximum number of nodes or groups in it.
     mutating func nextTransaction(limit: Int, at now: Instant, civil: Timestamp) -> Transaction? {
-        notices.proposeNone()
         guard let definition = view.definition.value, !isNameTaken else { return nil }
         let key = keys.detector(name)
         guard isRegistered, view.detectors[name]?.value == registration else {
@@ -28,19 +27,28 @@ extension ClusterMember {
         var parts = holds(&events, limit: limit)
         if parts.isEmpty { parts = elections(definition, limit: limit) }
         if parts.isEmpty { parts = nodeWrites(definition, &events, limit: limit, at: now) }
+        var conditions: [Transaction.Condition] = []
         if parts.isEmpty {
-            parts = notices.propose(limit: limit).map {
+            // Another detector may have written the same notices.
+            conditions = [.unchanged(keys.nodeNotices, since: view.revision)]
+            notices.dropOutdated(in: table)
+            parts = notices.pending.prefix(limit).map {
                 Transaction(operations: [events.put($0, after: view.revision, in: keys)])
             }
         }
         guard !parts.isEmpty else { return nil }
-        // The fence: nothing is written by a detector that has lost its lease, or that has missed a change of votes or of the epoch.
-        return Transaction(
-            conditions: [
-                .lease(of: key, is: lease), .unchanged(keys.detectors, since: view.revision),
+        // It must not have missed a change of who has a vote.
+        return fenced(parts, if: conditions + [.unchanged(keys.detectors, since: view.revision)])
+    }
+
+    /// Nothing is written by a detector that has lost its lease, or that has missed a change of the epoch.
+    func fenced(_ parts: [Transaction], if conditions: [Transaction.Condition] = []) -> Transaction {
+        Transaction(
+            conditions: conditions + [
+                .lease(of: keys.detector(name), is: lease),
                 .revision(of: keys.definition, is: view.definition.revision),
             ],
-            // etcd counts only writes at the top towards its quota. Without this one, a cluster would go on until the disk is full.
+            // `WatchProof` needs the last writer. And an older etcd counts only writes at the top towards its quota.
             operations: [.put(keys.lastWriter, json: name)] + parts.map(Transaction.Operation.nested))
     }
 

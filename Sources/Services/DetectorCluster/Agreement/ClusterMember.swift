@@ -2,7 +2,7 @@ import DetectorService
 import HeartbeatProtocol
 import PhiAccrual
 
-/// One detector's part in a cluster: what it watches, and what it writes. Pure: it is given its detector's events, the changes in etcd, and the time.
+/// One detector's part in the votes: what it watches, and what it writes. Pure: it is given its detector's events, the changes in etcd, and the time.
 ///
 /// It compares the keys with what they should be, and proposes the difference. It does not need to know how a transaction ended: the keys are
 /// compared again, and each write is conditional on what it was derived from. So a transaction may fail, be lost, or arrive late.
@@ -24,14 +24,12 @@ struct ClusterMember: Sendable {
     var hearing = Hearing()
     private(set) var pauses = PausedNodes()
     private(set) var tokens: SeenTokens
-    /// Whether `tokens` has changed since this was last set to false.
-    var hasNewTokens = false
-    var locals: [NodeIdentity: LocalNode] = [:]
+    var table: FleetTable
     var pending = PendingNodes()
     var pendingGroups: Set<GroupName> = []
     var waits = NodeWaits()
     var requests: [ClusterLink.Request] = []
-    var ties = Ties()
+    var doubts = Doubts()
     /// When it last connected to etcd.
     var connected = Instant(nanoseconds: 0)
     var notices = PendingNotices()
@@ -50,6 +48,7 @@ struct ClusterMember: Sendable {
     ) {
         self.tokens = tokens
         (self.name, self.levels, self.retention, self.joinWithin) = (name, levels, retention, joinWithin)
+        table = FleetTable(levels: levels)
         view = ClusterView(ClusterKeys(cluster: cluster))
     }
 
@@ -66,40 +65,52 @@ struct ClusterMember: Sendable {
 
     mutating func receive(_ report: ClusterLink.Report, at now: Instant) {
         switch report {
-        case .published(let events): for event in events { receive(event, at: now) }
-        case .restored(let events): for event in events() { receive(event, at: nil) }
+        case .published(let events):
+            for event in events {
+                receive(event, at: now)
+                table.note(own: event, at: now)
+            }
+        case .restored(let events):
+            for event in events {
+                receive(event, at: nil)
+                table.note(own: event, at: now)
+            }
+        case .pauses(let rule): table.pauseRule = rule
         case .paused(let nodes): for node in nodes where isWatched(node) { pauses.insert(node, at: now) }
         case .silence(let node, let silence): note(silence, of: node)
-        case .changed, .incidents, .caughtUp, .confirm, .votes: break
+        default: break
         }
     }
 
     private mutating func receive(_ event: EventMessage, at now: Instant?) {
         guard let node = event.node else { return }
         if let change = event.amendment {
-            if change == .relabelled { locals[node]?.labels = event.labels }
+            if change == .relabelled { table[own: node]?.labels = event.labels }
             return notices.append(NodeNotice(change, node, labels: event.labels))
         }
         guard isWatched(node) else { return }
         switch event {
         case .transition(let transition):
             guard let level = levels.firstIndex(of: transition.level),
-                transition.to != .forgotten || locals[node] != nil
+                transition.to != .forgotten || table[own: node] != nil
             else { return }
-            locals[node, default: LocalNode(levels: levels.count)].apply(transition, level: level, at: now)
+            var local = table[own: node] ?? LocalNode(levels: levels.count)
+            local.apply(transition, level: level, at: now)
+            table[own: node] = local
             // It may know a job only through etcd.
             if [.learning, .trusted].contains(transition.to), !transition.isJob { hearing.noteHeartbeat() }
         case .notice(let notice):
+            if notice.code == Notice.Code.paused.rawValue, let now { pauses.insert(node, at: now) }
             guard notice.code == Notice.Code.restarted.rawValue else { return }
-            locals[node]?.apply(restart: notice)
+            table[own: node]?.apply(restart: notice)
         }
-        locals[node]?.heardAtRevision = view.revision
-        locals[node]?.awaited = nil
+        table[own: node]?.heardAtRevision = view.revision
+        table[own: node]?.awaited = nil
         // Without etcd, ever new names would fill the memory.
-        if locals[node]?.isForgotten == true, view.nodes[node] == nil {
-            locals[node] = nil
+        if table[own: node]?.isForgotten == true, view.nodes[node] == nil {
+            table[own: node] = nil
             pauses.remove(node)
-            ties.note(node, isTied: false, at: joined)
+            doubts.ties.note(node, isIncluded: false, at: joined)
             shards.note(nil, of: node, in: 0)
             return pending.remove(node)
         }
@@ -108,8 +119,8 @@ struct ClusterMember: Sendable {
 
     private mutating func note(_ silence: ClusterLink.Silence?, of node: NodeIdentity) {
         if let arrival = silence?.lastArrival { noteHeartbeat(of: node, at: arrival) }
-        if let silence, locals[node]?.missedGoodbye == .asked {
-            locals[node]?.missedGoodbye = .due(silence.joinWithin.map { silence.at + $0 })
+        if let silence, table[own: node]?.missedGoodbye == .asked {
+            table[own: node]?.missedGoodbye = .due(silence.joinWithin.map { silence.at + $0 })
             examineSoon(node)
         }
         // While the detector does not listen, heartbeats may wait in its queues.
@@ -118,9 +129,9 @@ struct ClusterMember: Sendable {
     }
 
     mutating func noteHeartbeat(of node: NodeIdentity, at arrival: Instant) {
-        guard let (since, revision) = locals[node]?.awaited, arrival > since else { return }
-        locals[node]?.heardAtRevision = revision
-        locals[node]?.awaited = nil
+        guard let (since, revision) = table[own: node]?.awaited, arrival > since else { return }
+        table[own: node]?.heardAtRevision = revision
+        table[own: node]?.awaited = nil
         examineSoon(node)
     }
 
@@ -138,33 +149,38 @@ struct ClusterMember: Sendable {
         let isNewEpoch = view.definition.value?.epoch != self.view.definition.value?.epoch
         if lease != self.lease || isNewEpoch { joined = now }
         // Its revisions say nothing about those of another epoch.
-        for node in Array(locals.keys) where isNewEpoch {
-            locals[node]?.heardAtRevision = 0
-            locals[node]?.awaited = nil
+        for node in table.ownNodes where isNewEpoch {
+            table[own: node]?.heardAtRevision = 0
+            table[own: node]?.awaited = nil
         }
         (self.view, self.lease) = (view, lease)
         tokens.noteAll(in: view)
-        hasNewTokens = true
         pendingGroups = Set(view.groups.keys)
         followDetectors(at: now)
     }
 
-    mutating func apply(_ changes: [KeyVersion], at now: Instant) {
+    /// - Returns: The changes that this version knows, with what they mean.
+    @discardableResult
+    mutating func apply(_ changes: [KeyVersion], at now: Instant) -> [KeyChange] {
+        var known: [KeyChange] = []
         var detectorsChanged = false
         for change in changes {
-            switch view.apply(change) {
+            guard let meaning = view.apply(change) else { continue }
+            known.append((meaning, change))
+            switch meaning {
             case .detector: detectorsChanged = true
             case .node(let node), .opinion(let node, _), .record(.forgotten(let node)): examineSoon(node)
             case .leader(let group):
                 pendingGroups.insert(group)
-                if tokens.note(view.groups[group]?.leader, of: group) { hasNewTokens = true }
+                _ = tokens.note(view.groups[group]?.leader, of: group)
             case .presence(let node):
                 examineSoon(node)
                 pendingGroups.insert(GroupName(node.group))
-            case .definition, .formerLife, .hold, .record, .member, .sender, .alerts, nil: break
+            case .definition, .formerLife, .hold, .record, .member, .sender, .alerts, .report, .olderPings, .runs: break
             }
         }
         if detectorsChanged { followDetectors(at: now) }
+        return known
     }
 
     /// Without etcd, a detector keeps its shards. If it has none yet, it watches all.
@@ -176,7 +192,8 @@ struct ClusterMember: Sendable {
     mutating func advance(to now: Instant) {
         guard now >= nextSweep else { return }
         nextSweep = now + .seconds(1)
-        ties.advance(to: now)
+        doubts.advance(to: now)
+        notices.advance(to: now)
         if areNeedsKnown { changeShards { $0.followNeeds(at: now) } }
         hearing.note(isAlone: view.detectors.keys.allSatisfy(view.isDeaf), for: joinWithin, at: now)
         if presenceLevel != nil { requests += pauses.dequeueDue(at: now).map(ClusterLink.Request.reportSilence) }
@@ -193,7 +210,10 @@ struct ClusterMember: Sendable {
             replicas: view.definition.value?.replicas ?? 1)
         let owned = owners.shards(of: name)
         changeShards { $0.own(owned, at: now) }
-        for node in Set(view.nodes.keys).union(locals.keys).union(shards.needingNodes) { examineSoon(node) }
+        for node in Set(view.nodes.keys).union(table.ownNodes + doubts.heardByOne.lasting + doubts.unheard.lasting)
+            .union(
+                shards.needingNodes)
+        { examineSoon(node) }
         areNeedsKnown = pending.isEmpty
     }
 
@@ -202,8 +222,8 @@ struct ClusterMember: Sendable {
         change(&shards)
         guard let all = shards.all, all != before else { return }
         requests.append(.watch(all))
-        for node in Array(locals.keys) where !isWatched(node) {
-            locals[node] = nil
+        for node in table.ownNodes where !isWatched(node) {
+            table[own: node] = nil
             pauses.remove(node)
             examineSoon(node)
         }
@@ -211,7 +231,7 @@ struct ClusterMember: Sendable {
     }
 
     mutating func examineSoon(_ node: NodeIdentity, isUrgent: Bool = false) {
-        let (own, record) = (locals[node]?.opinion, view.nodes[node]?.record.value)
+        let (own, record) = (table[own: node]?.opinion, view.nodes[node]?.record.value)
         let isDisputed = own.flatMap { record.map($0.contradicts) }
         pending.insert(node, isUrgent: isUrgent || isDisputed == true)
     }

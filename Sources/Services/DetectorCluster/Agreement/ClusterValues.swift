@@ -54,7 +54,8 @@ struct Registration: Codable, Hashable, Sendable {
     /// Groups whose suspicions it holds.
     var holds: [GroupName] = []
     /// Of the layout of keys. Nil for release 0.2.0, which knows one lease of presence, only opinions on leases, and no search.
-    var version: Int? = 2
+    /// With version 2, a detector knows neither `runs` nor `reports`.
+    var version: Int? = 3
     /// See `Hearing`. Nil stands for false.
     var isDeaf: Bool?
     /// Since when some detector of the cluster has always listened, in Unix nanoseconds. Nil until this one has caught up.
@@ -69,6 +70,19 @@ struct Registration: Codable, Hashable, Sendable {
     }
 
     func isHolding(_ scope: GroupName) -> Bool { holds.contains(.all) || holds.contains(scope) }
+}
+
+/// What a detector tells the others about itself. Unlike a change of its registration, a new report affects no vote.
+struct MemberReport: Codable, Hashable, Sendable {
+    var clock: ClusterClock.Reading
+    var hasReceivers: Bool
+    var problems: [String]
+    var warning: String?
+
+    private enum CodingKeys: String, CodingKey {
+        case clock, problems, warning
+        case hasReceivers = "has_receivers"
+    }
 }
 
 /// What one detector says about one node.
@@ -116,10 +130,13 @@ struct NodeRecord: Codable, Hashable, Sendable {
     var verdicts: [Verdict]
     /// The node's timeout at the last verdict of each level, in seconds. A new owner waits that long for it.
     var timeouts: [Double?] = []
+    /// The one detector that has heard the node while others waited for it in vain.
+    var heardOnlyBy: String?
 
     private enum CodingKeys: String, CodingKey {
         case incarnation, former, life, verdicts
         case timeouts = "timeout_seconds"
+        case heardOnlyBy = "heard_only_by"
     }
 
     subscript(level: Int) -> Verdict { verdicts.indices.contains(level) ? verdicts[level] : .new }

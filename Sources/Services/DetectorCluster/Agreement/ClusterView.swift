@@ -27,11 +27,14 @@ struct ClusterView: Sendable {
     private(set) var records: [SharedRecord.Name: KeyVersion] = [:]
     /// The detectors that should be registered, each with the address of its `listen`, or an empty text.
     private(set) var members: [String: String] = [:]
+    private(set) var reports: [String: MemberReport] = [:]
+    /// The keys with the pings of each job, in the order of their revisions.
+    private(set) var runs: [NodeIdentity: [KeyVersion]] = [:]
     private(set) var sender = Stored<String>()
     private(set) var alerts: [UInt8]?
     /// How many keys of presence and leaders each lease has.
     private(set) var leases: [Int64: Int] = [:]
-    private var lastWriter: KeyVersion?
+    private(set) var lastWriter: KeyVersion?
     private var lastChange: KeyVersion?
 
     /// For each write with a lease, etcd checks a role's right to all keys of that lease. So each should have few.
@@ -43,6 +46,11 @@ struct ClusterView: Sendable {
 
     /// Whether no detector of release 0.2.0 is registered. Until then, all keep to what that one understands.
     var isUpgraded: Bool { detectors.values.allSatisfy { $0.value?.version != nil } }
+    /// The registered detectors that are older than version 0.6.
+    var olderDetectors: [String] { detectors.compactMap { $1.value?.version ?? 0 < 3 ? $0 : nil } }
+    func hasJob(_ node: NodeIdentity) -> Bool { records[.job(node)] != nil || runs[node] != nil }
+
+    var epoch: UInt64 { definition.value?.epoch ?? 0 }
     var missingMembers: [String] { members.keys.filter { detectors[$0] == nil }.sorted() }
     func isDeaf(_ detector: String) -> Bool { detectors[detector]?.value?.isDeaf == true }
 
@@ -95,6 +103,7 @@ struct ClusterView: Sendable {
     @discardableResult
     mutating func apply(_ version: KeyVersion) -> ClusterKeys.Meaning? {
         revision = max(revision, version.revision)
+        guard !version.key.hasPrefix(keys.feed.start) else { return nil }
         let (meaning, exists) = (keys.meaning(of: version.key), version.value != nil)
         if version.key == keys.lastWriter { lastWriter = version }
         if meaning != nil, version.revision >= lastChange?.revision ?? 0 { lastChange = version }
@@ -113,9 +122,14 @@ struct ClusterView: Sendable {
             change(GroupName(node.group)) { $0.present[node] = exists ? Stored(version) : nil }
         case .record(let name): records[name] = exists ? version : nil
         case .member(let name): members[name] = exists ? Stored<String>(version).value ?? "" : nil
+        case .report(let name): reports[name] = Stored(version).value
+        case .runs(let node):
+            let others = (runs[node] ?? []).filter { $0.key != version.key }
+            let all = (exists ? others + [version] : others).sorted { $0.revision < $1.revision }
+            runs[node] = all.isEmpty ? nil : all
         case .sender: sender = Stored(version)
         case .alerts: alerts = version.value
-        case nil: break
+        case .olderPings, nil: break
         }
         return meaning
     }

@@ -1,28 +1,56 @@
 import HeartbeatProtocol
+import PhiAccrual
 
-/// Notices that this detector has yet to pass to the cluster's feed.
+/// The notices of this detector that the cluster's feed lacks.
 ///
-/// No key shows whether a notice was written, so a notice is proposed until a transaction with it has succeeded. If an answer of
-/// etcd is lost, the notice is written twice, which does no harm.
+/// Each detector of a node has the same notices, and the fastest one writes them. Each notice in the feed then stands for one equal
+/// notice of this detector, whether that was earlier or is still to come.
 struct PendingNotices: Sendable {
     /// Without etcd, further notices are not passed on.
     private static let maxCount = 10_000
+    /// A detector that is slower than this writes its notice again.
+    private static let memory = Duration.seconds(30)
 
-    private var notices: [NodeNotice] = []
-    /// How many of the first notices the last transaction had.
-    private var proposedCount = 0
+    private(set) var pending: [NodeNotice] = []
+    /// When the feed had the notices that this detector has not had yet.
+    private var foreign: [NodeNotice: [Instant]] = [:]
 
-    var isEmpty: Bool { notices.isEmpty }
-
-    mutating func append(_ notice: NodeNotice) { if notices.count < Self.maxCount { notices.append(notice) } }
-
-    mutating func propose(limit: Int) -> [NodeNotice] {
-        proposedCount = min(limit, notices.count)
-        return Array(notices.prefix(proposedCount))
+    mutating func append(_ notice: NodeNotice) {
+        if foreign[notice.essence]?.popLast() == nil, pending.count < Self.maxCount { pending.append(notice) }
     }
 
-    mutating func proposeNone() { proposedCount = 0 }
+    /// - Parameter now: Nil if the event is a part of the state, and may be old.
+    mutating func note(common event: EventMessage, at now: Instant?) {
+        guard let change = event.amendment, let node = event.node else { return }
+        let essence = NodeNotice(change, node, labels: event.labels).essence
+        if let index = pending.firstIndex(where: { $0.node == node && $0.essence == essence }) {
+            pending.remove(at: index)
+        } else if let now, foreign.count < Self.maxCount {
+            foreign[essence, default: []].append(now)
+        }
+    }
 
-    /// The last transaction has succeeded.
-    mutating func noteCommit() { notices.removeFirst(exchange(&proposedCount, with: 0)) }
+    /// A notice that comes late must not undo what has happened since.
+    mutating func dropOutdated(in table: FleetTable) {
+        pending.removeAll { notice in
+            guard let own = table[own: notice.node] else { return false }
+            return notice.change == .relabelled && own.labels != notice.labels
+                || notice.change == .runSucceeded && own.transitions[0]?.to == .suspected
+        }
+    }
+
+    mutating func advance(to now: Instant) {
+        foreign = foreign.mapValues { $0.filter { now - $0 < Self.memory } }.filter { !$0.value.isEmpty }
+    }
+}
+
+extension NodeNotice {
+    /// The part that is the same at all detectors.
+    fileprivate var essence: NodeNotice {
+        switch change {
+        case .relabelled: self
+        case .runFailed(let reason, _): NodeNotice(.runFailed(reason: reason), node)
+        default: NodeNotice(change, node)
+        }
+    }
 }

@@ -12,14 +12,16 @@ struct WatchedShards: Sendable {
         case search(since: Instant)
     }
     /// With the end of the handover for those that it does not own. Nil before the first are known.
-    private var ends: [UInt8: Instant?]?
+    private var ends: [UInt8: Instant?]? {
+        didSet { if ends != oldValue { all = ends.map { Set($0.keys) } } }
+    }
     private var needs: [NodeIdentity: (need: Need, shard: UInt8)] = [:]
 
     /// How long a detector at least watches a shard that it does not own. A new owner hears most nodes three times meanwhile.
     static let handover = Duration.seconds(15)
 
     /// Nil before the first are known.
-    var all: Set<UInt8>? { ends.map { Set($0.keys) } }
+    private(set) var all: Set<UInt8>?
     var count: Int { ends?.count ?? 0 }
     func contains(_ shard: UInt8) -> Bool { ends.map { $0[shard] != nil } ?? true }
 
@@ -38,7 +40,7 @@ struct WatchedShards: Sendable {
 
     /// Adds the shards in which a node needs this detector, and ends the handover of others.
     mutating func followNeeds(at now: Instant) {
-        guard let ends else { return }
+        guard let ends, !needs.isEmpty || ends.values.contains(where: { $0 != nil }) else { return }
         let needed = Set(needs.values.lazy.map(\.shard))
         var next = ends.filter { needed.contains($0.key) || $0.value.map { $0 > now } ?? true }
         for shard in needed where next[shard] == nil { next[shard] = now + Self.handover }

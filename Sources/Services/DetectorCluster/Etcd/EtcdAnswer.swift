@@ -52,6 +52,8 @@ struct EtcdAnswer: Decodable {
     var responses: [Response]?
     var events: [Event]?
     var canceled: Bool?
+    /// Whether further events of the same answer follow.
+    var fragment: Bool?
     var cancelReason: String?
     var compactRevision: Revision?
     var leaseID: String?
@@ -60,7 +62,7 @@ struct EtcdAnswer: Decodable {
     var version: String?
 
     private enum CodingKeys: String, CodingKey {
-        case header, kvs, more, count, succeeded, responses, events, canceled, token
+        case header, kvs, more, count, succeeded, responses, events, canceled, fragment, token
         case cancelReason = "cancel_reason"
         case compactRevision = "compact_revision"
         case leaseID = "ID"

@@ -19,6 +19,8 @@ package struct EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
         case leaderChanged
         /// With the option of etcd that sets the limit.
         case tooLarge(limit: String)
+        /// The gateway of an early etcd 3.4 passes on at most 4 MB.
+        case largeAnswer
         case other(String)
 
         /// etcd's codes do not tell these apart, but its messages do, and its own clients rely on them.
@@ -61,6 +63,8 @@ package struct EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
             case .compacted: "etcd at \(endpoint) has compacted a revision that was being read"
             case .tooLarge(let limit):
                 "etcd at \(endpoint) refuses the verdict of one node, with its labels, as too large: raise its \(limit)"
+            case .largeAnswer:
+                "etcd at \(endpoint) cannot send an answer of this size through its gateway: upgrade etcd"
             case .other(let message): "etcd at \(endpoint) refused a request: \(message)"
             }
         return text.escapingControls

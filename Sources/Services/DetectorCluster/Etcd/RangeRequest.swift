@@ -4,6 +4,8 @@ struct RangeRequest: Encodable {
     private let limit: Int
     private let revision: Int64
     private let isCountOnly: Bool
+    /// Keys that were last written before this revision are left out.
+    var minRevision: Int64 = 0
 
     /// - Parameters:
     ///   - limit: 0 is none.
@@ -16,6 +18,7 @@ struct RangeRequest: Encodable {
         case key, limit, revision
         case end = "range_end"
         case isCountOnly = "count_only"
+        case minRevision = "min_mod_revision"
     }
 
     func encode(to encoder: any Encoder) throws {
@@ -26,5 +29,6 @@ struct RangeRequest: Encodable {
         try fields.encode("\(limit)", forKey: .limit)
         try fields.encode("\(revision)", forKey: .revision)
         try fields.encode(isCountOnly, forKey: .isCountOnly)
+        if minRevision > 0 { try fields.encode("\(minRevision)", forKey: .minRevision) }
     }
 }

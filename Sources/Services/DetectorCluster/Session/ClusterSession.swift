@@ -1,147 +1,214 @@
-import DetectorService
 import HeartbeatProtocol
 import PhiAccrual
 
-/// Keeps a member's copy of the keys true, renews the leases, and commits what the member proposes.
+/// Carries out the orders of a `ClusterPart` at etcd: it reads and watches the keys, renews the leases, and commits transactions.
 ///
-/// It never waits, and has no clock or connection but those of its store. So tests run it in virtual time.
+/// It has no clock or connection but those of its store. So tests run it in virtual time.
 struct ClusterSession<Store: ClusterStore> {
-    var member: ClusterMember
-    /// Nil for a member that only votes.
-    var sharing: ClusterSharing?
-    private(set) var identity: ClusterIdentity
-    /// Nil before the first, and after its end.
-    private(set) var lease: Int64?
-    /// Whether the last turn wrote, or found nothing to write.
-    private(set) var isWorking = false
-    /// Longer than the lease of an earlier run can last, with a change of etcd's leader. etcd may grant more than it is asked for.
-    private(set) var nameTimeout = Duration.seconds(12)
+    typealias Send = (EtcdNews) -> Void
+
     private let etcd: Store
+    private let keys: ClusterKeys
+    private let name: String
+    private var identity: ClusterIdentity
+    /// Nil before the first, and after its end. etcd may grant more time than it is asked for.
+    private(set) var lease: (id: Int64, time: Duration)?
     private var nextRenewal = Instant(nanoseconds: .min)
     private var nextProbe = Instant(nanoseconds: .min)
+    private var nextUsageCheck = Instant(nanoseconds: .min)
     private var presence = PresenceLeases()
-    private var batch = BatchLimit()
-    private var needsSnapshot = true
-    /// The last epoch of the member's copy.
+    private var lastCheck: (leases: [Int64], at: Instant)
+    private var limits = WriteLimits()
+    /// Nil unless it watches.
+    private var proof: WatchProof?
+    private var needsCopy = true
+    /// The epoch of the last copy.
     private var epoch: UInt64 = 0
     /// Whether etcd has lost revisions of that epoch.
     private var isRolledBack = false
-    /// The next transaction waits until the watch has brought the last one, or for a moment if that had no effect.
-    private var awaited: (revision: Int64?, until: Instant)?
     /// Transactions in a row that had no effect.
     private var misses = 0
-    /// Whether the last transaction was one of `sharing`.
-    private var hasShared = false
-    private var nameTakenSince: Instant?
-    /// From other detectors.
-    private var pings: [Ping] = []
+    /// Whether a watch has stalled, and no later one has brought a change.
+    private var hasStalled = false
 
     private static var leaseSeconds: Int { 5 }
     /// Other detectors do not win so many races. The copy must be wrong.
     private static var maxMisses: Int { 200 }
+    /// The detector has no vote until it has read these, which takes some seconds.
+    private static var maxMissedRevisions: Int64 { 20_000 }
 
-    init(_ member: ClusterMember, _ identity: ClusterIdentity, etcd: Store) {
-        (self.member, self.identity, self.etcd) = (member, identity, etcd)
+    init(name: String, _ identity: ClusterIdentity, etcd: Store) {
+        self.name = name
+        self.identity = identity
+        self.etcd = etcd
+        keys = ClusterKeys(cluster: identity.cluster)
+        lastCheck = ([], etcd.now)
     }
 
-    /// Call `join` next.
-    mutating func note(_ error: EtcdError) {
-        if error.reason == .compacted { needsSnapshot = true }
+    /// Call it when an order or bytes of the watch have arrived, and ten times a second.
+    mutating func turn(_ orders: [EtcdOrder], send: Send) {
+        do {
+            var check: EtcdOrder.Check?
+            for order in orders {
+                switch order {
+                case .join(let join): try self.join(join, send)
+                case .check(let latest): if proof != nil { check = latest }
+                case .commit(let transaction, let hasSharedValues):
+                    guard proof != nil else { continue }
+                    let revision = try commit(transaction, hasSharedValues: hasSharedValues)
+                    send(.committed(revision: revision, limits))
+                }
+            }
+            if let check { try perform(check, send) }
+            if proof != nil { try follow(send) }
+        } catch let error as EtcdError {
+            if error.reason == .compacted { needsCopy = true }
+            let isAway = etcd.failOver()
+            interrupt(.failure(error, isAway: isAway), send)
+            if isAway { etcd.backOff() }
+        } catch {
+            interrupt((error as? ClusterRefusal).map { .refusal($0) } ?? .outdated, send)
+            etcd.backOff()
+        }
+    }
+
+    /// Ends the lease, so that the others take over at once.
+    mutating func leave(after orders: [EtcdOrder]) {
+        guard proof != nil, let lease else { return }
+        if case .commit(let transaction, _) = orders.last { _ = try? etcd.commit(transaction) }
+        try? etcd.revoke(lease.id)
+    }
+
+    private mutating func interrupt(_ interruption: EtcdNews.Interruption, _ send: Send) {
+        proof = nil
+        etcd.stopWatching()
+        send(.interrupted(interruption))
     }
 
     // MARK: Joining
 
     /// Checks the definition and etcd's history, gets a lease, reads all keys if necessary, and begins to watch them.
-    ///
-    /// - Parameter onPage: Called now and then while it reads.
-    /// - Returns: False if it has to begin anew.
-    /// - Throws: `EtcdError` or `ClusterRefusal`.
-    mutating func join(onPage: (inout Self) -> Void) throws -> Bool {
-        (awaited, nameTakenSince, isWorking) = (nil, nil, false)
-        let (version, present) = try etcd.read(member.keys.definition, at: 0)
-        if !isRolledBack, try !hasSameHistory(upTo: present) { (isRolledBack, needsSnapshot) = (true, true) }
+    private mutating func join(_ order: EtcdOrder.Join, _ send: Send) throws {
+        try etcd.connect()
+        let (version, present) = try etcd.read(keys.definition, at: 0)
+        if !isRolledBack, try !hasHistory(of: order.view, upTo: present) { isRolledBack = true }
         let stored = Stored<ClusterDefinition>(version)
         guard stored.exists else {
-            var definition = identity.newDefinition(at: etcd.civilTime)
-            if isRolledBack || present < member.tokens.highest { beginEpoch(of: &definition) }
-            return try define(definition, inPlaceOf: stored)
+            let beginsEpoch = isRolledBack || present < order.tokens.highest
+            return try define(
+                identity.newDefinition(at: order.time), beginsEpoch: beginsEpoch, inPlaceOf: stored, order, send)
         }
-        var definition = try identity.admit(to: stored.value)
+        let definition = try identity.admit(to: stored.value)
         try probe()
         nextRenewal = etcd.now
-        if try !renewIfDue() {
-            let granted = try etcd.grantLease(0, seconds: Self.leaseSeconds)
-            (lease, nameTimeout, needsSnapshot) = (granted.id, granted.time * 2 + .seconds(2), true)
+        if lease != nil, try !renewIfDue() { return interrupt(.leaseEnded, send) }
+        let known = order.view.definition
+        if lease == nil || isRolledBack || known.value != definition || known.revision != stored.revision {
+            needsCopy = true
         }
-        if needsSnapshot || member.view.definition.value != definition
-            || member.view.definition.revision != stored.revision
-        {
-            needsSnapshot = true
-            let view = try readAll(definition, onPage)
-            guard let lease, view.definition.revision == stored.revision else { return false }
+        if lease == nil { lease = try etcd.grantLease(0, seconds: Self.leaseSeconds) }
+
+        var copy: EtcdNews.Copy?
+        if needsCopy {
+            var read = try readAll(definition)
+            guard read.view.definition.revision == stored.revision else { return interrupt(.outdated, send) }
             // A later epoch means that another detector has noticed already.
-            if definition.epoch <= epoch && (isRolledBack || view.isBehind(member.view))
-                || member.tokens.areAhead(of: view)
+            if definition.epoch <= epoch && (isRolledBack || read.view.isBehind(order.view))
+                || order.tokens.areAhead(of: read.view)
             {
-                beginEpoch(of: &definition)
-                return try define(definition, inPlaceOf: stored)
+                return try define(definition, beginsEpoch: true, inPlaceOf: stored, order, send)
             }
-            (epoch, needsSnapshot, isRolledBack, misses) = (definition.epoch, false, false, 0)
-            presence = PresenceLeases()
-            sharing?.noteNewCopy()
-            member.replace(view, lease: lease, at: etcd.now)
+            read.isContinuous = try readMissedEvents(after: order.position, before: read, definition, send)
+            copy = read
         }
-        member.connected = etcd.now
-        etcd.watch(member.keys.state, after: member.view.revision)
-        return true
+        guard let lease else { return interrupt(.leaseEnded, send) }
+        if copy != nil { presence = PresenceLeases() }
+        epoch = definition.epoch
+        needsCopy = false
+        isRolledBack = false
+        misses = 0
+        lastCheck = ([], etcd.now)
+        let revision = (copy?.view ?? order.view).revision
+        proof = WatchProof(after: revision)
+        etcd.watch(keys.all, after: revision)
+        send(.joined(copy, lease: lease.id, leaseTime: lease.time, limits))
     }
 
     /// After a restore from a snapshot, etcd uses revisions again, and other programs may have used them up to the present one.
-    private mutating func hasSameHistory(upTo present: Int64) throws(EtcdError) -> Bool {
-        guard present >= member.view.revision else { return false }
+    private mutating func hasHistory(of view: ClusterView, upTo present: Int64) throws(EtcdError) -> Bool {
+        guard present >= view.revision else { return false }
         do throws(EtcdError) {
-            for change in member.view.lastChanges {
-                let found = try etcd.read(change.key, at: member.view.revision).version
+            for change in view.lastChanges {
+                let found = try etcd.read(change.key, at: view.revision).version
                 guard found == (change.value == nil ? nil : change) else { return false }
             }
         } catch {
             guard error.reason == .compacted else { throw error }
-            needsSnapshot = true
+            needsCopy = true
         }
         return true
     }
 
-    private mutating func readAll(_ definition: ClusterDefinition, _ onPage: (inout Self) -> Void) throws
-        -> ClusterView
-    {
-        var (view, isLong) = (ClusterView(member.keys), false)
-        let revision = try etcd.read(member.keys.state) { page in
-            for version in page { view.apply(version) }
-            onPage(&self)
-            _ = try renewIfDue()
-            // It does not know yet which leases are in use.
-            if isLong, definition.presence != nil {
-                try presence.renew(ClusterView.presenceLeases(of: definition), in: etcd)
+    private mutating func readAll(_ definition: ClusterDefinition) throws -> EtcdNews.Copy {
+        var copy = EtcdNews.Copy(view: ClusterView(keys))
+        let start = etcd.now
+        let revision = try etcd.read(keys.all) { page in
+            for version in page {
+                copy.view.apply(version)
+                if version.key == keys.incidents { copy.incidents = SharedHistory.incidents(in: version) }
             }
-            isLong = true
+            copy.events += keys.events(in: page.filter { $0.key != keys.history }, epoch: definition.epoch)
+            try renewWhileReading(since: start, definition)
         }
-        view.revision = revision
-        return view
+        copy.view.revision = revision
+        copy.events = copy.events.inOrder(epoch: definition.epoch)
+        return copy
     }
 
-    private func beginEpoch(of definition: inout ClusterDefinition) {
-        definition.beginEpoch(after: epoch, highestToken: member.tokens.highest, at: etcd.civilTime)
+    /// - Returns: False if etcd no longer has all of them, or they are too many.
+    private mutating func readMissedEvents(
+        after position: FeedPosition?, before copy: EtcdNews.Copy, _ definition: ClusterDefinition, _ send: Send
+    ) throws -> Bool {
+        let position = position ?? FeedPosition(epoch: definition.epoch, revision: 0)
+        guard position.epoch == definition.epoch, position.revision <= copy.view.revision else { return false }
+        guard let end = copy.view.lastWriter?.revision, end > position.revision else { return true }
+        let first = max(position.revision, end - Self.maxMissedRevisions)
+        let start = etcd.now
+        do {
+            // The range has the last writer, so that the watch is sure to reach the end.
+            try etcd.replay(KeyRange(start: keys.lastWriter, end: keys.feed.end), after: first, upTo: end) { page in
+                if let last = page.last {
+                    let events = keys.events(in: page, epoch: definition.epoch).map(\.message)
+                    send(.missed(events, upTo: FeedPosition(epoch: definition.epoch, revision: last.revision)))
+                }
+                try renewWhileReading(since: start, definition)
+            }
+        } catch let error as EtcdError where error.reason == .compacted {
+            return false
+        }
+        return first == position.revision
     }
 
-    /// - Returns: False: this or another detector has written a definition, which is to be read.
-    private func define(_ definition: ClusterDefinition, inPlaceOf stored: Stored<ClusterDefinition>) throws(EtcdError)
-        -> Bool
-    {
-        let key = member.keys.definition
+    private mutating func renewWhileReading(since start: Instant, _ definition: ClusterDefinition) throws(EtcdError) {
+        _ = try renewIfDue()
+        // It does not know yet which leases are in use.
+        if etcd.now - start > .milliseconds(500), definition.presence != nil {
+            try presence.renew(ClusterView.presenceLeases(of: definition), in: etcd)
+        }
+    }
+
+    /// Afterwards, this or another detector has written a definition, which is to be read.
+    private mutating func define(
+        _ definition: ClusterDefinition, beginsEpoch: Bool, inPlaceOf stored: Stored<ClusterDefinition>,
+        _ order: EtcdOrder.Join, _ send: Send
+    ) throws(EtcdError) {
+        var definition = definition
+        if beginsEpoch { definition.beginEpoch(after: epoch, highestToken: order.tokens.highest, at: order.time) }
         _ = try etcd.commit(
             Transaction(
-                conditions: [.revision(of: key, is: stored.revision)], operations: [.put(key, json: definition)]))
-        return false
+                conditions: [.revision(of: keys.definition, is: stored.revision)],
+                operations: [.put(keys.definition, json: definition)]))
+        interrupt(.outdated, send)
     }
 
     /// Fails if etcd is full, or the user may only read. The detector then lets its leases end, so that all readers notice.
@@ -151,116 +218,85 @@ struct ClusterSession<Store: ClusterStore> {
         nextProbe = etcd.now + .seconds(5)
         _ = try etcd.commit(
             Transaction(
-                conditions: [.revision(of: member.keys.lastWriter, is: .max)],
-                operations: [.put(member.keys.lastWriter, json: member.name)]))
+                conditions: [.revision(of: keys.lastWriter, is: .max)], operations: [.put(keys.lastWriter, json: name)])
+        )
     }
 
     /// - Returns: False if the detector has no lease.
     private mutating func renewIfDue() throws(EtcdError) -> Bool {
         guard etcd.now >= nextRenewal else { return lease != nil }
-        nextRenewal = etcd.now + .seconds(1)
-        if let own = lease, try !etcd.keepAlive(own) { lease = nil }
+        nextRenewal = etcd.now + .milliseconds(500)
+        if let own = lease, try !etcd.keepAlive(own.id) { lease = nil }
         return lease != nil
     }
 
     // MARK: Taking part
 
-    /// Renews the leases, and applies the changes that have arrived.
-    /// - Returns: False if it has to join again.
-    mutating func follow() throws(EtcdError) -> Bool {
-        guard try renewIfDue(), let definition = member.view.definition.value else { return false }
-        let revision = member.view.definition.revision
-        let changes = try etcd.dequeueChanges()
-        let (folder, own) = (member.keys.pings.start, member.keys.pings(at: member.name))
-        for change in changes where change.key.hasPrefix(folder) && change.key != own {
-            pings += change.value.map(SharedPing.pings) ?? []
-        }
-        member.apply(changes, at: etcd.now)
-        guard member.view.definition.revision == revision, !needsSnapshot else {
-            needsSnapshot = true
-            return false
-        }
-        sharing?.follow(changes, for: &member, at: etcd.now)
+    private mutating func perform(_ check: EtcdOrder.Check, _ send: Send) throws(EtcdError) {
+        guard try renewIfDue() else { return interrupt(.leaseEnded, send) }
         if etcd.now >= nextProbe { try probe() }
-        let inUse = member.view.leases
-        try presence.renew(ClusterView.presenceLeases(of: definition).filter { inUse[$0] != nil }, in: etcd)
-        return true
-    }
-
-    mutating func receive(_ report: ClusterLink.Report, at now: Instant) {
-        member.receive(report, at: now)
-        sharing?.receive(report, for: member, at: now)
-    }
-
-    mutating func dequeuePings() -> [Ping] { exchange(&pings, with: []) }
-
-    /// Writes pings to this detector's key for them. Each value replaces the one before, and the watch of every detector brings all.
-    /// - Returns: False without a lease.
-    func share(_ pings: [Ping]) throws(EtcdError) -> Bool {
-        guard let lease else { return false }
-        let key = member.keys.pings(at: member.name)
-        return try etcd.commit(Transaction(operations: [.put(key, json: pings.map(SharedPing.init), lease: lease)]))
-            != nil
-    }
-
-    /// Commits at most one transaction.
-    /// - Returns: How long to wait for changes at most; nil if there is nothing to do without them.
-    /// - Throws: `EtcdError` or `ClusterRefusal`.
-    mutating func act() throws -> Duration? {
-        let now = etcd.now
-        isWorking = false
-        member.advance(to: now)
-        nameTakenSince = member.isNameTaken ? nameTakenSince ?? now : nil
-        if let since = nameTakenSince, now - since > nameTimeout { throw identity.refusal(ofName: member.name) }
-        if let revision = awaited?.revision, member.view.revision >= revision { awaited = nil }
-        if let last = awaited, now >= last.until {
-            guard last.revision == nil else { throw etcd.error(.unreachable("its watch is silent")) }
-            awaited = nil
+        let (version, present) = try etcd.read(keys.lastWriter, at: 0)
+        proof?.expect(version?.revision ?? 0, for: check, present: present, at: etcd.now)
+        send(.renewed(check))
+        if etcd.now >= nextUsageCheck {
+            nextUsageCheck = etcd.now + .seconds(30)
+            if let share = etcd.usedShareOfQuota() { send(.usage(share)) }
         }
-        // Its opinions may be about nodes that were forgotten while it was away.
-        if sharing?.records.isCatchingUp == true { return .milliseconds(20) }
-        if awaited == nil { try write(at: now) }
-        return awaited.map { $0.until - now } ?? (member.hasWork ? .zero : nil)
+        lastCheck = (check.presenceLeases, etcd.now)
     }
 
-    private mutating func write(at now: Instant) throws(EtcdError) {
-        // The two take turns, so that neither many jobs nor many verdicts keep the others waiting.
-        let isTurnOfVotes = hasShared && member.hasWork
-        let shared =
-            isTurnOfVotes
-            ? nil : sharing?.nextTransaction(for: member, limit: batch.count, at: now, time: etcd.civilTime)
-        hasShared = shared != nil
-        guard let transaction = shared ?? member.nextTransaction(limit: batch.count, at: now, civil: etcd.civilTime)
-        else {
-            if !member.hasWork { (isWorking, misses) = (true, 0) }
-            return
+    private mutating func follow(_ send: Send) throws(EtcdError) {
+        let changes = try etcd.dequeueChanges()
+        if changes.contains(where: { $0.key == keys.definition }) || misses >= Self.maxMisses { needsCopy = true }
+        // Changes must not pile up before a detector that hangs.
+        guard !needsCopy, etcd.now - lastCheck.at < .seconds(10) else { return interrupt(.outdated, send) }
+        if let last = changes.last {
+            hasStalled = false
+            proof?.noteChanges(upTo: last.revision, at: etcd.now)
+            send(.changes(changes))
         }
-        for id in transaction.leases where id != lease { try presence.prepare(id, in: etcd) }
+        if let (check, present) = proof?.dequeueProven() {
+            if check.isWorking { etcd.noteSuccess() }
+            send(.current(check, revision: present))
+        }
+        if proof?.isStalled(at: etcd.now) == true {
+            // If a new watch is no better, the others must get this detector's duties.
+            if exchange(&hasStalled, with: true), let lease { try etcd.revoke(lease.id) }
+            throw etcd.error(.unreachable("its watch is silent"))
+        }
+        if etcd.now - lastCheck.at < .seconds(2) { try presence.renew(lastCheck.leases, in: etcd) }
+    }
+
+    /// - Returns: Its revision; nil if it had no effect.
+    private mutating func commit(_ transaction: Transaction, hasSharedValues: Bool) throws(EtcdError) -> Int64? {
+        for id in transaction.leases(below: [keys.presence, keys.leaders]) { try presence.prepare(id, in: etcd) }
         let start = etcd.now
         do throws(EtcdError) {
             let revision = try etcd.commit(transaction)
-            batch.noteSuccess(after: etcd.now - start)
-            if revision != nil, !hasShared { member.notices.noteCommit() }
-            if revision != nil, hasShared { sharing?.noteCommit() }
-            (isWorking, misses) = (true, revision == nil ? misses + 1 : 0)
-            if misses >= Self.maxMisses { needsSnapshot = true }
-            awaited = (revision, etcd.now + (revision == nil ? .milliseconds(20) : .seconds(5)))
+            limits.noteSuccess(after: etcd.now - start)
+            misses = revision == nil ? misses + 1 : 0
+            if let revision { proof?.expect(revision, at: etcd.now) }
+            return revision
         } catch {
             // A lease may have ended sooner than it should.
             if case .other = error.reason { presence = PresenceLeases() }
-            if hasShared, error.reason == .tooLarge(limit: "--max-request-bytes"), sharing?.shrink() == true { return }
-            guard batch.noteFailure(error.reason, after: etcd.now - start) else { throw error }
+            if hasSharedValues, error.reason == .tooLarge(limit: "--max-request-bytes"), limits.shrinkValues() {
+                return nil
+            }
+            guard limits.noteFailure(error.reason, after: etcd.now - start) else { throw error }
+            return nil
         }
     }
 }
 
 extension Transaction {
-    /// Those that its writes use.
-    fileprivate var leases: Set<Int64> {
+    /// Those that its writes to these folders use.
+    fileprivate func leases(below folders: [KeyRange]) -> Set<Int64> {
         operations.reduce(into: []) { leases, operation in
             switch operation {
-            case .put(_, _, let lease) where lease != 0: leases.insert(lease)
-            case .nested(let transaction): leases.formUnion(transaction.leases)
+            case .put(let key, _, let lease) where lease != 0 && folders.contains(where: { key.hasPrefix($0.start) }):
+                leases.insert(lease)
+            case .nested(let transaction): leases.formUnion(transaction.leases(below: folders))
             case .put, .delete: break
             }
         }

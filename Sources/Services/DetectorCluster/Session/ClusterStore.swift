@@ -1,10 +1,8 @@
-import HeartbeatProtocol
 import PhiAccrual
 
-/// What a detector's session needs of etcd and of clocks. `EtcdClient` describes the requests.
+/// What a detector's session needs of etcd and of the clock. `EtcdClient` describes the requests.
 protocol ClusterStore: AnyObject {
     var now: Instant { get }
-    var civilTime: Timestamp { get }
     func error(_ reason: EtcdError.Reason) -> EtcdError
 
     func read(_ key: String, at revision: Int64) throws(EtcdError) -> (version: KeyVersion?, revision: Int64)
@@ -14,4 +12,15 @@ protocol ClusterStore: AnyObject {
     func keepAlive(_ lease: Int64) throws(EtcdError) -> Bool
     func watch(_ range: KeyRange, after revision: Int64)
     func dequeueChanges() throws(EtcdError) -> [KeyVersion]
+    func replay(
+        _ range: KeyRange, after revision: Int64, upTo end: Int64, inPages receive: ([KeyVersion]) throws -> Void)
+        throws
+    func revoke(_ lease: Int64) throws(EtcdError)
+    func usedShareOfQuota() -> Double?
+
+    func connect() throws(EtcdError)
+    func stopWatching()
+    func failOver() -> Bool
+    func backOff()
+    func noteSuccess()
 }

@@ -2,152 +2,164 @@ import DetectorService
 import HeartbeatProtocol
 import PhiAccrual
 
-/// What makes the detectors of a cluster one installation, beyond their votes: shared records, one sender of alerts, and a list of
-/// members. Pure.
+/// What makes the detectors of a cluster one installation, beyond their votes: the commands of operators, the pings of jobs, a
+/// common history, and a list of members. Pure.
+///
+/// The detector gets commands and pings through one queue, in the order of their revisions.
 struct ClusterSharing: Sendable {
     /// So many detectors survive the loss of one. While fewer are registered, those that have gone are missed.
     private static let enoughDetectors = 3
-    /// Each write of the alerts is a revision in etcd, so large ones are written less often.
-    private static let alertBytesPerSecond = 50_000
 
-    private(set) var records: RecordExchange
-    /// Whether the detector has read the verdicts of the cluster. It needs their labels before it can catch up.
-    var knowsVerdicts = false
-    /// Whether it has receivers.
-    var canSend = false
-    /// That of its `listen`.
-    var address = ""
-    /// What the next sender needs, until etcd has it.
-    var unsharedAlerts: [UInt8]?
+    var records: RecordExchange
+    var pings: PingOrder
+    private var checkpoints = JobCheckpoints()
+    var history = SharedHistory()
+    /// The address of the detector's `listen`; empty without one.
+    private let address: String
+    /// The last notice about each node's pause, until the detector has caught up.
+    private var earlyPauses: [NodeIdentity: EventMessage] = [:]
+    private var watchedShards: Set<UInt8> = []
+
     /// Whether it has caught up once. Until then, it has no vote.
     var mayVote: Bool { records.hasCaughtUp }
-    private var confirmations: [@Sendable (String?) -> Void] = []
-    private var history = SharedHistory()
-    /// Whether the last transaction is one of `history`.
-    private var hasProposedHistory = false
-    private let started: Timestamp
-    private var watchedShards: Set<UInt8> = []
-    private var nextAlertWrite = Instant(nanoseconds: .min)
-    /// A third of what etcd accepts by default.
-    private var maxBytes = 500_000
 
-    init(_ progress: RecordExchange.Progress?, started: Timestamp) {
+    init(_ progress: RecordExchange.Progress?, pings: PingOrder, address: String) {
         records = RecordExchange(progress)
-        self.started = started
+        self.pings = pings
+        self.address = address
     }
 
     // MARK: The detector
 
-    mutating func receive(_ report: ClusterLink.Report, for member: ClusterMember, at now: Instant) {
+    mutating func receive(_ report: ClusterLink.Report, for member: ClusterMember, at now: Instant, time: Timestamp) {
         switch report {
-        case .changed(let changes): records.note(changes, in: member.view, at: now)
+        case .changed(let changes): records.note(changes, in: member.view)
         case .caughtUp:
             records.noteCaughtUp()
-        case .confirm(let reply): confirmations.append(reply)
-        case .votes(let node, let reply): reply(member.view.votes(on: node))
-        case .published(let events):
-            // Until it has caught up, it may announce pauses that have ended.
-            for event in events where event.isForOtherHistories && (mayVote || !event.dependsOnRequests) {
-                history.append(event, of: member)
+            // The end of such a pause will be shared, so its beginning must be too.
+            for case .notice(var notice) in exchange(&earlyPauses, with: [:]).values
+            where notice.code == Notice.Code.paused.rawValue {
+                notice.place.at = time
+                history.append(.notice(notice), of: member)
             }
+        case .ping(let ping): pings.receive(ping, at: now, time: time)
+        case .jobChanged(let node, let isGone):
+            if !isGone || member.view.hasJob(node) { checkpoints.noteChange(of: node, isGone: isGone, at: now) }
+        case .job(let node, let record): checkpoints.note(record, of: node)
+        case .downtime(let notice): history.append(.notice(notice), of: member)
         case .incidents(let saved): history.unsharedIncidents = saved
-        case .restored, .paused, .silence: break
+        case .published(let events):
+            for event in events where event.isAboutPause || event.kind == .incident && event.isForOtherHistories {
+                // Until it has caught up, it may announce pauses that have ended.
+                if mayVote || !event.dependsOnRequests {
+                    history.append(event, of: member)
+                } else if let node = event.node {
+                    earlyPauses[node] = event
+                }
+            }
+        default: break
         }
     }
 
-    /// Call it after the member's requests were sent, so that the detector gets its own change back before the client's next one.
-    /// - Parameter problem: Why etcd cannot be used.
-    mutating func confirm(unless problem: String?) {
-        guard records.isSettled || problem != nil else { return }
-        for reply in exchange(&confirmations, with: []) { reply(records.isSettled ? nil : problem) }
-    }
-
-    func update(_ standing: inout ClusterStanding, of member: ClusterMember, at now: Instant) {
-        standing.confirmedAt = now
-        standing.problem = nil
-        standing.isSender = member.view.sender.lease == member.lease
-        standing.inheritance = member.view.alerts ?? []
-        standing.missingMembers = member.view.missingMembers
-        standing.ties = member.ties.lasting
-    }
-
-    // MARK: etcd
-
-    mutating func noteNewCopy() { records.noteGap() }
-
-    /// - Precondition: The member has applied the changes.
-    mutating func follow(_ changes: [KeyVersion], for member: inout ClusterMember, at now: Instant) {
-        var adopted: [SharedChange] = []
-        for version in changes {
-            guard let name = member.keys.recordName(of: version.key),
-                let change = records.receive(version, named: name, at: now)
-            else { continue }
-            adopted.append(change)
-        }
-        if !adopted.isEmpty { member.requests.append(.adopt(adopted)) }
+    /// Gives the detector all records and jobs if it may have missed some, and asks it for checkpoints.
+    /// - Parameter started: When this run of the detector began.
+    mutating func update(_ member: inout ClusterMember, started: Timestamp, at now: Instant, time: Timestamp) {
         let shards = member.shards.all ?? []
-        if !shards.isSubset(of: exchange(&watchedShards, with: shards)) { records.noteGap() }
-        guard records.needsCatchUp, knowsVerdicts, member.isRegistered else { return }
+        if shards != watchedShards, !shards.isSubset(of: exchange(&watchedShards, with: shards)) { records.noteGap() }
+        if records.isCaughtUp { member.requests += checkpoints.requests(for: member, pings, at: now) }
+        guard records.needsCatchUp, member.isRegistered else { return }
+
+        let view = member.view
         let since =
             member.registration.since
-            ?? member.view.detectors.values.compactMap { $0.value?.since }.reduce(started.unixNanoseconds, min)
-        member.registration.since = since
-        member.requests.append(.catchUp(records.catchUp(with: member.view, as: member.name, listeningSince: since)))
+            ?? view.detectors.values.compactMap { $0.value?.since }.reduce(started.unixNanoseconds, min)
+        member.registration.since = min(since, started.unixNanoseconds)
+        var state = records.catchUp(with: view, as: member.name, listeningSince: since)
+        for node in view.jobs.union(pings.jobs) where member.isWatched(node) {
+            let history = view.history(of: node, kept: pings.kept(of: node), at: time)
+            if let history { state.jobs.append(history) }
+            checkpoints.examineSoon(node)
+            if history == nil || history?.pings.last?.ping.report == .leaving {
+                checkpoints.noteChange(of: node, isGone: true, at: now)
+            }
+        }
+        member.requests.append(.catchUp(state))
     }
 
-    /// etcd has refused a transaction as too large.
-    /// - Returns: Whether smaller values may help.
-    mutating func shrink() -> Bool {
-        maxBytes = max(1000, maxBytes / 2)
-        return maxBytes > 1000
+    /// Call it about once a second.
+    /// - Parameter isComplete: Whether all detectors take part.
+    mutating func advance(isComplete: Bool, to now: Instant, time: Timestamp) {
+        checkpoints.advance(isComplete: isComplete, to: now)
+        pings.forgetForeignPings(at: time)
     }
 
-    mutating func nextTransaction(for member: ClusterMember, limit: Int, at now: Instant, time: Timestamp)
-        -> Transaction?
+    /// The ends of pauses and the times of jobs must be read again.
+    mutating func noteJumpOfClock(to offset: Int64, in view: ClusterView) {
+        records.noteGap()
+        pings.correctTimes(offset: offset)
+        pings.removeWritten(in: view, after: 0)
+    }
+
+    // MARK: From etcd
+
+    /// - Parameter revision: Up to which the former copy had the same history; nil if etcd was restored.
+    mutating func noteNewCopy(_ view: ClusterView, after revision: Int64?) {
+        records.noteNewCopy(isRestored: revision == nil)
+        pings.noteNewCopy()
+        pings.removeWritten(in: view, after: revision ?? 0)
+    }
+
+    /// - Precondition: The member has applied the changes.
+    mutating func follow(_ changes: [KeyChange], for member: inout ClusterMember, at now: Instant, time: Timestamp) {
+        var requests: [ClusterLink.Request] = []
+        var adopted: [SharedChange] = []
+        // A history has all of these changes, so it comes last.
+        var replayed: Set<NodeIdentity> = []
+        for (meaning, version) in changes {
+            switch meaning {
+            case .runs(let node) where version.value != nil:
+                checkpoints.examineSoon(node)
+                guard let next = pings.receive(version, of: node, time: time), !replayed.contains(node) else {
+                    replayed.insert(node)
+                    continue
+                }
+                if !adopted.isEmpty { requests.append(.adopt(exchange(&adopted, with: []))) }
+                requests += next.map(ClusterLink.Request.ping)
+            case .record(.job(let node)) where version.value != nil:
+                let mark = Stored<CheckpointMark>(version).value
+                if mark?.isAmended == true { checkpoints.noteAmendedCheckpoint(of: node) }
+                if mark?.isAmended != false { replayed.insert(node) }
+            case .record(let name):
+                if let change = records.receive(version, named: name, in: member.view) { adopted.append(change) }
+                if case .forgotten(let node) = name, member.view.hasJob(node) {
+                    checkpoints.noteChange(of: node, isGone: true, at: now)
+                }
+            case .olderPings(let detector) where member.view.olderDetectors.contains(detector):
+                requests += SharedPing.pings(in: version.value ?? []).map { .ping(PendingPing($0)) }
+            case .detector(let detector) where member.view.olderDetectors.contains(detector):
+                for node in member.view.runs.keys { checkpoints.examineSoon(node) }
+            default: break
+            }
+        }
+        guard !records.needsCatchUp else { return }
+        if !adopted.isEmpty { requests.append(.adopt(adopted)) }
+        for node in replayed where member.isWatched(node) {
+            if let history = member.view.history(of: node, kept: pings.kept(of: node), at: time) {
+                requests.append(.replay(history))
+            }
+        }
+        member.requests += requests
+    }
+
+    // MARK: To etcd
+
+    mutating func writes(for member: ClusterMember, within limits: WriteLimits, at now: Instant, time: Timestamp)
+        -> [Transaction]
     {
-        hasProposedHistory = false
-        guard member.isRegistered else { return nil }
-        var parts = sending(by: member, at: now)
-        if parts.isEmpty {
-            parts = records.writes(limit: limit, maxBytes: maxBytes, in: member.view, at: now, time: time)
-        }
-        if parts.isEmpty, mayVote { parts = Array(membership(of: member).prefix(limit)) }
-        if parts.isEmpty, let write = history.nextWrite(for: member, maxBytes: maxBytes, at: now) {
-            parts = [write]
-            hasProposedHistory = true
-        }
-        guard !parts.isEmpty else { return nil }
-        let keys = member.keys
-        return Transaction(
-            conditions: [
-                .lease(of: keys.detector(member.name), is: member.lease),
-                .revision(of: keys.definition, is: member.view.definition.revision),
-            ],
-            operations: [.put(keys.lastWriter, json: member.name)] + parts.map(Transaction.Operation.nested))
-    }
-
-    /// etcd has applied the last transaction.
-    mutating func noteCommit() { if hasProposedHistory { history.noteCommit() } }
-
-    private mutating func sending(by member: ClusterMember, at now: Instant) -> [Transaction] {
-        let key = member.keys.sender
-        let unchanged = [Transaction.Condition.revision(of: key, is: member.view.sender.revision)]
-        guard member.view.sender.lease == member.lease else {
-            unsharedAlerts = nil
-            guard !member.view.sender.exists, canSend, mayVote else { return [] }
-            return [Transaction(conditions: unchanged, operations: [.put(key, json: member.name, lease: member.lease)])]
-        }
-        guard canSend else { return [Transaction(conditions: unchanged, operations: [.delete(key)])] }
-        // Without the alerts, a successor sends all open incidents again.
-        guard let alerts = unsharedAlerts.map({ $0.count > maxBytes ? Array("null".utf8) : $0 }),
-            alerts != member.view.alerts
-        else {
-            unsharedAlerts = nil
-            return []
-        }
-        guard now >= nextAlertWrite else { return [] }
-        nextAlertWrite = now + .seconds(alerts.count) / Self.alertBytesPerSecond
-        return [Transaction(conditions: unchanged, operations: [.put(member.keys.alerts, alerts)])]
+        var parts = records.writes(limit: limits.count, maxBytes: limits.bytes, in: member.view, at: now, time: time)
+        if parts.isEmpty, mayVote { parts = Array(membership(of: member).prefix(limits.count)) }
+        if parts.isEmpty { parts = checkpoints.writes(in: member.view, within: limits, at: now) }
+        return parts
     }
 
     private func membership(of member: ClusterMember) -> [Transaction] {
@@ -168,7 +180,7 @@ struct ClusterSharing: Sendable {
 
 extension ClusterView {
     /// By detector, its verdict at the first level, or why it has no vote.
-    fileprivate func votes(on node: NodeIdentity) -> [String: String] {
+    func votes(on node: NodeIdentity) -> [String: String] {
         var votes = members.mapValues { _ in "missing" }
         for (name, registration) in detectors {
             let opinion = nodes[node]?.opinions[name].flatMap { isCurrent($0, of: name) ? $0.value : nil }

@@ -2,10 +2,10 @@ import DetectorService
 import HeartbeatProtocol
 import PhiAccrual
 
-/// Passes shared records between a detector and etcd. Pure.
+/// Passes what operators have said between a detector and etcd. Pure.
 ///
 /// etcd has the last word: the detector gets each change in etcd's order, also its own. A change of the detector is proposed until
-/// the watch has brought it back, so a transaction may fail or lose its answer.
+/// etcd has confirmed it, or the watch has brought it back. So a transaction may fail or lose its answer.
 struct RecordExchange: Sendable {
     /// How far the detector has followed. Its state folder keeps this.
     struct Progress: Codable, Hashable, Sendable {
@@ -16,8 +16,6 @@ struct RecordExchange: Sendable {
     }
     private enum Phase { case behind, asked, uploading, current }
 
-    /// A job that sends a ping each second must not fill etcd. The other detectors get the pings themselves at once.
-    private static let jobInterval = Duration.seconds(5)
     /// A detector that was away for longer may bring a forgotten node back.
     private static let memoryOfForgetting: Int64 = 30 * 86_400_000_000_000  // ns
 
@@ -26,8 +24,9 @@ struct RecordExchange: Sendable {
     private(set) var hasCaughtUp = false
     private var phase = Phase.behind
     private var pending: [SharedRecord.Name: SharedChange] = [:]
-    private var jobs: [NodeIdentity: (record: SharedRecord, due: Instant)] = [:]
-    private var jobWrites: [NodeIdentity: Instant] = [:]
+    /// The pending changes in the last transaction, and those that etcd has. To write one again could undo a later change.
+    private var proposed: Set<SharedRecord.Name> = []
+    private var written: Set<SharedRecord.Name> = []
     private var nextSweep = Instant(nanoseconds: .min)
 
     init(_ progress: Progress?) { self.progress = progress }
@@ -36,11 +35,16 @@ struct RecordExchange: Sendable {
     var isCatchingUp: Bool { phase == .asked }
     var needsCatchUp: Bool { phase == .behind }
     /// Whether etcd has all changes of operators.
-    var isSettled: Bool { pending.isEmpty }
+    var isSettled: Bool { pending.count == written.count }
 
     // MARK: To the detector
 
-    /// The copy of the keys was read anew, or the detector has got further shards.
+    mutating func noteNewCopy(isRestored: Bool) {
+        for name in exchange(&written, with: []) where !isRestored { pending[name] = nil }
+        noteGap()
+    }
+
+    /// The detector needs all records again, for example because it has got further shards.
     mutating func noteGap() { phase = .behind }
     mutating func noteCaughtUp() {
         if phase == .asked { phase = .uploading }
@@ -50,15 +54,13 @@ struct RecordExchange: Sendable {
     mutating func catchUp(with view: ClusterView, as detector: String, listeningSince: Int64) -> SharedState {
         phase = .asked
         let isKnown = progress?.epoch == view.definition.value?.epoch
-        // A detector that was stopped, or is restored from a backup, may have missed changes. It contributes only if it is new to
-        // the cluster, or if no other one is there to fill an empty etcd.
-        let isFirst = !view.detectors.contains { $0 != detector && $1.value?.since != nil }
-        let keepsOwn = !isKnown && (hasCaughtUp || view.members[detector] == nil && (progress == nil || isFirst))
+        let keepsOwn = !isKnown && mayContribute(to: view, as: detector)
         let wasRestored = !isKnown && hasCaughtUp && progress != nil
         var outdated: Set<SharedRecord.Name> = []
         var forgotten: [SharedRecord] = []
         var others: [SharedRecord] = []
         for (name, version) in view.records.sorted(by: { $0.value.key < $1.value.key }) where pending[name] == nil {
+            if case .job = name { continue }
             guard let record = view.record(name) else { continue }
             guard case .forgotten(let node) = name else {
                 if wasRestored, name.isOfOperator, version.revision < view.definition.revision {
@@ -70,7 +72,7 @@ struct RecordExchange: Sendable {
             }
             let verdicts = view.nodes[node]?.record
             let hasLaterVerdict = verdicts?.revision ?? 0 > version.revision && verdicts?.value?.isForgotten != true
-            let isBack = view.records[.job(node)] != nil || hasLaterVerdict
+            let isBack = view.records[.job(node)]?.revision ?? 0 > version.revision || hasLaterVerdict
             if !isKnown || version.revision > progress?.revision ?? 0, !isBack, !wasRestored {
                 forgotten.append(record)
             }
@@ -82,46 +84,51 @@ struct RecordExchange: Sendable {
         return state
     }
 
+    /// Whether the detector's pauses and tunings count for an epoch that has not got them.
+    private func mayContribute(to view: ClusterView, as detector: String) -> Bool {
+        // It has kept running while etcd lost its data.
+        if hasCaughtUp { return true }
+        // A member that was stopped, or is restored from a backup, may have missed changes.
+        if view.members[detector] != nil { return false }
+        // It is new to the cluster.
+        if progress == nil { return true }
+        // No other detector is there to fill an empty etcd.
+        return !view.detectors.contains { $0 != detector && $1.value?.since != nil }
+    }
+
     /// Nil if the detector need not know.
-    mutating func receive(_ version: KeyVersion, named name: SharedRecord.Name, at now: Instant) -> SharedChange? {
+    mutating func receive(_ version: KeyVersion, named name: SharedRecord.Name, in view: ClusterView) -> SharedChange? {
+        if case .job = name { return nil }
         let isOwn = pending[name].map { $0.json == version.value } ?? false
-        if isOwn { pending[name] = nil }
-        if case .job(let node) = name {
-            jobWrites[node] = version.value == nil ? nil : now
-            if version.value == nil, !isOwn { jobs[node] = nil }
-        }
+        if isOwn { setPending(name, to: nil) }
         guard phase != .behind, pending[name] == nil else { return nil }
         guard let json = version.value else { return .remove(name) }
-        if case .forgotten = name {
+        if case .forgotten(let node) = name {
             progress?.revision = version.revision
-            if isOwn { return nil }
+            // A ping that comes before it in etcd's order may have brought the job back.
+            if isOwn, !view.hasJob(node) { return nil }
         }
         return SharedRecord(name, json: json).map(SharedChange.put)
     }
 
     // MARK: To etcd
 
-    mutating func note(_ changes: [SharedChange], in view: ClusterView, at now: Instant) {
+    mutating func note(_ changes: [SharedChange], in view: ClusterView) {
         for change in changes {
             switch change {
             case .put(let record):
-                guard case .job(let node) = record.name else {
-                    pending[record.name] = change
-                    continue
-                }
-                pending[record.name] = nil
-                jobs[node] = (record, jobWrites[node].map { $0 + Self.jobInterval } ?? now)
+                setPending(record.name, to: change)
             case .remove(let name):
-                if case .job(let node) = name { jobs[node] = nil }
-                if view.records[name] != nil || pending[name] != nil { pending[name] = change }
+                if view.records[name] != nil || pending[name] != nil { setPending(name, to: change) }
             }
         }
     }
 
-    /// - Parameter maxBytes: Of all values together. A larger job stays with the detectors that know it.
+    /// - Parameter maxBytes: Of all values together.
     mutating func writes(limit: Int, maxBytes: Int, in view: ClusterView, at now: Instant, time: Timestamp)
         -> [Transaction]
     {
+        proposed = []
         sweep(view, at: now, time: time)
         var parts: [Transaction] = []
         var bytes = 0
@@ -130,28 +137,17 @@ struct RecordExchange: Sendable {
             for (name, change) in pending where parts.count < limit && bytes < maxBytes && change.isPut == isPut {
                 let json = change.json
                 guard json != view.records[name]?.value else {
-                    pending[name] = nil
+                    setPending(name, to: nil)
                     continue
                 }
+                if written.contains(name) { continue }
+                proposed.insert(name)
                 bytes += json?.count ?? 0
                 parts.append(
                     Transaction(operations: [
                         json.map { .put(view.keys.record(name), $0) } ?? .delete(view.keys.record(name))
                     ]))
             }
-        }
-        for (node, (record, due)) in jobs where parts.count < limit && bytes < maxBytes && due <= now && isCaughtUp {
-            let json = record.json
-            guard json.count <= maxBytes, Self.isNews(record, in: view) else {
-                jobs[node] = nil
-                continue
-            }
-            bytes += json.count
-            let key = view.keys.record(record.name)
-            parts.append(
-                Transaction(
-                    conditions: [.revision(of: key, is: view.records[record.name]?.revision ?? 0)],
-                    operations: [.put(key, json)]))
         }
         if phase == .uploading, pending.isEmpty, let epoch = view.definition.value?.epoch {
             phase = .current
@@ -160,9 +156,13 @@ struct RecordExchange: Sendable {
         return parts
     }
 
-    private static func isNews(_ record: SharedRecord, in view: ClusterView) -> Bool {
-        guard case .job(_, let job) = record, case .job(_, let stored)? = view.record(record.name) else { return true }
-        return job.isNewer(than: stored)
+    /// etcd has applied the last of its writes.
+    mutating func noteCommit() { written.formUnion(exchange(&proposed, with: [])) }
+
+    private mutating func setPending(_ name: SharedRecord.Name, to change: SharedChange?) {
+        pending[name] = change
+        proposed.remove(name)
+        written.remove(name)
     }
 
     private mutating func sweep(_ view: ClusterView, at now: Instant, time: Timestamp) {
@@ -179,7 +179,7 @@ extension SharedRecord.Name {
     fileprivate var isOfOperator: Bool {
         switch self {
         case .pause, .tuning: true
-        case .job, .forgotten, .invitation: false
+        case .job, .forgotten, .invitation, .secret: false
         }
     }
 }

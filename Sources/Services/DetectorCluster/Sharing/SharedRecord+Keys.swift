@@ -14,6 +14,7 @@ extension SharedRecord.Name {
         case .tuning(let level, .group(let group)): "tuning/\(level)/\(group)"
         case .tuning(let level, .node(let node)): "tuning/\(level)/\(node)"
         case .invitation(let fingerprint): "invitations/\(fingerprint)"
+        case .secret(let id): "secrets/\(id)"
         case .job(let node): "jobs/\(node)"
         case .forgotten(let node): "forgotten/\(node)"
         }
@@ -29,6 +30,7 @@ extension SharedRecord.Name {
             case ("tuning", 3): node.map { _ in .tuning(level: parts[1], .group(parts[2])) }
             case ("tuning", 4): node.map { .tuning(level: parts[1], .node($0)) }
             case ("invitations", 2): .invitation(fingerprint: parts[1])
+            case ("secrets", 3): .secret(id: "\(parts[1])/\(parts[2])")
             case ("jobs", 3): node.map(Self.job)
             case ("forgotten", 3): node.map(Self.forgotten)
             default: nil
@@ -56,7 +58,7 @@ extension SharedRecord {
             case .tuning(_, _, let policy): Value(policy: policy.description)
             case .job(let node, let job):
                 Value(labels: node.labels, layout: SharedJob.layout, job: Data(job.bytes).base64EncodedString())
-            case .invitation(_, let line): Value(line: line)
+            case .invitation(_, let line), .secret(_, let line): Value(line: line)
             case .forgotten(_, let time): Value(at: time)
             }
         return (try? WireJSON.encode(value)) ?? []
@@ -79,6 +81,7 @@ extension SharedRecord {
             else { return nil }
             self = .job(node, job)
         case .invitation(let fingerprint): self = .invitation(fingerprint: fingerprint, line: value.line ?? "")
+        case .secret(let id): self = .secret(id: id, line: value.line ?? "")
         case .forgotten(let node): self = .forgotten(node, at: value.at ?? 0)
         }
     }

@@ -6,21 +6,23 @@ import PhiAccrual
 import PhiConfiguration
 import StateStore
 
+/// What a detector's part in its cluster tells the `ClusterJournal`.
+package enum JournalInput: Sendable {
+    /// From a time in which the detector did not run. The log may have it already.
+    case past(EventMessage)
+    /// etcd no longer has all events of that time.
+    case incompletePast
+    case events([EventMessage])
+    /// The nodes that this fleet lacks were forgotten meanwhile.
+    case stateComplete(ShownFleet)
+    /// The detector has caught up, or is alone. Some detector has always listened since this time.
+    case listening(since: Timestamp)
+}
+
 /// A detector's log of the cluster's verdicts, with its own notices. History, availability, and subscribers without etcd read it.
 ///
 /// It has a state store of its own, because the detector's feed must go on to mean the detector's own verdicts.
 struct ClusterJournal {
-    enum Input: Sendable {
-        /// From a time in which the detector did not run. The log may have it already.
-        case past(EventMessage)
-        /// etcd no longer has all events of that time.
-        case incompletePast
-        case events([EventMessage])
-        /// Nodes of which it has not been told in this run were forgotten meanwhile.
-        case stateComplete
-        /// The detector has caught up, or is alone. Some detector has always listened since this time.
-        case listening(since: Timestamp)
-    }
     /// These say that one detector could not judge, while the cluster could.
     private static let omittedCodes: Set = [
         "detector-stopped", "detector-paused", "suspended", "overloaded", "caught-up", "clock-step",
@@ -32,7 +34,6 @@ struct ClusterJournal {
     /// Before this time, the detector's own log is the history. Nil if it has always been in a cluster with a journal.
     let since: Timestamp?
     var subscribers = WaitingSubscribers()
-    private let nodes: CommonNodes
     /// The own notices wait until the past has been read, so that times rise. Nil afterwards.
     private var held: [NoticeMessage]? = []
     private var unstored: [StoredEvent] = []
@@ -48,11 +49,10 @@ struct ClusterJournal {
     /// The notice about a time in which no detector listened, until it is passed on.
     var downtimeOfCluster: NoticeMessage?
 
-    init(log: EventLog, store: StoreWriter?, since: Timestamp?, _ nodes: CommonNodes) {
+    init(log: EventLog, store: StoreWriter?, since: Timestamp?) {
         self.log = log
         self.store = store
         self.since = since
-        self.nodes = nodes
         earlierSequence = log.lastSequence
         for event in log.recentEvents(since: 0, limit: .max) where !event.isDropped {
             endOfEarlierRuns = max(endOfEarlierRuns, event.at)
@@ -62,7 +62,7 @@ struct ClusterJournal {
         }
     }
 
-    init(_ configuration: ServiceConfiguration, hasOwnPast: Bool, _ nodes: CommonNodes, _ links: ServiceLinks) throws {
+    init(_ configuration: ServiceConfiguration, hasOwnPast: Bool, _ links: ServiceLinks) throws {
         var own = configuration
         own.state = configuration.state.map { "\($0)/cluster" }
         let recovered = try RecoveredState(of: own, clocks: links.clocks, logger: links.logger)
@@ -74,10 +74,10 @@ struct ClusterJournal {
             time = start
         }
         let since = time.flatMap { $0 > 0 ? Timestamp(unixNanoseconds: $0) : nil }
-        self.init(log: try recovered.restoringLog(of: own)(), store: recovered.store, since: since, nodes)
+        self.init(log: try recovered.restoringLog(of: own)(), store: recovered.store, since: since)
     }
 
-    mutating func apply(_ input: Input, to availability: AvailabilityLink, time: Timestamp) {
+    mutating func apply(_ input: JournalInput, to availability: AvailabilityLink, time: Timestamp) {
         switch input {
         case .past(let event): add(past: event, to: availability)
         case .incompletePast: isPastComplete = false
@@ -86,11 +86,11 @@ struct ClusterJournal {
             where held == nil || event.kind == .transition || event.isAboutPause || PresentLife(event) != nil {
                 append(missedNotice(before: event, at: time) ?? event, to: availability)
             }
-        case .stateComplete:
+        case .stateComplete(let nodes):
             for case (let level?, let group?, let name?) in log.state.filter({ !$0.isDropped }).map(
                 \.unpacked.topic.names)
             {
-                guard let node = try? NodeIdentity(group: group, name: name), nodes[NodeKey(of: node)] == nil else {
+                guard let node = try? NodeIdentity(group: group, name: name), nodes[node] == nil else {
                     continue
                 }
                 append(
@@ -178,7 +178,7 @@ struct ClusterJournal {
 
     private mutating func append(_ event: EventMessage, to availability: AvailabilityLink) {
         guard pauses.admits(event) else { return }
-        // Each detector of the node passes its new labels on.
+        // A detector that was away passes on labels that the cluster has already.
         if event.amendment == .relabelled, !event.labels.isEmpty, event.node.map(log.labels) == event.labels { return }
         var event = event
         if case .transition(var change) = event {
@@ -231,5 +231,16 @@ struct ClusterJournal {
         earlier.to = min(request.to, since)
         let page = HistoryPage.maker(for: earlier, own, ownStore)
         return { request.to > since ? page().continuing(at: since) : page() }
+    }
+}
+
+extension TransitionMessage {
+    package init(forgetting node: NodeIdentity, level: String, cause: Evidence.Cause?, at time: Timestamp) {
+        self.init(about: node, level: level)
+        to = .forgotten
+        self.cause = cause?.rawValue
+        scope = .cluster
+        place.at = time
+        explanation = "The cluster no longer knows the node."
     }
 }

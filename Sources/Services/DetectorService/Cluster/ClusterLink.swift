@@ -1,89 +1,55 @@
 import EventLoop
 import HeartbeatProtocol
+import Incidents
+import Notifications
 import PhiAccrual
-import PhiConfiguration
 import Synchronization
 
-/// What a detector exchanges with the thread that makes it a member of a cluster. Neither side waits for the other.
+/// Connects the threads of a detector with the thread that runs its part in a cluster. Neither side waits for the other.
 package final class ClusterLink: Sendable {
-    /// From the detector.
-    package enum Report: Sendable {
-        /// Transitions, restarts, and the notices that amend verdicts or belong to the common history, in order.
-        case published([EventMessage])
-        /// The verdicts of an earlier run.
-        case restored(@Sendable () -> [EventMessage])
-        /// Their planned absence has begun, or was restored.
-        case paused([NodeIdentity])
-        /// The answer to `reportSilence`; nil if the detector does not know the node.
-        case silence(NodeIdentity, Silence?)
-        /// The open incidents, for detectors that start later.
-        case incidents([UInt8])
-        case changed([SharedChange])
-        /// The answer to `catchUp`.
-        case caughtUp
-        /// Asks to be told when etcd has all changes so far, or else why it has not.
-        case confirm(@Sendable (_ problem: String?) -> Void)
-        /// Asks what each detector says about a node.
-        case votes(on: NodeIdentity, @Sendable ([String: String]) -> Void)
-    }
-    /// What the detector knows of a node beyond its verdicts.
-    package struct Silence: Sendable {
-        package let at: Instant
-        /// Nil if it is not known.
-        package let lastArrival: Instant?
-        package let isPaused: Bool
-        /// How soon it must be back after a goodbye; nil unless the configuration expects it.
-        package let joinWithin: Duration?
-        /// A deadline passes without a suspicion while the node is paused.
-        package let levels: [(timeout: Duration?, deadline: Instant?, isSuspected: Bool)]
-
-        package init(_ status: NodeStatus, joinWithin: Duration?, at now: Instant) {
-            (at, isPaused, self.joinWithin) = (now, status.pause != nil, joinWithin)
-            lastArrival = status.isSilenceMinimum ? nil : status.lastArrival
-            levels = status.levels.map { ($0.timeout.map { .nanoseconds($0) }, $0.deadline, $0.verdict == .suspected) }
-        }
-    }
-    /// To the detector.
-    package enum Request: Hashable, Sendable {
-        /// Receive the nodes whose keys begin with these bytes, and forget all others.
-        case watch(Set<UInt8>)
-        case expect(NodeIdentity, within: Duration)
-        case expectNoLonger(NodeIdentity)
-        case reportSilence(NodeIdentity)
-        case catchUp(SharedState)
-        case adopt([SharedChange])
-    }
     package let reports: Mailbox<Report>
-    /// Pings that this detector has received, and the others are to get.
-    package let unsharedPings: Mailbox<PendingPing>
-    package let alerts: ClusterAlerts
     /// A fingerprint of each setting that all detectors should share.
     package let settings = Mutex<[String: String]>([:])
-    /// The id of the cluster, once that has admitted the detector.
-    package let admittedID = Mutex<String?>(nil)
-    private let current: Mutex<ClusterStatus>
+    package let clock: AgreedClock
+    let receivers: Mutex<[ReceiverStatus]>
+    let incidentInputs: Mailbox<IncidentLoop.Input>
+    private let snapshot: Mutex<(status: ClusterStatus, standing: ClusterStanding, fleet: ShownFleet)>
     private let links: ServiceLinks
-
     /// A millisecond or two of the detector loop.
     private static let requestsPerInput = 500
 
-    init(_ status: ClusterStatus, _ configuration: ServiceConfiguration, _ links: ServiceLinks) throws {
-        alerts = try ClusterAlerts(status, configuration, links)
+    init(_ status: ClusterStatus, clock: AgreedClock, _ links: ServiceLinks) throws {
         self.links = links
-        (reports, unsharedPings) = (try Mailbox(), try Mailbox())
-        current = Mutex(status)
+        self.clock = clock
+        reports = try Mailbox()
+        incidentInputs = try Mailbox()
+        receivers = Mutex([])
+        snapshot = Mutex((status, ClusterStanding(at: links.now), ShownFleet()))
     }
 
-    package var listening: Listening { links.report.turn(at: links.now).listening }
-    /// Nil stands for all groups.
-    package var heldGroups: [String?] { links.report.turn(at: links.now).heldGroups }
-    package var status: ClusterStatus { current.withLock { $0 } }
+    package var status: ClusterStatus { snapshot.withLock { $0.status } }
+    var standing: ClusterStanding { snapshot.withLock { $0.standing } }
+    var fleet: ShownFleet { snapshot.withLock { $0.fleet } }
 
-    package func update(_ change: (inout ClusterStatus) -> Void) { current.withLock { change(&$0) } }
+    // MARK: The cluster's thread
+
+    package var condition: Condition {
+        let turn = links.report.turn(at: links.now)
+        var condition = Condition()
+        condition.listening = turn.listening
+        condition.heldGroups = turn.heldGroups
+        condition.settings = settings.withLock { $0 }
+        condition.receivers = receivers.withLock { $0 }
+        return condition
+    }
+
+    package func show(_ status: ClusterStatus, _ standing: ClusterStanding, _ fleet: ShownFleet) {
+        snapshot.withLock { $0 = (status, standing, fleet) }
+    }
+
     package func publish(_ notice: ServiceNotice) { links.publisher.put(.notice(notice, at: links.now)) }
-
-    /// Passes on what other detectors have received.
-    package func apply(_ pings: [Ping]) { links.pings.put(shared: pings) }
+    package func send(_ input: JournalInput) { links.publisher.put(.common(input)) }
+    package func send(_ input: IncidentTracker.Input) { incidentInputs.put(.tracker(input)) }
 
     package func send(_ all: [Request]) {
         for start in stride(from: 0, to: all.count, by: Self.requestsPerInput) {
@@ -91,49 +57,52 @@ package final class ClusterLink: Sendable {
         }
     }
 
-    /// Lets the reply to a change wait until etcd has that change, and adds the votes to an explanation.
-    /// - Throws: If a change would hold only for this detector.
-    func sink(_ sink: ReplySink, for request: DetectorRequest) throws(ControlError) -> ReplySink {
-        let status = status
-        let publisher = links.publisher
-        func detour(_ report: @escaping @Sendable ([UInt8]) -> Report) -> ReplySink {
-            ReplySink { [reports] reply in
-                if case .success(let json) = reply { reports.put(report(json)) } else { sink.put(reply) }
-            }
-        }
+    // MARK: Operators
+
+    /// Passes a request to the detector loop.
+    ///
+    /// A change waits until the detector has all earlier changes of the cluster, and its reply waits until etcd has the change. So
+    /// commands that follow each other have the same effect at any detectors. An explanation gets the votes.
+    func forward(_ request: DetectorRequest, for sink: ReplySink) {
         switch request {
         case .pause, .resume, .forget, .tune:
-            guard status.scope == .cluster else {
-                throw ControlError(
-                    .refused,
-                    "nothing was changed, because the other detectors would not learn of it: \(status.problem ?? "this one has not joined its cluster yet")"
-                )
-            }
-            return detour { json in
-                .confirm { problem in
-                    let error = problem.map {
-                        ControlError(
-                            .refused,
-                            "only this detector has the change so far, and passes it on if it runs until etcd works: \($0)"
-                        )
-                    }
-                    publisher.put(
-                        .reply(Reply(content: error.map(Reply.Content.refusal) ?? .answer { json }, sink: sink)))
-                }
-            }
+            reports.put(.synchronize { self.change(request, for: sink, unless: $0) })
         case .explain(let node) where status.scope == .cluster:
-            return detour { json in
+            forward(request, for: sink) { [publisher = links.publisher] json in
                 .votes(on: node) { votes in
                     let start = Array(json.dropLast()) + #","votes":"#.utf8
-                    publisher.put(
-                        .reply(
-                            Reply(
-                                content: .answer { try start + WireJSON.encode(votes) + [UInt8(ascii: "}")] },
-                                sink: sink)))
+                    let content = Reply.Content.answer { try start + WireJSON.encode(votes) + [UInt8(ascii: "}")] }
+                    publisher.put(.reply(Reply(content: content, sink: sink)))
                 }
             }
-        default: return sink
+        default: links.requests.put(.request(.control(request, sink)))
         }
+    }
+
+    private func change(_ request: DetectorRequest, for sink: ReplySink, unless problem: String?) {
+        let publisher = links.publisher
+        if let problem {
+            let text = "nothing was changed, because the other detectors would not learn of it: \(problem)"
+            return publisher.put(.refusal(ControlError(.refused, text), to: sink))
+        }
+        forward(request, for: sink) { json in
+            .confirm { problem in
+                guard let problem else { return publisher.put(.reply(Reply(content: .answer { json }, sink: sink))) }
+                let text =
+                    "only this detector has the change so far, and passes it on if it runs until etcd works: \(problem)"
+                publisher.put(.refusal(ControlError(.refused, text), to: sink))
+            }
+        }
+    }
+
+    /// - Parameter detour: Turns the detector's answer into the report that will lead to the reply.
+    private func forward(
+        _ request: DetectorRequest, for sink: ReplySink, detour: @escaping @Sendable ([UInt8]) -> Report
+    ) {
+        let first = ReplySink { [reports] reply in
+            if case .success(let json) = reply { reports.put(detour(json)) } else { sink.put(reply) }
+        }
+        links.requests.put(.request(.control(request, first)))
     }
 }
 
@@ -142,38 +111,31 @@ struct ClusterOutbox {
     let link: ClusterLink
     var journal: ClusterJournal
     private var events: [EventMessage] = []
-    private var paused: [NodeIdentity] = []
 
     init(_ link: ClusterLink, _ journal: ClusterJournal) {
         self.link = link
         self.journal = journal
     }
 
-    /// Keeps an event for the cluster, or marks it as local if it cannot get there now.
-    mutating func add(_ event: inout EventMessage) {
-        switch event {
-        case .transition(var transition):
-            if link.status.scope == .local { transition.scope = .local }
-            event = .transition(transition)
-        case .notice(let notice):
-            if notice.code == Notice.Code.paused.rawValue,
-                let node = try? NodeIdentity(group: notice.group ?? "", name: notice.node ?? "")
-            {
-                paused.append(node)
-            }
-            guard event.isPassedOnByCluster || event.isForOtherHistories else { return }
-        }
-        events.append(event)
+    /// Marks a transition that cannot get to the cluster now.
+    func markIfLocal(_ event: inout EventMessage) {
+        guard case .transition(var transition) = event, link.status.scope == .local else { return }
+        transition.scope = .local
+        event = .transition(transition)
     }
 
-    mutating func apply(_ input: ClusterJournal.Input, to availability: AvailabilityLink, time: Timestamp) {
+    mutating func add(_ event: EventMessage, _ availability: AvailabilityLink) {
+        events.append(event)
+        journal.add(own: event, to: availability)
+    }
+
+    mutating func apply(_ input: JournalInput, to availability: AvailabilityLink, time: Timestamp) {
         journal.apply(input, to: availability, time: time)
-        if let notice = journal.downtimeOfCluster.take() { events.append(.notice(notice)) }
+        if let notice = journal.downtimeOfCluster.take() { link.reports.put(.downtime(notice)) }
     }
 
     /// Call it after a batch, so that the levels of a node change together.
     mutating func flush() {
         if !events.isEmpty { link.reports.put(.published(exchange(&events, with: []))) }
-        if !paused.isEmpty { link.reports.put(.paused(exchange(&paused, with: []))) }
     }
 }

@@ -4,18 +4,23 @@ import StateStore
 
 /// What the fleet of a cluster's detector has to tell the others, and what it knows of their nodes.
 struct FleetSharing {
-    let nodes: CommonNodes
-    /// Until then, the fleet may be out of date, and tells nothing.
+    /// Until then, the fleet may be out of date, and tells of no change.
     var isCaughtUp = false
-    private(set) var changes: [SharedChange] = []
+    fileprivate var reports: [ClusterLink.Report] = []
+    fileprivate var changes: [SharedChange] = []
+    /// The revision of the plan of pauses that was reported last.
+    fileprivate var pauseRevision = 0
+    private let snapshot: @Sendable () -> ShownFleet
 
-    init(_ nodes: CommonNodes) { self.nodes = nodes }
+    init(snapshot: @escaping @Sendable () -> ShownFleet) { self.snapshot = snapshot }
+
+    var nodes: ShownFleet { snapshot() }
 
     mutating func note(_ change: SharedChange) { if isCaughtUp { changes.append(change) } }
-    mutating func dequeueChanges() -> [SharedChange] { changes.isEmpty ? [] : exchange(&changes, with: []) }
+    mutating func report(_ report: ClusterLink.Report) { reports.append(report) }
 }
 
-/// Brings a fleet in line with the records of its cluster.
+/// Applies a request of its cluster to a fleet.
 struct Adoption {
     typealias Tuning = (level: Int, scope: PolicyScope, policy: Policy?)
 
@@ -24,12 +29,35 @@ struct Adoption {
     private(set) var hasChangedPauses = false
     private(set) var tunings: [Tuning] = []
     private(set) var jobs: [NodeKey] = []
-    private var listeningSince = Int64.max
 
     init(at now: Instant) { self.now = now }
 
-    mutating func catchUp<Model>(with state: SharedState, _ fleet: inout WatchedFleet<Model>) {
-        listeningSince = state.listeningSince
+    /// - Parameter admit: Applies a ping, unless a limit refuses it.
+    mutating func apply<Model>(
+        _ request: ClusterLink.Request, to fleet: inout WatchedFleet<Model>,
+        admit: (Ping, inout WatchedFleet<Model>) -> PingOutcome
+    ) {
+        switch request {
+        case .adopt(let changes): apply(changes, to: &fleet)
+        case .catchUp(let state): catchUp(with: state, &fleet)
+        case .watch(let shards): fleet.updateExpectations(shards: shards, at: now)
+        case .expect(let node, let time): fleet.expect(node, within: time, at: now)
+        case .expectNoLonger(let node): fleet.expectNoLonger(node, at: now)
+        case .ping(let pending):
+            let outcome = fleet.watches(pending.ping.node.key) ? admit(pending.ping, &fleet) : .accepted
+            pending.receipt?.note(outcome)
+        case .replay(let history):
+            if fleet.replay(history, listeningSince: .max, at: now) { jobs.append(history.node.key) }
+        case .reportSilence(let node):
+            let silence = fleet.silence(of: node, at: now)
+            fleet.sharing?.report(.silence(node, silence))
+        case .reportJob(let node):
+            let record = fleet.record(ofJob: node)
+            fleet.sharing?.report(.job(node, record))
+        }
+    }
+
+    private mutating func catchUp<Model>(with state: SharedState, _ fleet: inout WatchedFleet<Model>) {
         let nodes = fleet.detector.inspector.identities
         for (_, node) in nodes { fleet.adoptLabels(of: node, at: now) }
         let names = Set(state.records.map(\.name))
@@ -40,19 +68,24 @@ struct Adoption {
         let onlyHere = (fleet.pauses.sharedRecords + tuned).filter { !names.contains($0.name) }
         apply(
             (state.keepsOwn ? [] : onlyHere.map { .remove($0.name) }) + state.records.map(SharedChange.put), to: &fleet)
-        // It has missed their goodbyes.
-        for (key, node) in nodes where !names.contains(.job(node)) {
-            if let job = fleet.detector.inspector.sharedJob(of: key), fleet.hasLeft(key, after: job, at: now) {
+        for history in state.jobs where fleet.replay(history, listeningSince: state.listeningSince, at: now) {
+            jobs.append(history.node.key)
+        }
+        let sharedJobs = Set(state.jobs.map(\.node.key))
+        for (key, node) in nodes where !sharedJobs.contains(key) && fleet.record(ofJob: node) != nil {
+            let hasMissedGoodbye = fleet.sharing?.nodes[node]?.levels[0].verdict == .left
+            if hasMissedGoodbye {
                 fleet.release(key, at: now)
+            } else {
+                fleet.sharing?.report(.jobChanged(node, isGone: false))
             }
         }
         fleet.sharing?.isCaughtUp = true
         for name in state.outdated { fleet.sharing?.note(.remove(name)) }
         for record in onlyHere where state.keepsOwn { fleet.sharing?.note(.put(record)) }
-        for (_, node) in nodes { fleet.shareJob(node) }
     }
 
-    mutating func apply<Model>(_ changes: [SharedChange], to fleet: inout WatchedFleet<Model>) {
+    private mutating func apply<Model>(_ changes: [SharedChange], to fleet: inout WatchedFleet<Model>) {
         hasChangedPauses = fleet.pauses.follow(changes)
         var policies = fleet.detector.policies
         for change in changes {
@@ -60,9 +93,8 @@ struct Adoption {
             case .put(.tuning(let level, let scope, let policy)):
                 if Model.refusal(of: policy) == nil { tune(level, scope, to: policy, in: &policies) }
             case .remove(.tuning(let level, let scope)): tune(level, scope, to: nil, in: &policies)
-            case .put(.job(let node, let job)): adopt(job, of: node, in: &fleet)
             case .put(.forgotten(let node, _)): fleet.release(NodeKey(of: node), at: now)
-            case .put(.pause), .put(.invitation), .remove: break
+            case .put(.pause), .put(.job), .put(.invitation), .put(.secret), .remove: break
             }
         }
         if !tunings.isEmpty { fleet.apply(.policies(policies, isGradual: true, at: now)) }
@@ -78,50 +110,28 @@ struct Adoption {
         tunings.append((level, scope, policy))
     }
 
-    private mutating func adopt<Model>(_ job: SharedJob, of node: NodeAnnouncement, in fleet: inout WatchedFleet<Model>)
-    {
-        guard fleet.watches(node.key) else { return }
-        guard !fleet.hasLeft(node.key, after: job, at: now) else {
-            fleet.sharing?.note(.remove(.job(node.identity)))
-            return
-        }
-        if let own = fleet.detector.inspector.sharedJob(of: node.key) {
-            guard job.isNewer(than: own) || job.refutesExcuse(of: own, listeningSince: listeningSince) else { return }
-        }
-        guard !fleet.isNews(inPing: node) || fleet.announce(node, at: now) else { return }
-        fleet.apply(.sharedJob(job, of: node.key, at: now))
-        jobs.append(node.key)
-    }
 }
 
 extension WatchedFleet {
-    /// Whether this detector or its cluster has got a goodbye that is later than the job's last ping.
-    fileprivate func hasLeft(_ key: NodeKey, after job: SharedJob, at now: Instant) -> Bool {
-        var goodbye: Timestamp?
-        if let common = sharing?.nodes[key]?.levels[0], common.verdict == .left { goodbye = common.since }
-        if goodbye == nil, let own = detector.status(of: key, at: now), own.levels[0].verdict == .left,
-            !own.isSilenceMinimum
-        {
-            goodbye = own.lastArrival.map { civilTime(of: $0) }
-        }
-        return job.lastPing < goodbye?.unixNanoseconds ?? .min
-    }
-
-    /// Does nothing outside a cluster, or if the node is no job.
-    mutating func shareJob(_ node: NodeIdentity) {
-        guard sharing != nil, let job = detector.inspector.sharedJob(of: NodeKey(of: node)),
+    /// Nil if the node is no job.
+    fileprivate func record(ofJob node: NodeIdentity) -> SharedRecord? {
+        guard let job = detector.inspector.sharedJob(of: NodeKey(of: node)),
             let announcement = try? NodeAnnouncement(identity: node, labels: labels[node])
-        else { return }
-        sharing?.note(.put(.job(announcement, job)))
+        else { return nil }
+        return .job(announcement, job)
     }
 
     /// The end of a pause may excuse a run. A job that has left or is forgotten must not come back with the next new detector.
-    mutating func shareJobs(after events: [Event]) {
+    mutating func noteChangedJobs(in events: [Event]) {
+        guard sharing?.isCaughtUp == true else { return }
         for event in events {
             switch event {
-            case .notice(let notice) where notice.code == .resumed: if let node = notice.node { shareJob(node) }
+            case .notice(let notice) where notice.code == .resumed:
+                if let node = notice.node, record(ofJob: node) != nil {
+                    sharing?.report(.jobChanged(node, isGone: false))
+                }
             case .transition(let change) where change.to == .left || change.to == .forgotten:
-                if watches(NodeKey(of: change.node)) { sharing?.note(.remove(.job(change.node))) }
+                if watches(NodeKey(of: change.node)) { sharing?.report(.jobChanged(change.node, isGone: true)) }
             default: break
             }
         }
@@ -130,16 +140,22 @@ extension WatchedFleet {
     /// A node that this detector has never heard needs its labels for the pause of its rack.
     mutating func adoptLabels(of node: NodeIdentity, at now: Instant) {
         let key = NodeKey(of: node)
-        guard labels[node].isEmpty, let common = sharing?.nodes[key]?.labels, !common.isEmpty,
+        guard labels[node].isEmpty, let common = sharing?.nodes[node]?.labels, !common.isEmpty,
             detector.status(of: key, at: now)?.lastArrival == nil,
             let announcement = try? NodeAnnouncement(identity: node, labels: common)
         else { return }
         _ = announce(announcement, at: now)
     }
 
-    /// What the other detectors are to get.
-    mutating func dequeueSharedChanges() -> [SharedChange] {
+    /// What the cluster is to get. Call it after `dequeueEvents`.
+    mutating func dequeueReports() -> [ClusterLink.Report] {
         for change in pauses.dequeueSharedChanges() { sharing?.note(change) }
-        return sharing?.dequeueChanges() ?? []
+        guard var sharing = sharing.take() else { return [] }
+        defer { self.sharing = sharing }
+        if !sharing.changes.isEmpty { sharing.report(.changed(exchange(&sharing.changes, with: []))) }
+        if exchange(&sharing.pauseRevision, with: pauses.revision) != pauses.revision {
+            sharing.report(.pauses { [plan = pauses] in plan.pause(of: $0, labels: $1, at: $2) })
+        }
+        return exchange(&sharing.reports, with: [])
     }
 }

@@ -34,6 +34,12 @@ struct LoggedPauses: Sendable {
 }
 
 extension EventMessage {
+    /// Whether the feed of a cluster has events of its kind.
+    package var isPassedOnByCluster: Bool {
+        guard case .notice(let notice) = self else { return true }
+        return notice.code == Notice.Code.restarted.rawValue || amendsVerdicts
+    }
+
     /// Whether it says that the pause of a node begins, changes, or ends.
     package var isAboutPause: Bool {
         guard case .notice(let notice) = self else { return false }

@@ -10,6 +10,7 @@ package enum SharedRecord: Hashable, Sendable {
         case job(NodeIdentity)
         case forgotten(NodeIdentity)
         case invitation(fingerprint: String)
+        case secret(id: String)
     }
     /// An entry of the plan of pauses, as the state store has it.
     case pause(id: Int64, until: Int64, request: [UInt8])
@@ -19,12 +20,15 @@ package enum SharedRecord: Hashable, Sendable {
     case forgotten(NodeIdentity, at: Int64)
     /// The line of a role file, which has only the public key.
     case invitation(fingerprint: String, line: String)
+    /// The line of a token or of a secret for pings, which has only the hash.
+    case secret(id: String, line: String)
 
     package var name: Name {
         switch self {
         case .pause(let id, _, _): .pause(id)
         case .tuning(let level, let scope, _): .tuning(level: level, scope)
         case .invitation(let fingerprint, _): .invitation(fingerprint: fingerprint)
+        case .secret(let id, _): .secret(id: id)
         case .job(let node, _): .job(node.identity)
         case .forgotten(let node, _): .forgotten(node)
         }
@@ -47,6 +51,7 @@ package struct SharedState: Hashable, Sendable {
     package let listeningSince: Int64
     /// The pauses and tunings that a restore of etcd has brought back. The detector knows better what has become of them.
     package var outdated: Set<SharedRecord.Name> = []
+    package var jobs: [JobHistory] = []
 
     package init(_ records: [SharedRecord], keepsOwn: Bool, listeningSince: Int64) {
         self.records = records

@@ -78,7 +78,7 @@ struct EventPublisher: ~Copyable {
         operatorLog = OperatorLog(logger: links.logger)
         self.store = store
         self.cluster = cluster
-        self.incidents = IncidentOutbox(incidents, cluster: cluster?.link.alerts)
+        self.incidents = IncidentOutbox(incidents)
         self.links = links
         incidents.availability.inputs.put(.past(EarlierEvents.all(in: log, store: store, journal: cluster?.journal)))
     }
@@ -107,6 +107,7 @@ struct EventPublisher: ~Copyable {
             if loop.isStopped { break }
             try publishStoreLoss()
             try resumeStore()
+            cluster?.flush()
         }
         // The detector loop has ended by now: its last messages are published before the sockets close.
         try applyInputs(limit: .max)
@@ -188,8 +189,7 @@ struct EventPublisher: ~Copyable {
             batch.changes.append(.tuning(level: level, scope, policy))
             try number(.tuned(level: level, scope: scope, policy, effectivePolicy: effectivePolicy), at: now)
         case .incident(let change, let now):
-            var message = EventMessage(change) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
-            cluster?.add(&message)
+            let message = EventMessage(change) { log.nextPlace(on: $0, at: links.clocks.civilTime(of: now)) }
             batch.unlogged.append(message)
             try number(message)
         case .reset(let port): try reset(port)
@@ -211,8 +211,7 @@ struct EventPublisher: ~Copyable {
         counter.count(event)
         if case .notice(let notice) = event, !folded.admits(notice) { return }
         var message = pending.message(nextIn: log, levels: levels, publishedLate: publishedLate)
-        cluster?.add(&message)
-        incidents.add(message)
+        cluster?.markIfLocal(&message)
         batch.unlogged.append(message)
         try number(message)
     }
@@ -225,10 +224,8 @@ struct EventPublisher: ~Copyable {
         if message.labels.isEmpty, message.amendment != .relabelled, let node = message.node {
             message.labels = log.labels(of: node)
         }
-        if message.amendsVerdicts || message.isAboutPause { cluster?.add(&message) }
         // The other notices have their own lines in the log.
         if case .node = notice { batch.unlogged.append(message) }
-        incidents.add(message)
         try number(message)
     }
 
@@ -236,8 +233,8 @@ struct EventPublisher: ~Copyable {
         let event = StoredEvent(message)
         log.append(event, of: message)
         batch.events.append(event)
-        if cluster == nil { incidents.link.availability.add(AvailabilityEvent(message, json: event.json)) }
-        cluster?.journal.add(own: message, to: incidents.link.availability)
+        if cluster == nil { incidents.add(message, json: event.json) }
+        cluster?.add(message, incidents.link.availability)
         if batch.events.count >= Self.eventsPerCommit { try publishPending() }
     }
 
@@ -354,7 +351,7 @@ struct EventPublisher: ~Copyable {
                 if id == nil, received.sender == nil { operatorLog.logBackup(from: received.address) }
                 Reply(content: .answer { try WireJSON.encode(answer) }, sink: received.sink).deliver()
             case .detector(let request):
-                try forward(request, cluster?.link.sink(received.sink, for: request) ?? received.sink)
+                try forward(request, received.sink)
                 if received.sender == nil { operatorLog.log(request, from: received.address) }
             }
         } catch {
@@ -364,6 +361,7 @@ struct EventPublisher: ~Copyable {
 
     private func forward(_ request: DetectorRequest, _ sink: ReplySink) throws(ControlError) {
         guard links.requests.count < DetectorLoopInput.maxPending else { throw .tooManyRequests }
+        if let link = cluster?.link { return link.forward(request, for: sink) }
         links.requests.put(.request(.control(request, sink)))
     }
 
@@ -405,7 +403,7 @@ struct EventPublisher: ~Copyable {
         let statistics = incidents.link.statistics
         answer.openIncidents = statistics.open?.count
         answer.receivers = statistics.receivers.isEmpty ? nil : statistics.receivers
-        answer.cluster?.nodes = cluster?.link.alerts.nodes.count
+        answer.cluster?.nodes = cluster?.link.fleet.count
         answer.maintenance = status.maintenance.isEmpty ? nil : status.maintenance
         answer.problems = sources.problems
         answer.advice = sources.links.downNodes.advice.withLock { $0.isEmpty ? nil : $0 }

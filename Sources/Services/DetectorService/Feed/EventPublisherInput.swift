@@ -44,7 +44,7 @@ enum EventPublisherInput: Sendable {
     case numbered(Numbered)
     case answered(Answered)
     case learned(StoredPage)
-    case common(ClusterJournal.Input)
+    case common(JournalInput)
 
     static func notice(_ notice: ServiceNotice, at now: Instant) -> EventPublisherInput {
         .numbered(.notice(notice, at: now))

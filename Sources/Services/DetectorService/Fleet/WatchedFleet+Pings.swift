@@ -14,7 +14,6 @@ extension WatchedFleet {
     mutating func receive(_ ping: Ping, at now: Instant) {
         let key = ping.node.key
         let details = details(of: ping, at: now)
-        defer { shareJob(ping.node.identity) }
         guard let heartbeat = ping.heartbeat else { return apply(.runStart(details, of: key, at: now)) }
         if let reason = ping.reason {
             reportUnlessSuspicionWill(reason, output: ping.output, of: key, at: now)
@@ -30,7 +29,7 @@ extension WatchedFleet {
         report(.invalidJobOptions(problem), of: node, labels: labels[node])
     }
 
-    private mutating func details(of ping: Ping, at now: Instant) -> PingDetails {
+    mutating func details(of ping: Ping, at now: Instant) -> PingDetails {
         let node = ping.node.identity
         let time = civilTime(of: now).unixNanoseconds
         var details = PingDetails()

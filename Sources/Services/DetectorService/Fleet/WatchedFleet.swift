@@ -101,7 +101,6 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     private mutating func shareForgetting(of node: NodeIdentity, at now: Instant) {
         let time = civilTime(of: now).unixNanoseconds
-        sharing?.note(.remove(.job(node)))
         sharing?.note(.put(.forgotten(node, at: time)))
     }
 
@@ -153,7 +152,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     /// The events since the last call; nil if there are none.
     mutating func dequeueEvents(at now: @autoclosure () -> Instant) -> DetectorEvents? {
         guard !events.isEmpty else { return nil }
-        if sharing != nil { shareJobs(after: events) }
+        if sharing != nil { noteChangedJobs(in: events) }
         if !relabelled.isEmpty { omitRelabellingOfRestartedNodes(at: now()) }
         // Another thread owns them now: to keep their capacity would be to allocate as much again.
         return labelled(exchange(&events, with: []), at: now())
@@ -260,7 +259,7 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
         return dropped.pausedUntil != nil
     }
 
-    func isKnownToCluster(_ node: NodeIdentity) -> Bool { sharing?.nodes[NodeKey(of: node)] != nil }
+    func isKnownToCluster(_ node: NodeIdentity) -> Bool { sharing?.nodes[node] != nil }
 
     func isSelected(_ node: NodeIdentity, by selection: NodeSelection) -> Bool {
         selection.contains(

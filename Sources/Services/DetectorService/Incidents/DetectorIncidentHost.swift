@@ -44,12 +44,12 @@ struct DetectorIncidentHost: IncidentHost {
     }
 
     private func follow(_ cluster: ClusterLink, at now: Instant) {
-        let standing = cluster.alerts.standing.withLock { $0 }
+        let standing = cluster.standing
         let role = standing.role(of: cluster.status.detector, at: now)
-        if case .alone = role { links.publisher.put(.common(.listening(since: time(of: now)))) }
-        cluster.alerts.change { $0.advance(standing, to: $1, time: $2) }
         link.notifier.setOrigin(origin.present)
         link.notifier.assume(role, inheritance: standing.inheritance)
+        let receivers = link.notifier.receivers
+        cluster.receivers.withLock { $0 = receivers }
     }
 
     /// In a cluster, a snapshot comes together with the settings that need one.

@@ -13,8 +13,8 @@ final class IncidentLink: Sendable {
     let report: IncidentReport
     let availability: AvailabilityLink
 
-    init(_ notifier: Notifier, _ report: IncidentReport, cluster: ClusterAlerts?) throws {
-        (self.notifier, self.report, inputs) = (notifier, report, try cluster?.inputs ?? Mailbox())
+    init(_ notifier: Notifier, _ report: IncidentReport, cluster: ClusterLink?) throws {
+        (self.notifier, self.report, inputs) = (notifier, report, try cluster?.incidentInputs ?? Mailbox())
         availability = try AvailabilityLink()
     }
 
@@ -107,22 +107,17 @@ package struct IncidentStatistics: Sendable {
 /// The event publisher's side of the link.
 struct IncidentOutbox {
     let link: IncidentLink
-    private let cluster: ClusterAlerts?
     private var events: [EventMessage] = []
 
-    init(_ link: IncidentLink, cluster: ClusterAlerts?) {
-        self.link = link
-        self.cluster = cluster
-    }
+    init(_ link: IncidentLink) { self.link = link }
 
-    /// The events include the restarts that have no notice of their own.
-    mutating func add(_ event: EventMessage) { events.append(event) }
+    mutating func add(_ event: EventMessage, json: [UInt8]) {
+        link.availability.add(AvailabilityEvent(event, json: json))
+        if event.kind != .incident { events.append(event) }
+    }
 
     /// Call it when the events are persisted.
     mutating func flush() {
-        guard !events.isEmpty else { return }
-        let events = exchange(&events, with: [])
-        guard let cluster else { return link.put(.events(events)) }
-        cluster.change { $0.receive(own: events, at: $1, time: $2) }
+        if !events.isEmpty { link.put(.events(exchange(&events, with: []))) }
     }
 }

@@ -13,7 +13,7 @@ import ZeroMQ
 struct IncidentService: Sendable {
     let link: IncidentLink
     private let origin: AlertOrigin
-    private let cluster: ClusterAlerts?
+    private let cluster: ClusterLink?
     private let stopLoop: WakeUp
     private let threads: [SocketThread]
 
@@ -29,16 +29,19 @@ struct IncidentService: Sendable {
         let stop = try WakeUp()
         let origin = AlertOrigin(configuration, ownScope: ownScope, httpAddress: http.address, cluster: cluster)
         let share = cluster.map { cluster -> @Sendable ([UInt8]) -> Void in
-            { json in cluster.alerts.unshared.withLock { $0 = json } }
+            { json in cluster.reports.put(.alerts(json)) }
         }
         let notifier = try Notifier(
-            configuration.notify, files: files, share: share,
-            canJudge: { [clocks = links.clocks] in report.canJudge(at: clocks.now) },
+            configuration.notify, files: files, share: share, wallClock: links.clocks.wall,
+            canJudge: { [clocks = links.clocks] in
+                report.canJudge(at: clocks.now) && cluster?.standing.isBehind(at: clocks.now) != true
+            },
             log: { sentence, isProblem in logger.log(level: isProblem ? .warning : .info, "\(sentence)") })
+        cluster?.receivers.withLock { $0 = notifier.receivers }
         let restored = AvailabilityLoop.Restored(labels: labels, pauses: pauses.mapValues(\.until.unixNanoseconds))
         var threads: [SocketThread] = []
         do {
-            let link = try IncidentLink(notifier, report, cluster: cluster?.alerts)
+            let link = try IncidentLink(notifier, report, cluster: cluster)
             let host = DetectorIncidentHost(
                 link: link, links: links, firstLevel: configuration.levels[0].name, origin: origin, cluster: cluster)
             if cluster == nil {
@@ -65,7 +68,7 @@ struct IncidentService: Sendable {
             throw error
         }
         self.origin = origin
-        self.cluster = cluster?.alerts
+        self.cluster = cluster
         self.threads = threads
         stopLoop = stop
         notifier.setOrigin(origin.present)
@@ -75,7 +78,11 @@ struct IncidentService: Sendable {
         origin.configuration.withLock { $0 = configuration }
         link.notifier.setOrigin(origin.present)
         link.notifier.reload(configuration.notify)
-        if let cluster { cluster.reload(configuration) } else { link.put(.settings(configuration.incidentsOfDetector)) }
+        if let cluster {
+            cluster.reports.put(.settings(configuration.incidents))
+        } else {
+            link.put(.settings(configuration.incidentsOfDetector))
+        }
         link.availability.inputs.put(.alertRule(AlertRule(configuration)))
     }
 

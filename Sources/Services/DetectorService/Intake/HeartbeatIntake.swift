@@ -128,8 +128,11 @@ struct HeartbeatIntake: ~Copyable {
         newNodes.began(newNodes.isChecking ? 0 : fleet.detector.nodeCount - nodesBefore, at: now)
         for entry in pings.dequeue() {
             heartbeatsOfTurn += 1
-            _ = admit(entry.ping, from: entry.source, to: &fleet, at: now)
-            guard let problem = entry.problem, fleet.detector.knows(entry.ping.node.key) else { continue }
+            fleet.sharing?.report(.ping(PendingPing(entry.ping, isBroadcast: true)))
+            if fleet.sharing == nil { _ = admit(entry.ping, from: entry.source, to: &fleet, at: now) }
+            guard let problem = entry.problem, fleet.sharing != nil || fleet.detector.knows(entry.ping.node.key) else {
+                continue
+            }
             fleet.report(invalidOptions: problem, of: entry.ping.node.identity)
         }
     }
@@ -161,6 +164,7 @@ struct HeartbeatIntake: ~Copyable {
             }
             let announcement = announces ? try announcement(of: heartbeat.key) : nil
             if hasKeys, !isAuthorized(for: heartbeat.key, announced: announcement?.identity, in: &fleet) { return }
+            if heartbeat.isPing, passesToCluster(namelessPing: heartbeat, for: &fleet) { return }
             heartbeats.append(heartbeat)
             if newNodes.isChecking { sources.append(source(at: index)) }
             if heartbeat.isPing { pinged.append(heartbeat.key) }
@@ -207,6 +211,16 @@ struct HeartbeatIntake: ~Copyable {
         pings.append(Ping(heartbeat, of: node, reason: reason, output: output), from: source(at: index))
     }
 
+    @inline(never) private mutating func passesToCluster<Model>(
+        namelessPing ping: Heartbeat, for fleet: inout WatchedFleet<Model>
+    ) -> Bool {
+        guard fleet.sharing != nil, let name = fleet.detector.identity(of: ping.key),
+            let node = try? NodeAnnouncement(identity: name, labels: [:])
+        else { return false }
+        pings.append(Ping(ping, of: node, reason: nil), from: nil)
+        return true
+    }
+
     /// - Returns: Whether the present message is a `SideFrame`.
     private mutating func readSideFrame<Model>(from index: Int, hasKeys: Bool, for fleet: inout WatchedFleet<Model>)
         -> Bool
@@ -237,7 +251,7 @@ struct HeartbeatIntake: ~Copyable {
 
     // MARK: Pings
 
-    /// Gives the detector a ping that came by HTTP. For the limit on new nodes, all of these are one connection.
+    /// Gives the detector a ping that came by HTTP or from the cluster. For the limit on new nodes, all of these are one connection.
     mutating func apply<Model>(_ ping: Ping, to fleet: inout WatchedFleet<Model>, at now: Instant) -> PingOutcome {
         fleet.watches(ping.node.key) ? admit(ping, from: nil, to: &fleet, at: now) : .otherShard
     }

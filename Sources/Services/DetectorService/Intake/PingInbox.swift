@@ -12,7 +12,7 @@ package enum PingOutcome: Hashable, Sendable {
     /// Another detector watches the node.
     case otherShard
     case refused(by: ServiceLimit)
-    /// Other detectors of the cluster watch the node, and too many pings wait for them.
+    /// Too many pings wait for the other detectors of the cluster.
     case notShared
     /// The detector is stalled, or too many pings wait for it.
     case noAnswer
@@ -20,31 +20,31 @@ package enum PingOutcome: Hashable, Sendable {
 
 /// Reports the outcome of a ping when the last thread lets go of it. So each thread that must be done first only has to hold it, and
 /// none that drops its work can leave a client waiting.
-package final class PingReceipt: Sendable {
-    private let state: Mutex<(outcome: PingOutcome, isShared: Bool?)>
+package final class PingReceipt: Hashable, Sendable {
+    private let outcome = Mutex(PingOutcome.noAnswer)
     private let deliver: @Sendable (PingOutcome) -> Void
 
-    init(mustBeShared: Bool, deliver: @escaping @Sendable (PingOutcome) -> Void) {
-        state = Mutex((.noAnswer, mustBeShared ? false : nil))
-        self.deliver = deliver
-    }
+    init(deliver: @escaping @Sendable (PingOutcome) -> Void) { self.deliver = deliver }
+    deinit { deliver(outcome.withLock { $0 }) }
 
-    deinit {
-        switch state.withLock({ $0 }) {
-        case (.otherShard, false?): deliver(.notShared)
-        case (.otherShard, true?): deliver(.accepted)
-        case (let outcome, _): deliver(outcome)
-        }
-    }
+    package func note(_ outcome: PingOutcome) { self.outcome.withLock { $0 = outcome } }
 
-    func note(_ outcome: PingOutcome) { state.withLock { $0.outcome = outcome } }
-    package func noteShared() { state.withLock { $0.isShared = true } }
+    package static func == (one: PingReceipt, other: PingReceipt) -> Bool { one === other }
+    package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 }
 
-package struct PendingPing: Sendable {
+package struct PendingPing: Hashable, Sendable {
     package let ping: Ping
-    /// Nil if another detector has answered the client.
-    package let receipt: PingReceipt?
+    /// Nil unless a client waits for this detector.
+    package var receipt: PingReceipt?
+    /// Whether other detectors may have received it too, as they do by ZeroMQ.
+    package let isBroadcast: Bool
+
+    package init(_ ping: Ping, receipt: PingReceipt? = nil, isBroadcast: Bool = false) {
+        self.ping = ping
+        self.receipt = receipt
+        self.isBroadcast = isBroadcast
+    }
 }
 
 /// The pings that wait for the detector loop.
@@ -61,27 +61,14 @@ final class PingInbox: Sendable {
         defer { unanswered.subtract(1, ordering: .relaxed) }
         guard unanswered.add(1, ordering: .relaxed).newValue <= Self.maxPending else { return .noAnswer }
         return await withCheckedContinuation { continuation in
-            let receipt = PingReceipt(mustBeShared: cluster != nil) { continuation.resume(returning: $0) }
-            let pending = PendingPing(ping: ping, receipt: receipt)
-            mailbox.put(pending)
-            guard let cluster, cluster.unsharedPings.count < Self.maxPending else { return }
-            // A ping is kept while etcd is away, so its client need not wait.
-            let isJoined = cluster.status.scope == .cluster
-            if !isJoined { receipt.noteShared() }
-            cluster.unsharedPings.put(isJoined ? pending : PendingPing(ping: ping, receipt: nil))
-        }
-    }
-
-    /// Pings that another detector has accepted. They are dropped before a loop that hangs.
-    func put(shared pings: [Ping]) {
-        for ping in pings where mailbox.count < 2 * Self.maxPending {
-            mailbox.put(PendingPing(ping: ping, receipt: nil))
+            let pending = PendingPing(ping, receipt: PingReceipt { continuation.resume(returning: $0) })
+            if let cluster { cluster.reports.put(.ping(pending)) } else { mailbox.put(pending) }
         }
     }
 }
 
 extension ServiceMonitor {
-    /// Returns when the detector has applied the ping, the state store has its node, and a cluster has the ping.
+    /// Returns when the detector has applied the ping, and the state store or the cluster has it.
     package func send(_ ping: Ping) async -> PingOutcome {
         guard links.report.turn(at: links.now).listening != .stalled else { return .noAnswer }
         return await links.pings.send(ping, sharedWith: cluster)

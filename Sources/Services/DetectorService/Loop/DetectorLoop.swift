@@ -197,12 +197,8 @@ struct DetectorLoop<Model: ArrivalModel>: ~Copyable {
             links.publisher.put(.notice(.node(notice), at: links.now))
         }
         let changes = fleet.pauses.dequeueChanges()
-        if !changes.isEmpty {
-            links.publisher.put(.numbered(.changed(changes)))
-            cluster?.alerts.change { [plan = fleet.pauses] incidents, _, _ in incidents.pauses = plan }
-        }
-        let shared = fleet.dequeueSharedChanges()
-        if !shared.isEmpty { cluster?.reports.put(.changed(shared)) }
+        if !changes.isEmpty { links.publisher.put(.numbered(.changed(changes))) }
+        for report in fleet.dequeueReports() { cluster?.reports.put(report) }
         if let reply { links.publisher.put(reply) }
     }
 

@@ -48,8 +48,7 @@ struct DetectorLoopStart: ModelVisitor {
         let pauses = recovered.pausePlan(windows: configuration.maintenance, labels: labels, shard: configuration.shard)
         var fleet = WatchedFleet(
             detector, labels: labels, pauses: pauses, wallOffset: detectorConfiguration.wallOffset, at: now)
-        fleet.sharing = cluster.map { FleetSharing($0.alerts.nodes) }
-        cluster?.alerts.change { incidents, _, _ in incidents.pauses = pauses }
+        fleet.sharing = cluster.map { link in FleetSharing { link.fleet } }
         if !events.isEmpty { links.publisher.put(.events(fleet.labelled(events, at: now))) }
         fleet.minTrusted = configuration.incidents.minTrusted
         fleet.updateExpectations(configured: configuration.expected, shards: shard.map { Set($0.firstBytes) }, at: now)

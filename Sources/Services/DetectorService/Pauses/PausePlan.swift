@@ -27,6 +27,8 @@ struct PausePlan {
     private var maintenance: MaintenancePlan
     var windows: [NodeSelection] { maintenance.windows.map(\.nodes) }
     private var lastID: Int64 = 0
+    /// Rises with each change of the entries.
+    private(set) var revision = 0
     /// The keys of `ofNodes`, in the order in which they are cleaned.
     private var cleaningOrder: Deque<NodeKey> = []
     /// What turns an instant into Unix nanoseconds.
@@ -211,7 +213,11 @@ struct PausePlan {
             ended.remove(id)
             let namesakes =
                 if case .node(let node) = entry.target { ofNodes[NodeKey(of: node)] ?? [] } else { ofSelections }
-            guard !namesakes.contains(where: { $0.id == id }) else { continue }
+            if let known = namesakes.first(where: { $0.id == id }) {
+                // Its end is wrong if it was restored while the clock was.
+                guard max(known.until, entry.until) - min(known.until, entry.until) > .seconds(1) else { continue }
+                remove(of: known.target) { $0.id == id }
+            }
             if case .exemption = entry.kind {
                 remove(of: entry.target) { $0.kind == .window && $0.isOfWindow(endingAt: entry.until) }
             }
@@ -257,6 +263,7 @@ struct PausePlan {
     }
 
     private mutating func insert(_ entry: PauseEntry) {
+        revision += 1
         guard case .node(let node) = entry.target else { return ofSelections.append(entry) }
         let key = NodeKey(of: node)
         if ofNodes[key] == nil { cleaningOrder.append(key) }
@@ -281,6 +288,7 @@ struct PausePlan {
             let key = NodeKey(of: node)
             ofNodes[key] = ofNodes[key]?.filter(keep)
         }
+        revision += removed.count
         changes += removed.map { .selectionPauseEnd($0.id) }
         sharedChanges += removed.map { .remove(.pause($0.id)) }
         return removed

@@ -45,8 +45,8 @@ struct BulkChange: Sendable {
     mutating func proceed<Model>(in fleet: inout WatchedFleet<Model>, at now: Instant)
         throws(ControlError) -> Bool
     {
-        if !exchange(&hasBegun, with: true), sink != nil {
-            for node in fleet.sharing?.nodes.page(from: 0, limit: .max) ?? [] {
+        if !exchange(&hasBegun, with: true), sink != nil, let shown = fleet.sharing?.nodes {
+            for node in shown.nodes {
                 dropped[node.identity] = fleet.unwatched(node, at: now)
             }
         }

@@ -103,7 +103,7 @@ struct OverviewSurvey: FleetSurvey {
         // Once more, so that all figures of a row are of the same instant.
         let rows = first.flatMap { fleet.glances(from: $0.glance.slot, limit: 1, at: now).page }
             .compactMap { glance in
-                fleet.describe(glance.key, at: now).map { node in
+                fleet.describe(glance.identity, key: glance.key, at: now).map { node in
                     (
                         glance, node, glance.condition(downNodes: downNodes),
                         glance.state == .suspected
@@ -149,7 +149,7 @@ struct NodeSearch: FleetSurvey {
     mutating func add<Model>(_ page: [NodeGlance], in fleet: borrowing WatchedFleet<Model>, at now: Instant) -> Int? {
         for glance in page where (filter.state ?? glance.state) == glance.state {
             guard fleet.isSelected(glance.identity, by: filter.nodes),
-                let node = fleet.describe(glance.key, at: now)
+                let node = fleet.describe(glance.identity, key: glance.key, at: now)
             else { continue }
             guard found.count < limit else { return glance.slot }
             found.append(node)

@@ -79,7 +79,7 @@ extension WatchedFleet {
             case .group(let name): detector.inspector.hasNodes(inGroup: name)
             case .node(let identity): detector.knows(NodeKey(of: identity))
             }
-        guard !hasNodes, sharing?.nodes.hasNodes(in: scope) != true else { return }
+        guard !hasNodes, sharing?.nodes.nodes.contains(where: { scope.covers($0.identity) }) != true else { return }
         throw ControlError(
             .noMatch,
             "no node matches \(scope), so nothing was changed for it: 'phi status --all' lists the watched nodes; "

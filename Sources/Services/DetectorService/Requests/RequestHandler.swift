@@ -70,7 +70,8 @@ struct RequestHandler {
                 request.deliver(.failure(error))
             }
         case .cluster(let requests, let replies):
-            for request in requests { apply(request, replies: replies, &fleet, &intake, at: now) }
+            fleet.followCivilTime(offset: links.clocks.civilOffset, at: now)
+            for request in requests { apply(request, &fleet, &intake, at: now) }
             // After the events that follow from it.
             for case .catchUp in requests { return .reading { _ in replies.put(.caughtUp) } }
         case .control(let request, let sink):
@@ -107,7 +108,7 @@ struct RequestHandler {
             survey.downNodes = links.downNodes.keys
             try longRequests.begin(survey)
         case .node(let identity):
-            guard let node = fleet.describe(NodeKey(of: identity), at: now) else {
+            guard let node = fleet.describe(identity, key: NodeKey(of: identity), at: now) else {
                 throw ControlError(unknown: identity)
             }
             return .nodes(NodesAnswer(nodes: [node], cursor: nil), to: sink)
@@ -224,22 +225,14 @@ struct RequestHandler {
     }
 
     private mutating func apply<Model>(
-        _ request: ClusterLink.Request, replies: Mailbox<ClusterLink.Report>, _ fleet: inout WatchedFleet<Model>,
+        _ request: ClusterLink.Request, _ fleet: inout WatchedFleet<Model>,
         _ intake: inout HeartbeatIntake, at now: Instant
     ) {
         var adoption = Adoption(at: now)
-        switch request {
-        case .adopt(let changes): adoption.apply(changes, to: &fleet)
-        case .catchUp(let state):
-            adoption.catchUp(with: state, &fleet)
-            links.publisher.put(.common(.listening(since: Timestamp(unixNanoseconds: state.listeningSince))))
-        case .watch(let shards):
+        adoption.apply(request, to: &fleet) { ping, fleet in intake.apply(ping, to: &fleet, at: now) }
+        if case .watch(let shards) = request {
             intake.receiveOnly(shards)
-            fleet.updateExpectations(shards: shards, at: now)
             longRequests.append(BulkChange(action: .release(keeping: shards), selection: NodeSelection(), sink: nil))
-        case .expect(let node, let time): fleet.expect(node, within: time, at: now)
-        case .reportSilence(let node): replies.put(.silence(node, fleet.silence(of: node, at: now)))
-        case .expectNoLonger(let node): fleet.expectNoLonger(node, at: now)
         }
         if adoption.hasChangedPauses { longRequests.followPauses() }
         intake.noteChanges(ofJobs: adoption.jobs)

@@ -45,7 +45,7 @@ struct UnwatchedNodeRequest {
             return .explanation(answer, of: node, to: sink)
         }
         let wasRefused = if case .forget = action { access.forget(node) } else { false }
-        let common = fleet.sharing?.nodes[NodeKey(of: node)]
+        let common = fleet.sharing?.nodes[node]
         guard let dropped = common.flatMap({ fleet.unwatched($0, at: now) }) ?? dropped else {
             guard case .forget = action else { return nil }
             // A subscriber may have an alert for a node that the detector has lost with its state.

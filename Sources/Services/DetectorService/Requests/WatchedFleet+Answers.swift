@@ -79,7 +79,7 @@ extension WatchedFleet {
         node.pause = status.pause.map {
             NodesAnswer.Pause(secondsLeft: ($0.until - now).nanoseconds.seconds, reason: $0.reason)
         }
-        sharing?.nodes[status.key]?.overrule(&node, levels: detector.levels.map(\.name))
+        status.identity.flatMap { sharing?.nodes[$0] }?.overrule(&node, levels: detector.levels.map(\.name))
         return node
     }
 

@@ -23,7 +23,7 @@ package enum Backup {
     /// Incidents come first, so that the ledgers of the receivers know of every alert for them. The file `id` is random, and
     /// tells the folder of a backup from a new one that a detector has made in its place. Only the subfolder `cluster` has the last two.
     private static let alertFiles: KeyValuePairs<String, DurableFile.Layout> = [
-        "incidents": .twoCopies, "notifications": .twoCopies, "scope": .text, "id": .text,
+        "incidents": .twoCopies, "notifications": .twoCopies, "scope": .text, "cluster-alerts": .twoCopies, "id": .text,
         "since": .text, "position": .text,
     ]
     /// In bytes.

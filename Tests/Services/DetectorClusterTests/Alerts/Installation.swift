@@ -144,10 +144,9 @@ final class Installation {
         }
     }
 
-    /// - Parameter report: Nil for a start.
-    func receive(_ report: Heartbeat.Report?, _ details: PingDetails, from job: TrueFleet.Node) {
-        for index in detectors(of: job.key) where members[index]?.shards.contains(job.key.firstByte) ?? true {
-            runs[index]?.receive(report, details, of: job.identity, labels: job.labels, at: now)
+    func receive(_ ping: Ping) {
+        for index in detectors(of: ping.node.key) {
+            if let member = members[index] { member.receive(ping) } else { runs[index]?.receive(ping, at: now) }
         }
     }
 

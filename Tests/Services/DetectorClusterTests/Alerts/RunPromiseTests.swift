@@ -110,7 +110,7 @@ private final class JobSite {
         }
         guard takesPlace else { return }
         if let limit = job.maxDuration {
-            ping(nil, of: index, id: id)
+            ping(.started, of: index, id: id)
             jobs[index].openRuns[id] = now
             plan(at: now + limit) {
                 if self.jobs[index].openRuns.removeValue(forKey: id) != nil {
@@ -142,13 +142,17 @@ private final class JobSite {
 
     private var reason: String { "error \(now)." }
 
-    private func ping(_ report: Heartbeat.Report?, of index: Int, id: UInt64) {
-        var details = PingDetails()
-        details.terms = jobs[index].terms
-        details.runID = id
-        if report == .failed { details.reason = reason }
-        note("\(jobs[index].judge.name): \(report.map { "\($0)" } ?? "start")")
-        installation.receive(report, details, from: fleet[jobs[index].node])
+    private func ping(_ report: Ping.Report, of index: Int, id: UInt64) {
+        let (node, terms) = (fleet[jobs[index].node], jobs[index].terms)
+        guard let announcement = try? NodeAnnouncement(identity: node.identity, labels: node.labels) else { return }
+        var ping = Ping(report, of: announcement, interval: terms.every ?? 0, reason: reason)
+        ping.options.schedule = terms.schedule
+        ping.options.zone = terms.schedule.map { _ in "UTC" }
+        ping.options.grace = terms.grace.map { .nanoseconds($0) }
+        ping.options.maxDuration = terms.maxDuration.map { .nanoseconds($0) }
+        ping.options.runID = "\(id)"
+        note("\(jobs[index].judge.name): \(report)")
+        installation.receive(ping)
     }
 
     // MARK: Hosts and operators

@@ -117,6 +117,11 @@ struct ClusterLife {
         for node in nodes {
             let (name, isPresent) = (node.identity, view.presence(of: node.identity) != 0)
             let verdicts = view.nodes[name]?.record.value?.verdicts ?? []
+            // People are told of a node whose only detector is gone.
+            if !isPresent, detectors.values.allSatisfy({ $0.part.member.doubts.unheard.lasting.contains(name) }) {
+                let isHeard = node.isUp && node.knows.contains { detectors[$0] != nil }
+                if !isHeard { continue }
+            }
             guard node.isUp else {
                 if isPresent { found.append("dead: \(name) is present") }
                 if verdicts.contains(.trusted),
@@ -132,8 +137,8 @@ struct ClusterLife {
                 continue
             }
             if !isPresent { found.append("living: \(name) is absent") }
-            let owners = detectors.values.first?.session.member.owners[node.key.firstByte] ?? []
-            if node.knows.isDisjoint(with: owners), detectors.values.allSatisfy({ $0.session.member.warning == nil }) {
+            let owners = detectors.values.first?.part.member.owners[node.key.firstByte] ?? []
+            if node.knows.isDisjoint(with: owners), detectors.values.allSatisfy({ $0.part.member.warning == nil }) {
                 found.append("unreported: \(name) reaches none of its owners")
             }
         }

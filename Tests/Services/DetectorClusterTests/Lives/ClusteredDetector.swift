@@ -1,66 +1,128 @@
-import DetectorService
 import HeartbeatProtocol
 import PhiAccrual
+import Synchronization
+import Testing
 
 @testable import DetectorCluster
+@testable import DetectorService
 
-/// One run of `phi detect --cluster` without its threads: the real detector, and the real session.
+/// A mailbox between two threads. Its messages keep their order, and some are late.
+struct DelayQueue<Element> {
+    var minDelay = Duration.zero
+    private var random: SplitMix64
+    private var elements: [(element: Element, due: Instant)] = []
+
+    init(seed: UInt64) { random = SplitMix64(seed: seed) }
+
+    var isEmpty: Bool { elements.isEmpty }
+
+    mutating func put(_ new: [Element], at now: Instant) {
+        guard !new.isEmpty else { return }
+        let jitter = Int.random(in: 0..<4, using: &random) == 0 ? Int.random(in: 0..<60, using: &random) : 0
+        elements += new.map { ($0, now + minDelay + .milliseconds(jitter)) }
+    }
+
+    mutating func drain(at now: Instant) -> [Element] {
+        let due = elements.prefix { $0.due <= now }.map(\.element)
+        elements.removeFirst(due.count)
+        return due
+    }
+}
+
+/// One run of `phi detect --cluster`: the real fleet, part, and session, with queues in place of their threads.
 final class ClusteredDetector {
     /// What its state folder has.
     struct State {
         var run = DetectorRun.State()
-        var tokens = SeenTokens()
+        var memory = ClusterMemory()
         /// As `EtcdConnection.tokens`.
         var passedTokens: [String: Int64] = [:]
     }
+
+    private final class Snapshot: Sendable { let fleet = Mutex(ShownFleet()) }
+
     let run: DetectorRun
     let etcd: EtcdConnection
+    private(set) var part: ClusterPart
     private(set) var session: ClusterSession<EtcdConnection>
-    private var isJoined = false
     private(set) var refusal: String?
     private(set) var shards: Set<UInt8> = []
     /// Whether no heartbeat reaches it.
     var isCutFromNodes = false
-    private var nextAttempt = Instant(nanoseconds: 0)
+    /// How far the clock of its machine is ahead.
+    var clockError: Duration
+    var receivers: [ReceiverStatus] = []
+    var onEffects: (ClusterEffects) -> Void = { _ in }
+    var onEvents: ([EventMessage]) -> Void = { _ in }
+
+    private let server: EtcdServer
+    private let snapshot = Snapshot()
+    private var reports: DelayQueue<ClusterLink.Report>
+    private var requests: DelayQueue<(ClusteredDetector) -> Void>
+    private var orders: DelayQueue<EtcdOrder>
+    private var news: DelayQueue<EtcdNews>
+    private var nextStep = Instant(nanoseconds: .min)
 
     static let joinWithin = DetectorRun.joinWithin
+    private static let wallOffset = Timestamp(virtual: Instant(nanoseconds: 0)).unixNanoseconds
 
     /// - Parameter configuration: With the levels `suspect` and `evict`. Nil gives them timeouts of 3 s and 6 s.
     init(
-        _ name: String, replicas: Int, state: State, server: EtcdServer,
+        _ name: String, replicas: Int, state: State, server: EtcdServer, clockError: Duration = .zero,
         configuration: Detector<AdaptiveModel>.Configuration? = nil
     ) throws {
         let levels = try [("suspect", 3), ("evict", 6)].map {
             try Level(name: $0, policy: Policy(parsing: "mistakes=1/1d,after=\($1)s,within=\($1 * 1000 + 500)ms"))
         }
-        let configuration = configuration ?? .init(levels: levels, model: .init(), seed: 1)
+        var configuration = configuration ?? .init(levels: levels, model: .init(), seed: 1)
+        configuration.wallOffset = Self.wallOffset + clockError.nanoseconds
+        self.server = server
+        self.clockError = clockError
         run = DetectorRun(configuration, state: state.run, at: server.now)
         etcd = EtcdConnection(to: server)
         etcd.tokens = state.passedTokens
+        reports = DelayQueue(seed: server.random.next())
+        requests = DelayQueue(seed: server.random.next())
+        orders = DelayQueue(seed: server.random.next())
+        news = DelayQueue(seed: server.random.next())
         let member = ClusterMember(
             name: name, cluster: "c", levels: levels.map(\.name),
             retention: configuration.rules.all.retention.map { .nanoseconds($0) } ?? .seconds(3600),
-            joinWithin: Self.joinWithin, tokens: state.tokens)
+            joinWithin: Self.joinWithin, tokens: state.memory.tokens)
+        part = ClusterPart(
+            member, ClusterStatus(name: "c", detector: name), state.memory, address: "", incidentLevel: nil,
+            seed: server.random.next(),
+            machineOffset: configuration.wallOffset, at: server.now)
         let identity = ClusterIdentity(
             cluster: "c", id: "id", levels: levels.map(\.name), replicas: replicas, presence: "suspect")
-        session = ClusterSession(member, identity, etcd: etcd)
-        for (_, transitions) in state.run.verdicts.sorted(by: { $0.key.description < $1.key.description }) {
-            session.member.receive(
-                .published(transitions.compactMap { $0.map(EventMessage.transition) }), at: server.now)
-        }
-        session.member.receive(.paused(Array(state.run.pauses.keys)), at: server.now)
+        session = ClusterSession(name: name, identity, etcd: etcd)
+        run.fleet.sharing = FleetSharing { [snapshot] in snapshot.fleet.withLock { $0 } }
+        step([
+            .detector(.restored(run.lastTransitions.map(EventMessage.transition))),
+            .detector(.paused(Array(state.run.pauses.keys))),
+        ])
     }
 
     /// - Parameter isLearned: False if it is killed before it has stored what it learned.
     func state(isLearned: Bool, at now: Instant) -> State {
-        State(run: run.state(isLearned: isLearned, at: now), tokens: session.member.tokens, passedTokens: etcd.tokens)
+        State(run: run.state(isLearned: isLearned, at: now), memory: part.memory, passedTokens: etcd.tokens)
     }
 
     // MARK: Nodes
 
     func receive(_ heartbeat: Heartbeat, of node: NodeIdentity, labels: [String: String] = [:], at now: Instant) {
         guard !isCutFromNodes, shards.contains(heartbeat.key.firstByte) else { return }
+        if heartbeat.isPing, let job = try? NodeAnnouncement(identity: node, labels: labels) {
+            return receive(Ping(heartbeat, of: job, reason: nil))
+        }
         run.receive(heartbeat, of: node, labels: labels, at: now)
+    }
+
+    /// By ZeroMQ.
+    func receive(_ ping: Ping) {
+        if !isCutFromNodes, shards.contains(ping.node.key.firstByte) {
+            report(.ping(PendingPing(ping, isBroadcast: true)))
+        }
     }
 
     /// As a maintenance window does, also for nodes that the detector has only just got.
@@ -71,59 +133,75 @@ final class ClusteredDetector {
 
     func advance(to now: Instant) { run.apply(.advance(to: now)) }
 
-    // MARK: The cluster
+    // MARK: Threads
 
-    var takesPart: Bool { isJoined && session.member.isRegistered }
+    var now: Instant { server.now }
+    var takesPart: Bool { part.status.scope == .cluster }
+
+    func report(_ report: ClusterLink.Report) { reports.put([report], at: server.now) }
+
+    /// Runs on the detector loop, after the requests so far.
+    func enqueue(_ work: @escaping (ClusteredDetector) -> Void) { requests.put([work], at: server.now) }
 
     /// - Returns: Whether it has more to do.
     func turn() -> Bool {
-        guard !etcd.isBusy, etcd.now >= nextAttempt else { return etcd.isBusy }
-        do {
-            if !isJoined { isJoined = try session.join { _ in } }
-            if isJoined { isJoined = try session.follow() }
-            let hasAsked = passMessages(at: etcd.now)
-            return try !isJoined || session.act() != nil || hasAsked
-        } catch let error as EtcdError {
-            session.note(error)
-        } catch {
-            refusal = "\(error)"
-        }
-        (isJoined, nextAttempt) = (false, etcd.now + .milliseconds(300))
-        session.member.goOnAlone(at: etcd.now)
-        _ = passMessages(at: etcd.now)
-        return false
-    }
-
-    private func passMessages(at now: Instant) -> Bool {
-        let requests = session.member.dequeueRequests()
-        for request in requests { apply(request, at: now) }
-        for message in run.dequeueMessages(at: now) {
-            if case .notice(let notice) = message, notice.code == Notice.Code.paused.rawValue,
-                let node = try? NodeIdentity(group: notice.group ?? "", name: notice.node ?? "")
-            {
-                session.member.receive(.paused([node]), at: now)
+        let now = server.now
+        if now >= nextStep { publish() }
+        for _ in 0..<10 {
+            for request in requests.drain(at: now) {
+                request(self)
+                publish()
             }
-            session.member.receive(.published([message]), at: now)
+            if !etcd.isBusy { session.turn(orders.drain(at: now)) { news.put([$0], at: etcd.now) } }
+            let inputs =
+                reports.drain(at: now).map(ClusterPart.Input.detector) + news.drain(at: now).map(ClusterPart.Input.etcd)
+            guard !inputs.isEmpty || now >= nextStep else { break }
+            step(inputs)
         }
-        session.member.note(isListening: true, holds: run.holds.map { $0.map(GroupName.init) ?? .all }, at: now)
-        return !requests.isEmpty
+        let areQueuesEmpty = reports.isEmpty && requests.isEmpty && orders.isEmpty && news.isEmpty
+        return !areQueuesEmpty || etcd.hasChanges || nextStep - now < .milliseconds(25)
     }
 
-    private func apply(_ request: ClusterLink.Request, at now: Instant) {
-        switch request {
-        case .watch(let shards):
+    func publish() {
+        let messages = run.dequeueMessages(at: server.now)
+        onEvents(messages)
+        reports.put(run.fleet.dequeueReports() + (messages.isEmpty ? [] : [.published(messages)]), at: server.now)
+    }
+
+    private func step(_ inputs: [ClusterPart.Input]) {
+        let now = server.now
+        var condition = ClusterLink.Condition()
+        condition.heldGroups = Array(run.holds)
+        condition.receivers = receivers
+        let effects = part.step(
+            [.machineOffset(Self.wallOffset + clockError.nanoseconds), .condition(condition)] + inputs, at: now)
+        nextStep = part.nextStep
+        // An optimised build has no assertions.
+        if !effects.journal.isEmpty, case let nodes = part.member.table.unexplainedNodes, !nodes.isEmpty {
+            Issue.record("no rule explains the verdicts on \(nodes)")
+        }
+        snapshot.fleet.withLock { [fleet = part.fleet] in $0 = fleet }
+        run.fleet.followCivilTime(offset: part.clock.offset, at: now)
+        if !effects.requests.isEmpty {
+            enqueue { [all = effects.requests] in for request in all { $0.apply(request) } }
+        }
+        for reply in effects.replies { reply() }
+        orders.put(effects.orders, at: now)
+        refusal = effects.refusal?.description ?? refusal
+        onEffects(effects)
+    }
+
+    private func apply(_ request: ClusterLink.Request) {
+        let now = server.now
+        var adoption = Adoption(at: now)
+        adoption.apply(request, to: &run.fleet) { DetectorRun.admit($0, to: &$1, at: now) }
+        if case .watch(let shards) = request {
             self.shards = shards
-            for (key, _) in run.detector.inspector.identities where !shards.contains(key.firstByte) {
-                run.apply(.forgetting(key, at: now))
-            }
-        case .expect(let node, let time): run.apply(.expectation(node, NodeKey(of: node), until: now + time, at: now))
-        case .expectNoLonger(let node): run.apply(.noExpectation(NodeKey(of: node), at: now))
-        case .catchUp, .adopt: break
-        case .reportSilence(let node):
-            let silence = run.detector.status(of: NodeKey(of: node), at: now).map {
-                ClusterLink.Silence($0, joinWithin: nil, at: now)
-            }
-            session.member.receive(.silence(node, silence), at: now)
+            run.change(.release(keeping: shards), at: now)
         }
+        if adoption.hasChangedPauses { run.change(.follow, at: now) }
+        guard case .catchUp = request else { return }
+        publish()
+        report(.caughtUp)
     }
 }

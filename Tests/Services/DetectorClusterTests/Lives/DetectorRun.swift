@@ -1,30 +1,35 @@
 import HeartbeatProtocol
 import PhiAccrual
+import StateStore
 
-/// One run of the real detector in virtual time, with the labels and the last verdicts that its service would keep.
+@testable import DetectorService
+
+/// One run of the service's fleet in virtual time. It stands in for the sockets and the state store.
 final class DetectorRun {
     /// What its state folder has.
     struct State {
         var nodes: [PersistedNode] = []
         var verdicts: [NodeIdentity: [TransitionMessage?]] = [:]
         var pauses: [NodeIdentity: Pause] = [:]
-        var labels: [NodeIdentity: [String: String]] = [:]
+        var plan: [Int64: StoredSelectionPause] = [:]
+        var labels = NodeLabels()
     }
+
     static let joinWithin = Duration.seconds(60)
 
-    private(set) var detector: Detector<AdaptiveModel>
+    var fleet: WatchedFleet<AdaptiveModel>
     /// The last transition of each node at each level.
     private(set) var published: [NodeIdentity: [TransitionMessage?]]
     /// The groups whose suspicions are held; nil stands for all groups.
     private(set) var holds: Set<String?> = []
-    private var labels: [NodeIdentity: [String: String]]
-    private var events: [Event] = []
-    private var notices: [NoticeMessage] = []
+    private var plan: [Int64: StoredSelectionPause]
+    private var restored: DetectorEvents?
+
+    var detector: Detector<AdaptiveModel> { fleet.detector }
 
     init(_ configuration: Detector<AdaptiveModel>.Configuration, state: State, at now: Instant) {
-        detector = Detector(configuration)
-        published = state.verdicts
-        labels = state.labels
+        var detector = Detector(configuration)
+        var events: [Event] = []
         let learned = Dictionary(uniqueKeysWithValues: state.nodes.map { ($0.identity, $0) })
         for (node, transitions) in state.verdicts.sorted(by: { $0.key.description < $1.key.description }) {
             let key = NodeKey(of: node)
@@ -36,88 +41,98 @@ final class DetectorRun {
                 timeouts: transitions.map { $0?.threshold.seconds.map { Int64($0 * 1e9) } }, at: now, into: &events)
             if let pause = state.pauses[node] { detector.restore(pause, of: key) }
         }
+        published = state.verdicts
+        plan = state.plan
+        let pauses = PausePlan(Array(state.plan.values), windows: [], wallOffset: configuration.wallOffset)
+        fleet = WatchedFleet(
+            detector, labels: state.labels, pauses: pauses, wallOffset: configuration.wallOffset, at: now)
+        restored = fleet.labelled(events, at: now)
     }
 
     /// - Parameter isLearned: False if it is killed before it has stored what it learned.
     func state(isLearned: Bool, at now: Instant) -> State {
         State(
             nodes: isLearned ? detector.inspector.persistedNodes(from: 0, limit: .max, at: now).page : [],
-            verdicts: published,
-            pauses: pauses(at: now), labels: labels)
+            verdicts: published, pauses: pauses(at: now), plan: plan, labels: fleet.labels)
     }
 
     func pauses(at now: Instant) -> [NodeIdentity: Pause] {
-        let paused = detector.inspector.identities.compactMap { key, node in
-            detector.status(of: key, at: now)?.pause.map { (node, $0) }
+        let paused = detector.inspector.identities.compactMap { key, node in detector.pause(of: key).map { (node, $0) }
         }
         return Dictionary(uniqueKeysWithValues: paused)
     }
 
     var labelsOfSuspects: [NodeIdentity: [String: String]] {
-        labels.filter { published[$0.key]?[0]?.to == .suspected }
+        Dictionary(
+            uniqueKeysWithValues: published.filter { $1[0]?.to == .suspected }.keys.map { ($0, fleet.labels[$0]) })
     }
 
-    func apply(_ input: DetectorInput) { detector.apply(input, into: &events) }
+    func apply(_ input: DetectorInput) { fleet.apply(input) }
 
     func receive(_ heartbeat: Heartbeat, of node: NodeIdentity, labels: [String: String] = [:], at now: Instant) {
-        if !detector.knows(heartbeat.key) {
-            guard !heartbeat.isLeaving else { return }
-            apply(.announcement(node, heartbeat.key, at: now))
+        let isKnown = fleet.detector.knows(heartbeat.key)
+        guard isKnown || !heartbeat.isLeaving else { return }
+        if !isKnown || labels != fleet.labels[node],
+            let announcement = try? NodeAnnouncement(identity: node, labels: labels)
+        {
+            _ = fleet.announce(announcement, at: now)
         }
-        let former = self.labels.updateValue(labels, forKey: node)
         apply(.heartbeats([heartbeat], at: now))
-        guard former != nil, former != labels,
-            detector.status(of: heartbeat.key, at: now)?.levels[0].verdict == .suspected
-        else { return }
-        addNotice(.relabelled, about: node, at: now)
     }
 
-    /// A ping of a job.
-    /// - Parameter report: Nil for a start.
-    func receive(
-        _ report: Heartbeat.Report?, _ details: PingDetails, of node: NodeIdentity, labels: [String: String],
+    func receive(_ ping: Ping, at now: Instant) { _ = Self.admit(ping, to: &fleet, at: now) }
+
+    static func admit(_ ping: Ping, to fleet: inout WatchedFleet<AdaptiveModel>, at now: Instant) -> PingOutcome {
+        guard ping.report != .leaving || fleet.detector.knows(ping.node.key) else { return .accepted }
+        if fleet.isNews(inPing: ping.node) { _ = fleet.announce(ping.node, at: now) }
+        fleet.receive(ping, at: now)
+        return .accepted
+    }
+
+    func change(
+        _ action: BulkChange.Action, _ selection: NodeSelection = NodeSelection(), sink: ReplySink? = nil,
         at now: Instant
     ) {
-        let key = NodeKey(of: node)
-        if !detector.knows(key) { apply(.announcement(node, key, at: now)) }
-        self.labels[node] = labels
-        guard let report else { return apply(.runStart(details, of: key, at: now)) }
-        if report == .failed, detector.status(of: key, at: now)?.levels[0].verdict == .suspected {
-            addNotice(.runFailed(reason: details.reason), about: node, at: now)
-        }
-        var ping = Heartbeat(key: key, sequence: 0)
-        ping.isPing = true
-        ping.report = report
-        apply(.pingDetails(details, of: key, at: now))
-        apply(.heartbeats([ping], at: now))
+        var change = BulkChange(action: action, selection: selection, sink: sink)
+        while (try? change.proceed(in: &fleet, at: now)) == true {}
     }
 
     /// As `phi forget`.
     func forget(_ node: NodeIdentity, at now: Instant) {
-        guard detector.knows(NodeKey(of: node)) else { return addNotice(.forgotten, about: node, at: now) }
-        apply(.forgetting(NodeKey(of: node), at: now))
-    }
-
-    private func addNotice(_ change: NodeNotice.Change, about node: NodeIdentity, at now: Instant) {
-        notices.append(NoticeMessage(NodeNotice(change, node, labels: labels[node] ?? [:]), at: .init(virtual: now)))
+        guard detector.knows(NodeKey(of: node)) else { return fleet.report(.forgotten, of: node, labels: [:]) }
+        fleet.forget(NodeKey(of: node), at: now)
     }
 
     /// What it has published since the last call.
     func dequeueMessages(at now: Instant) -> [EventMessage] {
-        let messages = exchange(&events, with: []).map { event in
-            var message = EventMessage(event, levels: detector.levels) { _, _ in EventPosition(virtual: now) }
-            let node = message.node
-            message.labels = node.flatMap { labels[$0] } ?? [:]
-            if case .transition(var change) = message, change.to == .suspected, change.isJob, let node,
-                let failure = detector.status(of: NodeKey(of: node), at: now)?.job?.failure
-            {
-                change.quote(failure: failure)
-                message = .transition(change)
+        let place = EventPosition(epoch: 0, sequence: 0, previous: 0, at: fleet.civilTime(of: now))
+        var messages: [EventMessage] = []
+        for case let batch? in [restored.take(), fleet.dequeueEvents(at: now)] {
+            for event in batch.events {
+                var message = EventMessage(event, levels: detector.levels) { _, _ in place }
+                let node = message.node
+                message.labels = node.map { batch.labels[$0] } ?? [:]
+                if case .transition(var change) = message, change.to == .suspected,
+                    let failure = node.flatMap({ batch.failures[$0] })
+                {
+                    change.quote(failure: failure)
+                    message = .transition(change)
+                }
+                note(message, about: node)
+                messages.append(message)
             }
-            note(message, about: node)
-            return message
         }
-        return messages + exchange(&notices, with: []).map(EventMessage.notice)
+        for change in fleet.pauses.dequeueChanges() {
+            if case .selectionPause(let pause) = change { plan[pause.id] = pause }
+            if case .selectionPauseEnd(let id) = change { plan[id] = nil }
+        }
+        for notice in fleet.dequeueNotices(at: now) {
+            for level in 0..<2 where notice.change == .relabelled {
+                published[notice.node]?[level]?.labels = notice.labels
+            }
+            messages.append(.notice(NoticeMessage(notice, at: place)))
+        }
+        return messages
     }
 
     private func note(_ message: EventMessage, about node: NodeIdentity?) {
@@ -142,10 +157,4 @@ final class DetectorRun {
 extension Timestamp {
     /// The wall clock of all simulated parts.
     init(virtual now: Instant) { self.init(unixNanoseconds: 1_800_000_000_000_000_000 + now.nanoseconds) }
-}
-
-extension EventPosition {
-    fileprivate init(virtual now: Instant) {
-        self.init(epoch: 0, sequence: 0, previous: 0, at: Timestamp(virtual: now))
-    }
 }

@@ -1,4 +1,3 @@
-import HeartbeatProtocol
 import PhiAccrual
 
 @testable import DetectorCluster
@@ -20,7 +19,13 @@ final class EtcdServer {
     private var leaseEnds: [Int64: Instant] = [:]
     private var lastLease: Int64 = 1 << 60
 
-    init(minLease: Duration) { self.minLease = minLease }
+    /// For the delays of all parts.
+    var random: SplitMix64
+
+    init(minLease: Duration, seed: UInt64 = 1) {
+        self.minLease = minLease
+        random = SplitMix64(seed: seed)
+    }
 
     func stop() { (isUp, run) = (false, run + 1) }
 
@@ -53,6 +58,11 @@ final class EtcdServer {
 /// One detector's connection to the server.
 final class EtcdConnection: ClusterStore {
     var isCut = false
+    /// Whether its watches bring nothing, while requests work.
+    var isSilent = false
+    /// The changes on their way through the watch.
+    var changes = DelayQueue<KeyVersion>(seed: 1)
+    private var failures = 0
     /// The highest fencing token of each group that it has passed on.
     var tokens: [String: Int64] = [:]
     private let server: EtcdServer
@@ -66,10 +76,9 @@ final class EtcdConnection: ClusterStore {
 
     var now: Instant { max(server.now, busyUntil) }
     var isBusy: Bool { busyUntil > server.now }
-    var civilTime: Timestamp { Timestamp(unixNanoseconds: 1_800_000_000_000_000_000 + now.nanoseconds) }
     func error(_ reason: EtcdError.Reason) -> EtcdError { EtcdError(endpoint: "etcd", reason: reason) }
 
-    private func connect() throws(EtcdError) {
+    func connect() throws(EtcdError) {
         guard server.isUp, !isCut, watch?.run ?? server.run == server.run else {
             watch = nil
             throw error(.unreachable("no connection"))
@@ -118,15 +127,50 @@ final class EtcdConnection: ClusterStore {
         return server.keepAlive(lease)
     }
 
-    func watch(_ range: KeyRange, after revision: Int64) { watch = (range, revision, server.run) }
+    func watch(_ range: KeyRange, after revision: Int64) {
+        stopWatching()
+        watch = (range, revision, server.run)
+    }
+
+    var hasChanges: Bool { !changes.isEmpty || !isSilent && watch?.after ?? .max < server.data.revision }
 
     func dequeueChanges() throws(EtcdError) -> [KeyVersion] {
         try connect()
-        guard let (range, after, _) = watch, server.data.revision > after else { return [] }
+        guard let (range, after, _) = watch, !isSilent else { return [] }
         watch?.after = server.data.revision
-        let changes = server.data.history.reversed().prefix { $0.revision > after }.reversed()
-        return pass(changes.filter { range.contains($0.key) })
+        if after < server.data.revision { changes.put(history(of: range, after: after), at: now) }
+        return pass(changes.drain(at: now))
     }
+
+    private func history(of range: KeyRange, after revision: Int64) -> [KeyVersion] {
+        server.data.history.reversed().prefix { $0.revision > revision }.reversed().filter { range.contains($0.key) }
+    }
+
+    func replay(
+        _ range: KeyRange, after revision: Int64, upTo end: Int64, inPages receive: ([KeyVersion]) throws -> Void
+    ) throws {
+        guard !isSilent else { throw error(.unreachable("its watch is silent")) }
+        try receive(history(of: range, after: revision).filter { $0.revision <= end })
+    }
+
+    func stopWatching() {
+        watch = nil
+        _ = changes.drain(at: Instant(nanoseconds: .max))
+    }
+
+    func revoke(_ lease: Int64) throws(EtcdError) {
+        try connect()
+        server.data.end(lease: lease)
+    }
+
+    func failOver() -> Bool {
+        failures += 1
+        return failures >= 2
+    }
+
+    func usedShareOfQuota() -> Double? { nil }
+    func backOff() { busyUntil = now + .milliseconds(700) }
+    func noteSuccess() { failures = 0 }
 }
 
 extension KeyRange {

@@ -58,7 +58,7 @@ struct RandomClusterLife {
         world.expectCalm(within: Self.maxRecovery)
         let shards = world.detectors.values.reduce(0) { $0 + $1.shards.count }
         // A deaf detector without nodes in its share has no reason to change its mind.
-        let hasDeaf = world.detectors.values.contains { $0.session.member.hearing.isDeaf }
+        let hasDeaf = world.detectors.values.contains { $0.part.member.hearing.isDeaf }
         world.expect(
             hasDeaf || shards == 256 * min(world.replicas, names.count), "handover: \(shards) shards are watched")
     }
@@ -73,7 +73,7 @@ struct RandomClusterLife {
             guard names.count > 1 else { return }
             let name = anyDetector()
             world.note("\(name) stops")
-            if let lease = world.detectors.removeValue(forKey: name)?.session.lease {
+            if let lease = world.detectors.removeValue(forKey: name)?.session.lease?.id {
                 world.server.data.end(lease: lease)
             }
             churn(for: 5)

@@ -4,12 +4,12 @@ import BinaryCoding
 ///
 /// A job's next ping may be a month away, so a detector that has missed the last one cannot wait to learn the job itself.
 package struct SharedJob: Hashable, Sendable {
-    let job: Job
+    private(set) var job: Job
     /// A pause may have moved the deadline of a job that was suspected before it. Only a success ends that suspicion.
-    let isSuspected: Bool
+    package private(set) var isSuspected: Bool
 
-    /// Two detectors give one ping times that differ by less than this.
-    private static let tolerance: Int64 = 1_000_000_000
+    /// A detector applies a ping with the present time if the ping is younger than this, and else with the time of its arrival.
+    package static let maxDelay: Int64 = 3_000_000_000
 
     /// Nil for a job that only the configuration knows.
     init?(_ job: Job, isSuspected: Bool) {
@@ -18,22 +18,57 @@ package struct SharedJob: Hashable, Sendable {
         self.isSuspected = isSuspected
     }
 
-    package var lastPing: Int64 { (job.log.runs.map(\.time) + job.open.runs.map(\.lastStart)).max() ?? job.since }
-
-    /// Whether it has a ping, or an excuse for a run, that the other one lacks.
-    package func isNewer(than other: SharedJob) -> Bool {
-        let lead = lastPing.subtractingSaturated(other.lastPing)
-        if lead.magnitude >= Self.tolerance { return lead > 0 }
-        let excuse = job.postponement.subtractingSaturated(other.job.postponement)
-        if excuse.magnitude >= Self.tolerance { return excuse > 0 }
-        return lead > 0 && (job.hasFailed != other.job.hasFailed || job.open.runs.count != other.job.open.runs.count)
+    /// A job before its first ping.
+    package init(configured terms: JobTerms, at time: Int64) {
+        job = Job(at: time)
+        job.configure(terms, at: time)
+        isSuspected = false
     }
 
-    /// Whether the other one has excused a run for a downtime of its detector, although the cluster would have got the ping.
-    package func refutesExcuse(of other: SharedJob, listeningSince: Int64) -> Bool {
-        let awaitedSince = job.open.runs.isEmpty ? job.due ?? lastPing : lastPing
-        return other.job.isExcusedByDowntime && listeningSince < awaitedSince
-            && other.lastPing.subtractingSaturated(lastPing) < Self.tolerance
+    private var pings: [Int64] { job.log.runs.map(\.time) + job.open.runs.map(\.lastStart) }
+    package var firstPing: Int64 { pings.min() ?? job.since }
+    package var lastPing: Int64 { pings.max() ?? job.since }
+
+    // MARK: Past pings
+
+    package mutating func start(_ details: PingDetails, at time: Int64) { job.start(details, at: time) }
+    package mutating func fail(_ details: PingDetails, at time: Int64) { job.fail(details, at: time) }
+
+    package mutating func succeed(_ details: PingDetails, at time: Int64) {
+        _ = job.succeed(details, at: time, isDisturbed: false)
+        isSuspected = false
+    }
+
+    /// A time from a clock that was ahead must not postpone the deadline.
+    package mutating func limitTimes(to now: Int64) { job.followClockSetBack(to: now) }
+
+    // MARK: Two copies
+
+    /// Whether to adopt the other copy would change nothing that matters.
+    package func isEquivalent(to other: SharedJob) -> Bool {
+        let shift = (job.deadline ?? 0).subtractingSaturated(other.job.deadline ?? 0)
+        return endsLike(other) && shift.magnitude < Self.maxDelay && job.announced.terms == other.job.announced.terms
+            && job.open.runs.map(\.id) == other.job.open.runs.map(\.id)
+            && job.log.runs.elementsEqual(other.job.log.runs) {
+                $0.status == $1.status && $0.pings == $1.pings && $0.reason == $1.reason
+            }
+            && (!isSuspected || other.isSuspected || job.hasFailed)
+    }
+
+    /// Whether a pause or a downtime has excused a run that the other copy still awaits.
+    ///
+    /// - Parameter listeningSince: Since when the cluster would have got the ping. The downtime of one detector excuses nothing.
+    package func hasExcuse(missingIn other: SharedJob, listeningSince: Int64) -> Bool {
+        guard endsLike(other) else { return false }
+        guard job.isExcusedByDowntime, !other.job.isExcusedByDowntime else {
+            return job.postponement.subtractingSaturated(other.job.postponement) >= Self.maxDelay
+        }
+        let awaitedSince = other.job.open.runs.isEmpty ? other.job.due ?? other.lastPing : other.lastPing
+        return listeningSince >= awaitedSince
+    }
+
+    private func endsLike(_ other: SharedJob) -> Bool {
+        lastPing.subtractingSaturated(other.lastPing).magnitude < Self.maxDelay && job.hasFailed == other.job.hasFailed
     }
 }
 

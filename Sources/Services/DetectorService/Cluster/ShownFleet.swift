@@ -1,69 +1,45 @@
 import HeartbeatProtocol
 import Incidents
-import OrderedCollections
 import PhiAccrual
-import Synchronization
 
-/// The cluster's verdicts on all its nodes, for the answers of the detector loop.
-final class CommonNodes: Sendable {
-    struct Node: Sendable {
-        struct AtLevel: Sendable {
-            var verdict = Verdict.new
-            var since: Timestamp?
-            var timeout: Double?
-        }
-        let identity: NodeIdentity
-        let key: NodeKey
-        var labels: [String: String] = [:]
-        var incarnation: UInt32 = 0
-        var life: UInt32?
-        var levels: [AtLevel]
-    }
-    private let levels: [String]
-    private let nodes = Mutex<OrderedDictionary<NodeKey, Node>>([:])
+/// A snapshot of the verdicts that a detector of a cluster shows, for the answers of the detector loop.
+package struct ShownFleet: Sendable {
+    package var count = 0
+    /// A node keeps its slot until it is forgotten. Some slots are empty.
+    package var slotCount = 0
+    package var slot: @Sendable (NodeIdentity) -> Int? = { _ in nil }
+    package var node: @Sendable (_ slot: Int) -> ShownNode? = { _ in nil }
 
-    init(levels: [String]) { self.levels = levels }
+    package init() {}
 
-    var count: Int { nodes.withLock { $0.count } }
-
-    subscript(key: NodeKey) -> Node? { nodes.withLock { $0[key] } }
-
-    func page(from index: Int, limit: Int) -> [Node] {
-        nodes.withLock { Array($0.values.elements.dropFirst(index).prefix(limit)) }
-    }
-
-    func hasNodes(in scope: PolicyScope) -> Bool { nodes.withLock { $0.values.contains { scope.covers($0.identity) } } }
-
-    func apply(_ event: EventMessage) {
-        guard let identity = event.node else { return }
-        let key = NodeKey(of: identity)
-        nodes.withLock { nodes in
-            guard case .transition(let change) = event, let level = levels.firstIndex(of: change.level) else {
-                guard let present = PresentLife(event) else { return }
-                nodes[key]?.labels = event.labels
-                if let incarnation = present.incarnation { nodes[key]?.incarnation = incarnation }
-                if let life = present.life { nodes[key]?.life = life }
-                return
-            }
-            guard change.to != .forgotten else {
-                // To remove any but the last one takes linear time.
-                guard let index = nodes.index(forKey: key) else { return }
-                nodes.swapAt(index, nodes.count - 1)
-                nodes.removeLast()
-                return
-            }
-            var node = nodes[key] ?? Node(identity: identity, key: key, levels: levels.map { _ in Node.AtLevel() })
-            if !change.labels.isEmpty || change.to == .trusted { node.labels = change.labels }
-            node.incarnation = change.incarnation
-            node.life = change.life
-            node.levels[level] = Node.AtLevel(
-                verdict: change.to, since: change.place.at, timeout: change.threshold.seconds)
-            nodes[key] = node
-        }
-    }
+    subscript(identity: NodeIdentity) -> ShownNode? { slot(identity).flatMap(node) }
+    var nodes: some Sequence<ShownNode> { (0..<slotCount).lazy.compactMap(node) }
 }
 
-extension CommonNodes.Node {
+/// What a detector of a cluster shows of one node.
+package struct ShownNode: Sendable {
+    package struct AtLevel: Sendable {
+        package var verdict = Verdict.new
+        package var since: Timestamp?
+        /// In seconds.
+        package var timeout: Double?
+
+        package init() {}
+    }
+
+    package let identity: NodeIdentity
+    package var labels: [String: String] = [:]
+    package var incarnation: UInt32 = 0
+    package var life: UInt32?
+    package var levels: [AtLevel]
+
+    package init(_ identity: NodeIdentity, levels: Int) {
+        self.identity = identity
+        self.levels = Array(repeating: AtLevel(), count: levels)
+    }
+
+    var key: NodeKey { NodeKey(of: identity) }
+
     /// The state that people see. A detector's own state only adds what the cluster does not vote on.
     func state(atLevel level: Int, own: NodeStatus.State) -> NodeStatus.State {
         switch levels[level].verdict {
@@ -99,13 +75,14 @@ extension WatchedFleet {
         guard cursor >= NodeGlance.firstForeignSlot else {
             var (page, next) = detector.inspector.glances(from: cursor, limit: limit, at: now)
             for (index, glance) in page.enumerated() {
-                page[index].state = common[glance.key]?.state(atLevel: 0, own: glance.state) ?? glance.state
+                page[index].state = common[glance.identity]?.state(atLevel: 0, own: glance.state) ?? glance.state
             }
             return (page, next ?? NodeGlance.firstForeignSlot)
         }
-        let nodes = common.page(from: cursor - NodeGlance.firstForeignSlot, limit: limit)
+        let slots = (0..<common.slotCount).dropFirst(cursor - NodeGlance.firstForeignSlot).prefix(limit)
         var page: [NodeGlance] = []
-        for (index, node) in nodes.enumerated() where !detector.hasName(node.key) {
+        for (index, slot) in slots.enumerated() {
+            guard let node = common.node(slot), !detector.hasName(node.key) else { continue }
             let state = node.state(
                 atLevel: 0, own: pauses.pause(of: node.identity, labels: node.labels, at: now) == nil ? .new : .paused)
             let timeout = node.levels[0].timeout.map { Int64(saturating: $0 * 1e9) }
@@ -113,13 +90,13 @@ extension WatchedFleet {
                 NodeGlance(
                     elsewhere: node.identity, key: node.key, slot: cursor + index, state: state, timeout: timeout))
         }
-        return (page, nodes.count < limit ? nil : cursor + limit)
+        return (page, slots.count < limit ? nil : cursor + limit)
     }
 
     /// Nil if neither this detector nor its cluster knows the node.
-    func describe(_ key: NodeKey, at now: Instant) -> NodesAnswer.Node? {
+    func describe(_ identity: NodeIdentity, key: NodeKey, at now: Instant) -> NodesAnswer.Node? {
         if let status = detector.status(of: key, at: now) { return describe(status, at: now) }
-        guard let common = sharing?.nodes[key] else { return nil }
+        guard let common = sharing?.nodes[identity] else { return nil }
         let pause = pauses.pause(of: common.identity, labels: common.labels, at: now)
         let own: NodeStatus.State = pause == nil ? .new : .paused
         let names = detector.levels.map(\.name)
@@ -144,7 +121,7 @@ extension WatchedFleet {
     /// Nil unless only other detectors watch the node.
     func explain(foreign identity: NodeIdentity, at now: Instant) -> ExplainAnswer? {
         let key = NodeKey(of: identity)
-        guard !detector.knows(key), let node = describe(key, at: now) else { return nil }
+        guard !detector.knows(key), let node = describe(identity, key: key, at: now) else { return nil }
         let policies = detector.policies
         let levels = policies.levels.enumerated().map { index, level in
             let effective = policies.effectivePolicy(identity, level: index)
@@ -160,11 +137,11 @@ extension WatchedFleet {
 
     func presentLabels(of node: NodeIdentity) -> [String: String] {
         guard let common = sharing?.nodes, !detector.hasName(NodeKey(of: node)) else { return labels[node] }
-        return common[NodeKey(of: node)]?.labels ?? [:]
+        return common[node]?.labels ?? [:]
     }
 
     /// An operator's request treats a node of other detectors as it treats one that this detector has dropped.
-    func unwatched(_ node: CommonNodes.Node, at now: Instant) -> DroppedNode? {
+    func unwatched(_ node: ShownNode, at now: Instant) -> DroppedNode? {
         guard !detector.knows(node.key) else { return nil }
         let end = pauses.pause(of: node.identity, labels: node.labels, at: now)?.until
         return DroppedNode(

@@ -1,8 +1,11 @@
 import PhiAccrual
 
-/// How many nodes the next transaction may have. It halves when etcd is in trouble, and grows slowly.
-struct BatchLimit: Sendable {
+/// How large the next transaction may be. Its number of nodes halves when etcd is in trouble, and grows slowly.
+struct WriteLimits: Sendable {
     private(set) var count = ClusterMember.maxBatch
+    /// Of all shared values together. At first it is a third of what etcd accepts by default.
+    private(set) var bytes = 500_000
+    private static let minBytes = 1000
 
     /// Half of the time after which a request fails.
     private static let slow = Duration.seconds(1)
@@ -20,5 +23,13 @@ struct BatchLimit: Sendable {
         guard count > 1, isTooLarge || time >= Self.slow else { return false }
         count /= 2
         return isTooLarge
+    }
+
+    /// etcd has refused shared values as too large.
+    /// - Returns: Whether smaller ones may help.
+    mutating func shrinkValues() -> Bool {
+        bytes = max(Self.minBytes, bytes / 2)
+        count = max(1, count / 2)
+        return bytes > Self.minBytes
     }
 }

@@ -1,0 +1,32 @@
+import PhiAccrual
+
+/// The nodes whose verdicts people cannot rely on.
+struct Doubts: Sendable {
+    /// The nodes that as many detectors suspect as trust. Their last verdict stays, and may be wrong.
+    var ties = LastingNodes(after: .seconds(30))
+    /// The nodes that only one detector hears.
+    var heardByOne = LastingNodes(after: .seconds(10))
+    /// The nodes whose one detector is gone. Their last verdict stays too.
+    var unheard = LastingNodes(after: .seconds(20))
+
+    mutating func advance(to now: Instant) {
+        ties.advance(to: now)
+        heardByOne.advance(to: now)
+        unheard.advance(to: now)
+    }
+}
+
+/// The nodes that have been in some state for a while. Two detectors rarely notice a change at the same instant.
+struct LastingNodes: Sendable {
+    private let delay: Duration
+    private var since: [NodeIdentity: Instant] = [:]
+    private(set) var lasting: [NodeIdentity] = []
+
+    init(after delay: Duration) { self.delay = delay }
+
+    mutating func note(_ node: NodeIdentity, isIncluded: Bool, at now: Instant) {
+        since[node] = isIncluded ? since[node] ?? now : nil
+    }
+
+    mutating func advance(to now: Instant) { lasting = since.compactMap { now - $1 >= delay ? $0 : nil } }
+}

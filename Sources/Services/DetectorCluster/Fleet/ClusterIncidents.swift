@@ -1,0 +1,85 @@
+import DetectorService
+import HeartbeatProtocol
+import Incidents
+import PhiAccrual
+
+/// Passes the changes of a `FleetTable`, and the troubles of the cluster, on to the detector's incidents and history. Pure.
+struct ClusterIncidents: Sendable {
+    /// Whether the tracker has got a snapshot, and gets each event.
+    private var isTracking = false
+    /// The setting `incidents.level`.
+    private var level: String?
+    /// What the tracker needs beside its first snapshot, about nodes that may have no verdict any more.
+    private var amendments: [EventMessage] = []
+    private var labels: [NodeIdentity: [String: String]] = [:]
+
+    init(level: String?) { self.level = level }
+
+    mutating func change(_ settings: IncidentSettings, _ table: FleetTable, into effects: inout ClusterEffects) {
+        effects.incidents.append(.settings(settings))
+        if exchange(&level, with: settings.level) != level, isTracking {
+            effects.incidents.append(.snapshot(table.verdicts))
+        }
+    }
+
+    mutating func beginTracking(_ table: FleetTable, into effects: inout ClusterEffects) {
+        guard !exchange(&isTracking, with: true) else { return }
+        effects.incidents += [
+            .snapshot(table.verdicts), .labels(exchange(&labels, with: [:])),
+            .missedEvents(exchange(&amendments, with: [])),
+        ]
+    }
+
+    mutating func pass(_ changes: [FleetTable.Change], time: Timestamp, into effects: inout ClusterEffects) {
+        var logged: [EventMessage] = []
+        for change in changes {
+            switch change {
+            case .confirmation(let event): logged.append(event)
+            case .pause(let notice):
+                let place = EventPosition(epoch: 0, sequence: 0, previous: 0, at: time)
+                effects.incidents.append(.events([.notice(NoticeMessage(notice, at: place))]))
+            case .event(let event):
+                logged.append(event)
+                if !isTracking { keep(event) }
+                // The tracker follows the holds of this detector, which its beacons confirm.
+                if isTracking, event.kind != .hold { effects.incidents.append(.events([event])) }
+            }
+        }
+        if !logged.isEmpty { effects.journal.append(.events(logged)) }
+    }
+
+    private mutating func keep(_ event: EventMessage) {
+        if event.amendment == .relabelled, let node = event.node { return labels[node] = event.labels }
+        let isForgetting = if case .transition(let change) = event { change.to == .forgotten } else { false }
+        if isForgetting || event.amendsVerdicts, amendments.count < IncidentTracker.maxDroppedNodes {
+            amendments.append(event)
+        }
+    }
+
+    /// What keeps the cluster, or this detector, from judging.
+    static func blindness(of member: ClusterMember, _ status: ClusterStatus, isAlone: Bool) -> [IncidentTracker.Input] {
+        let consequence =
+            member.table.isCutOff
+            ? "and misses most nodes, so it may be cut off itself, and reports none of them"
+            : "and reports dead nodes by its own verdicts"
+        let alone =
+            "\(member.name) takes no part in the cluster \(status.name), \(consequence): \(status.problem ?? "it cannot catch up with etcd")"
+        guard status.scope == .cluster else { return [.blindness(.alone, isAlone ? alone : nil)] }
+        let names = member.view.missingMembers
+        let missing = names.first.map {
+            "The cluster \(status.name) lacks \(names.joined(separator: ", ")): start or replace it, "
+                + "or remove it with 'etcdctl del \(member.keys.member($0))'"
+        }
+        let unheard = Blindness.sentence(
+            undecidedOn: member.doubts.unheard.lasting,
+            advice:
+                "only a detector that is gone has had their heartbeats. Start it, let the nodes send to all detectors, or forget them"
+        )
+        let tie = Blindness.sentence(
+            undecidedOn: member.doubts.ties.lasting, advice: "the votes are even, and 'phi explain' shows them")
+        return [
+            .blindness(.alone, isAlone ? alone : nil), .blindness(.missingMember, missing),
+            .blindness(.undecided, unheard ?? tie),
+        ]
+    }
+}

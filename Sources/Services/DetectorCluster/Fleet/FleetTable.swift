@@ -1,0 +1,304 @@
+import DetectorService
+import HeartbeatProtocol
+import Incidents
+import PhiAccrual
+
+/// Decides which verdict a detector of a cluster shows and alerts for. Pure.
+///
+/// For each node and level there are three verdicts. The *own* one follows from the heartbeats that this detector has received, and is
+/// its vote. The *common* one is the result of the vote, as etcd has it. The *shown* one follows these rules:
+///
+/// 1. Usually it is the common verdict.
+/// 2. The cluster does not vote on a node that is still being learned. Such a node is shown as `learning`.
+/// 3. A detector that has not been able to use etcd for 5 s is *alone*. Its suspicions, and its other verdicts that are later than
+///    the common ones, then overrule. But if it misses most nodes, it is more likely cut off itself, and shows no suspicion. Of jobs
+///    it shows only reported failures, because a run that it misses may have gone to another detector.
+/// 4. A verdict from an etcd that was restored is older than the shown one, which overrules it.
+/// 5. A verdict overrules until the cluster agrees, or has had time to do so. Otherwise a dead node would seem back for a moment.
+/// 6. A node on which the cluster no longer has a verdict is forgotten, unless rule 2 or 5 keeps it.
+///
+/// Under the rules 2 and 3, the detector also shows restarts itself. `OwnRestarts` keeps the cluster from repeating those.
+///
+/// For example, a node dies while etcd is away. Its own verdict becomes `suspected`, and 3 s later so does the shown one, by rule 3.
+/// When etcd is back, it still says `trusted`, which rule 5 hides. The detectors then vote, and all three verdicts agree again.
+struct FleetTable: Sendable {
+    enum Change: Sendable {
+        /// A shown verdict has changed, or a notice belongs to one.
+        case event(EventMessage)
+        /// The cluster's state repeats a shown verdict. The node may have restarted meanwhile.
+        case confirmation(EventMessage)
+        /// The pause of a suspected node has begun, changed, or ended.
+        case pause(NodeNotice)
+    }
+
+    private struct Subject: Hashable, Comparable {
+        let node: NodeIdentity
+        let level: Int
+
+        static func < (one: Subject, other: Subject) -> Bool {
+            (one.node.group, one.node.name, one.level) < (other.node.group, other.node.name, other.level)
+        }
+    }
+
+    /// So long an own suspicion waits, to see whether most other nodes follow.
+    private static let hesitation = Duration.seconds(3)
+    /// The cluster has this time, beyond a node's timeout, to agree with an own verdict.
+    private static let timeToAgree = Duration.seconds(20)
+
+    /// The detector loop announces only the pauses of the nodes that it watches, so the table derives those of all suspected nodes.
+    var pauseRule: ClusterLink.PauseRule = { _, _, _ in nil }
+    private(set) var rows: FleetRows
+    /// Whether the detector is alone, and misses most nodes.
+    private(set) var isCutOff = false
+    /// False until the cluster's state was read.
+    private(set) var knowsState = false
+
+    private let levels: [String]
+    /// The own verdicts that may have to overrule, and since when.
+    private var candidates: [Subject: Instant] = [:]
+    private var overruled: Set<Subject> = []
+    /// The nodes that this detector has lost while it was learning them, and since when. The others may never have heard them.
+    private var lostWhileLearning: [Subject: Instant] = [:]
+    /// The nodes that are suspected, or still have the pause of a suspicion.
+    private var pausable: Set<NodeIdentity> = []
+    private var restarts = OwnRestarts()
+    private var isAlone = false
+    private var lastAlone = Instant(nanoseconds: .min)
+    private var changes: [Change] = []
+
+    init(levels: [String]) {
+        self.levels = levels
+        rows = FleetRows(levels: levels.count)
+    }
+
+    mutating func dequeueChanges() -> [Change] { exchange(&changes, with: []) }
+
+    var verdicts: VerdictSnapshot {
+        VerdictSnapshot(firstLevel: levels[0]) { [rows, levels] name in
+            guard let level = levels.firstIndex(of: name) else { return AnySequence([]) }
+            let shown = rows.all.lazy.filter { $0.levels[level].shown.verdict != .new }
+            return AnySequence(shown.compactMap { NodeVerdict($0.transition(to: $0.levels[level].shown, level: name)) })
+        }
+    }
+
+    /// The nodes whose shown verdict follows from none of the rules. There must be none.
+    var unexplainedNodes: [NodeIdentity] {
+        subjects { $0.shown.verdict != $0.common.verdict && $0.shown.verdict != .learning }.filter {
+            !overruled.contains($0)
+        }.map(\.node)
+    }
+
+    // MARK: The cluster
+
+    /// Replaces all common verdicts.
+    /// - Parameter restoredUpTo: The sequence up to which the events are from a snapshot of etcd; 0 unless it was restored.
+    mutating func receive(state: [EventMessage], restoredUpTo: UInt64 = 0, at now: Instant, time: Timestamp) {
+        if knowsState { lastAlone = now }
+        knowsState = true
+        for subject in subjects(where: { $0.common.verdict != .new }) { self[subject].isUnconfirmed = true }
+        for event in state {
+            guard let event = restarts.reconcile(common: event) else { continue }
+            if case .transition(let change) = event, let subject = subject(of: change) {
+                if change.place.sequence <= restoredUpTo, self[subject].isUnconfirmed { overruled.insert(subject) }
+                if change.to.isUp, self[subject].shown.verdict == change.to {
+                    rows.change(subject.node) { $0.show(change, atLevel: subject.level) }
+                    changes.append(.confirmation(event))
+                }
+            }
+            apply(common: event, at: now)
+        }
+        for subject in subjects(where: \.isUnconfirmed) {
+            setCommon(Ruling(), of: subject)
+            if !overruled.contains(subject) { forget(subject, cause: .stateLost, at: now, time: time) }
+        }
+    }
+
+    mutating func receive(common event: EventMessage, at now: Instant) {
+        if let event = restarts.reconcile(common: event) { apply(common: event, at: now) }
+    }
+
+    private mutating func apply(common event: EventMessage, at now: Instant) {
+        guard case .transition(let change) = event else {
+            show(notice: event)
+            guard event.amendment == .forgotten, let node = event.node, rows[node]?.levels[0].shown.verdict != .trusted
+            else { return }
+            for subject in levels.indices.map({ Subject(node: node, level: $0) }) {
+                setCommon(Ruling(), of: subject)
+                forget(subject, cause: nil, at: now, time: event.place.at)
+            }
+            return
+        }
+        guard let subject = subject(of: change) else { return }
+        let ruling = Ruling(change)
+        setCommon(ruling, of: subject)
+        if self[subject].shown.verdict == ruling.verdict { overruled.remove(subject) }
+        if !overruled.contains(subject) { show(change, of: subject, at: now) }
+    }
+
+    private mutating func setCommon(_ ruling: Ruling, of subject: Subject) {
+        self[subject] = FleetRow.Level(common: ruling, shown: self[subject].shown)
+    }
+
+    // MARK: This detector
+
+    subscript(own node: NodeIdentity) -> LocalNode? {
+        get { rows[node]?.own }
+        set { if newValue != nil || rows[node] != nil { rows.change(node) { $0.own = newValue } } }
+    }
+
+    var ownNodes: [NodeIdentity] { rows.all.compactMap { $0.own == nil ? nil : $0.identity } }
+
+    /// - Precondition: The node's `LocalNode` has got the event.
+    mutating func note(own event: EventMessage, at now: Instant) {
+        guard case .transition(let change) = event, let subject = subject(of: change) else {
+            let isBeingLearned = event.node.flatMap { rows[$0]?.levels[0].shown.verdict } == .learning
+            let isShown = isAlone ? event.isPassedOnByCluster : isBeingLearned && PresentLife(event) != nil
+            if isShown { show(notice: event) }
+            return restarts.note(own: event, isShown: isShown, at: now)
+        }
+        self[subject].isOwnLater = true
+        if change.to == .forgotten { restarts.forget(subject.node) }
+        if isAlone || overruled.contains(subject) { candidates[subject] = now }
+
+        let level = self[subject]
+        let isUnknown = knowsState && level.common.verdict == .new && [.new, .learning].contains(level.shown.verdict)
+        if isUnknown, change.to == .learning || change.to == .forgotten { show(change, of: subject, at: now) }
+        lostWhileLearning[subject] = self[subject].shown.verdict == .learning && !change.to.isUp ? now : nil
+    }
+
+    // MARK: Time
+
+    /// Call it about once a second.
+    mutating func advance(isAlone: Bool, to now: Instant, time: Timestamp) {
+        if isAlone, !self.isAlone { findCandidates(at: now) }
+        self.isAlone = isAlone
+        if isAlone { lastAlone = now }
+        for notice in restarts.advance(isAlone: isAlone, to: now) { show(notice: notice) }
+        isCutOff = isAlone && !candidates.isEmpty && missesMostNodes
+        for subject in candidates.keys.sorted() { consider(subject, at: now) }
+        if !isAlone, knowsState { yieldToCluster(at: now, time: time) }
+        for node in pausable { updatePause(of: node, at: now) }
+        assert(unexplainedNodes.isEmpty)
+    }
+
+    private mutating func findCandidates(at now: Instant) {
+        for subject in subjects(where: { _ in true }) {
+            let level = self[subject]
+            guard let own = own(subject)?.to, own != level.shown.verdict else { continue }
+            if level.isOwnLater || level.common.verdict == .new || own == .suspected && level.shown.verdict != .left {
+                candidates[subject] = now
+            }
+        }
+    }
+
+    /// Rule 3.
+    private mutating func consider(_ subject: Subject, at now: Instant) {
+        guard let since = candidates.removeValue(forKey: subject), var change = own(subject),
+            isAlone || overruled.contains(subject)
+        else { return }
+        if change.to == .suspected {
+            if change.isJob, change.cause != Evidence.Cause.failureReported.rawValue { return }
+            guard change.isJob || !isCutOff && now - since >= Self.hesitation else {
+                return candidates[subject] = since
+            }
+        }
+        change.scope = .local
+        show(change, of: subject, at: now)
+        if self[subject].common.verdict == change.to { overruled.remove(subject) } else { overruled.insert(subject) }
+    }
+
+    /// Nodes that are known to be down do not count.
+    private var missesMostNodes: Bool {
+        let verdicts = rows.all.compactMap { row -> Verdict? in
+            guard let own = row.own?.transitions[0], !own.isJob, row.levels[0].shown.verdict != .suspected else {
+                return nil
+            }
+            return own.to
+        }
+        return verdicts.count { $0 == .suspected } > max(1, verdicts.count(where: \.isUp))
+    }
+
+    /// Ends the exceptions of the rules 2 and 5.
+    private mutating func yieldToCluster(at now: Instant, time: Timestamp) {
+        for subject in lostWhileLearning.filter({ now - $0.value > Self.timeToAgree }).keys.sorted() {
+            lostWhileLearning[subject] = nil
+            guard rows[subject.node]?.levels[0].common.verdict == .new, self[subject].shown.verdict == .learning else {
+                continue
+            }
+            forget(subject, cause: .retention, at: now, time: time)
+        }
+        for subject in overruled.sorted() {
+            let timeout = Duration.seconds(min(max(0, own(subject)?.threshold.seconds ?? 0), 600))
+            guard now - lastAlone > Self.timeToAgree + timeout else { continue }
+            overruled.remove(subject)
+            let common = self[subject].common
+            guard common.verdict != .new,
+                var change = rows[subject.node]?.transition(to: common, level: levels[subject.level])
+            else {
+                forget(subject, cause: .stateLost, at: now, time: time)
+                continue
+            }
+            change.place.at = time
+            show(change, of: subject, at: now)
+        }
+    }
+
+    // MARK: What is shown
+
+    private mutating func show(_ change: TransitionMessage, of subject: Subject, at now: Instant) {
+        let before = self[subject].shown.verdict
+        guard change.to != (before == .new ? .forgotten : before) else { return }
+        var change = change
+        if before != .new { change.from = before }
+        rows.change(subject.node) { $0.show(change, atLevel: subject.level) }
+        changes.append(.event(.transition(change)))
+        guard subject.level == 0, change.to == .suspected else { return }
+        pausable.insert(subject.node)
+        updatePause(of: subject.node, at: now)
+    }
+
+    private mutating func show(notice: EventMessage) {
+        changes.append(.event(notice))
+        if let node = notice.node, let present = PresentLife(notice) { rows.change(node) { $0.show(present) } }
+    }
+
+    private mutating func forget(_ subject: Subject, cause: Evidence.Cause?, at now: Instant, time: Timestamp) {
+        show(
+            TransitionMessage(forgetting: subject.node, level: levels[subject.level], cause: cause, at: time),
+            of: subject, at: now)
+    }
+
+    private mutating func updatePause(of node: NodeIdentity, at now: Instant) {
+        guard let row = rows[node], row.levels[0].shown.verdict == .suspected || row.pausedUntil != nil else {
+            pausable.remove(node)
+            return
+        }
+        let pause = pauseRule(node, row.labels, now)
+        guard pause?.until != row.pausedUntil else { return }
+        rows.change(node) { $0.pausedUntil = pause?.until }
+        changes.append(.pause(NodeNotice(pause.map { .paused($0.until - now, reason: $0.reason) } ?? .resumed, node)))
+    }
+
+    // MARK: Rows
+
+    private subscript(subject: Subject) -> FleetRow.Level {
+        get { rows[subject.node]?.levels[subject.level] ?? FleetRow.Level() }
+        set { rows.change(subject.node) { $0.levels[subject.level] = newValue } }
+    }
+
+    private func own(_ subject: Subject) -> TransitionMessage? {
+        let change = rows[subject.node]?.own?.transitions[subject.level]
+        return change?.to == .forgotten ? nil : change
+    }
+
+    private func subject(of change: TransitionMessage) -> Subject? {
+        guard let node = try? NodeIdentity(group: change.group, name: change.node) else { return nil }
+        return levels.firstIndex(of: change.level).map { Subject(node: node, level: $0) }
+    }
+
+    private func subjects(where isIncluded: (FleetRow.Level) -> Bool) -> [Subject] {
+        rows.all.flatMap { row in
+            levels.indices.filter { isIncluded(row.levels[$0]) }.map { Subject(node: row.identity, level: $0) }
+        }
+    }
+}

@@ -1,0 +1,71 @@
+import DetectorService
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Which pings the checkpoint of a job has. These fields stand beside those of the job. Version 0.5 does not write them.
+struct CheckpointMark: Codable, Sendable {
+    let revision: Int64
+    /// The time of its last ping, in Unix nanoseconds.
+    var at: Int64?
+    /// Whether it has something that does not follow from the pings, such as an excused run.
+    let isAmended: Bool
+
+    private enum CodingKeys: String, CodingKey {
+        case revision, at
+        case isAmended = "amended"
+    }
+
+    func adding(to object: [UInt8]) -> [UInt8] {
+        guard let fields = try? WireJSON.encode(self) else { return object }
+        return Array(object.dropLast()) + ",".utf8 + fields.dropFirst()
+    }
+}
+
+extension ClusterView {
+    var jobs: Set<NodeIdentity> {
+        Set(records.keys.compactMap { if case .job(let node) = $0 { node } else { nil } }).union(runs.keys)
+    }
+
+    func isUnchanged(_ name: SharedRecord.Name) -> Transaction.Condition {
+        .revision(of: keys.record(name), is: records[name]?.revision ?? 0)
+    }
+
+    func mark(of node: NodeIdentity) -> CheckpointMark? { Stored(records[.job(node)]).value }
+
+    func pings(of node: NodeIdentity, after revision: Int64) -> [OrderedPing] {
+        (runs[node] ?? []).filter { $0.revision > revision }.flatMap { OrderedPing.all(in: $0.value) }
+    }
+
+    /// What has happened to a job since it was last forgotten; nil if nothing.
+    /// - Parameter kept: The pings that only this detector has so far.
+    func history(of node: NodeIdentity, kept: [OrderedPing], at time: Timestamp) -> JobHistory? {
+        guard let unlabelled = try? NodeAnnouncement(identity: node, labels: [:]) else { return nil }
+        var history = JobHistory(of: unlabelled)
+        // What is earlier than these two is forgotten, or is in the checkpoint.
+        var firstRevision = records[.forgotten(node)]?.revision ?? 0
+        var firstTime = Int64.min
+        if case .forgotten(_, let at)? = record(.forgotten(node)) { firstTime = at }
+        let mark = mark(of: node)
+        if let written = records[.job(node)]?.revision, written > firstRevision,
+            case .job(let labelled, let job)? = record(.job(node))
+        {
+            history.node = labelled
+            history.checkpoint = job
+            history.isComplete = mark != nil && written > definition.revision
+            firstRevision = mark?.revision ?? firstRevision
+            firstTime = mark?.at ?? job.lastPing
+        }
+        if firstTime > time.unixNanoseconds + SharedJob.maxDelay { firstTime = .min }
+
+        let lacksMark = history.checkpoint != nil && mark == nil
+        for entry in pings(of: node, after: firstRevision) + kept
+        where entry.at > firstTime || !entry.isLate && !lacksMark {
+            let place = entry.isLate ? history.pings.firstIndex { $0.time > entry.at } : nil
+            history.pings.insert(JobHistory.Entry(entry.ping, at: entry.at), at: place ?? history.pings.endIndex)
+        }
+        if let last = history.pings.last(where: { $0.ping.node.identity == node && !$0.ping.node.labels.isEmpty }) {
+            history.node = last.ping.node
+        }
+        return history.checkpoint == nil && history.pings.isEmpty ? nil : history
+    }
+}

@@ -1,0 +1,211 @@
+import DetectorService
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Gives all detectors the pings of a job once, and in the same order. Pure.
+///
+/// A ping gets an identity where it arrives, and is written to etcd. Every detector, also that one, applies the ping when its watch
+/// brings it. Only then does the sender get its answer, so its next ping has a later revision wherever it arrives.
+///
+/// If etcd does not bring a ping back in time, the detector *keeps* it: it stores the ping, applies it, and sends it to the other
+/// detectors directly. It writes the ping later. All detectors then replay the job's history with that ping in its place.
+struct PingOrder: Sendable {
+    /// A ping that has arrived here, and that the watch has not brought yet.
+    private struct Own {
+        var entry: OrderedPing
+        /// Nil if it has arrived in an earlier run.
+        let arrival: Instant?
+        var receipt: PingReceipt?
+        var isKept = false
+    }
+
+    private static let timeToOrder = Duration.seconds(2)
+    private static let maxCount = 10_000
+    /// Of a job that keeps running while etcd is away, the last runs are enough.
+    private static let maxKeptOfJob = 200
+    private static let maxPingsInKey = 50
+
+    private var own: [NodeIdentity: [Own]] = [:]
+    private var count = 0
+    /// The jobs that have a ping that is not kept.
+    private var fresh: Set<NodeIdentity> = []
+    /// The jobs in the last transaction.
+    private var proposed: [NodeIdentity] = []
+    /// For each job, the revision that may have its pings.
+    private var written: [NodeIdentity: Int64] = [:]
+    /// The recent pings of other detectors of which a copy may still arrive here.
+    private var foreign: [NodeIdentity: [OrderedPing]] = [:]
+    private var nextID: UInt64
+    /// The kept pings of each job, for the state folder.
+    private(set) var kept: [NodeIdentity: [OrderedPing]] = [:]
+
+    /// - Parameters:
+    ///   - kept: Those of an earlier run.
+    ///   - firstID: A random number.
+    init(kept: some Sequence<OrderedPing>, firstID: UInt64) {
+        nextID = firstID
+        for entry in kept {
+            change(entry.ping.node.identity) { $0.append(Own(entry: entry, arrival: nil, isKept: true)) }
+        }
+    }
+
+    var jobs: some Sequence<NodeIdentity> { own.keys }
+    func kept(of node: NodeIdentity) -> [OrderedPing] { kept[node] ?? [] }
+
+    private mutating func change(_ node: NodeIdentity, _ body: (inout [Own]) -> Void) {
+        var pings = own.removeValue(forKey: node) ?? []
+        count -= pings.count
+        body(&pings)
+        count += pings.count
+        let entries = pings.prefix(while: \.isKept).map(\.entry)
+        if entries != kept(of: node) { kept[node] = entries.isEmpty ? nil : entries }
+        if pings.last?.isKept == false { fresh.insert(node) } else { fresh.remove(node) }
+        if !pings.isEmpty { own[node] = pings }
+        assert(!pings.drop(while: \.isKept).contains(where: \.isKept), "a job's pings are kept in their order")
+    }
+
+    // MARK: From senders
+
+    mutating func receive(_ pending: PendingPing, at now: Instant, time: Timestamp) {
+        let node = pending.ping.node.identity
+        nextID &+= 1
+        let entry = OrderedPing(
+            id: String(nextID, radix: 36), ping: pending.ping, at: time.unixNanoseconds,
+            isBroadcast: pending.isBroadcast)
+        // Without an identifier, a job may say the same again. To apply a slow copy twice does less harm than to lose that.
+        let spread = entry.ping.options.runID == nil ? OrderedPing.usualSpread : OrderedPing.maxSpread
+        if let index = foreign[node]?.firstIndex(where: { entry.isCopy(of: $0, within: spread) }) {
+            foreign[node]?.removeFirst(index + 1)
+            return change(node) { for index in $0.indices { $0[index].entry.isLate = true } }
+        }
+        // The newest ping of a job matters most.
+        if count >= Self.maxCount || kept(of: node).count >= Self.maxKeptOfJob { change(node, Self.dropOldRun) }
+        pending.receipt?.note(count < Self.maxCount ? .accepted : .notShared)
+        if count < Self.maxCount {
+            change(node) { $0.append(Own(entry: entry, arrival: now, receipt: pending.receipt)) }
+        }
+    }
+
+    /// A start goes together with its end. The first other pings stay, because they may end runs whose starts etcd has.
+    private static func dropOldRun(from pings: inout [Own]) {
+        let kept = pings.prefix(while: \.isKept).map(\.entry.ping)
+        for (index, ping) in kept.enumerated() {
+            let end = kept[index...].firstIndex { $0.report != .started && $0.options.runID == ping.options.runID }
+            if ping.report == .started, let end { pings.remove(at: end) } else if index < 4 { continue }
+            pings.remove(at: index)
+            return
+        }
+    }
+
+    /// Keeps the pings that cannot wait for etcd.
+    mutating func advance(takesPart: Bool, to now: Instant, into effects: inout ClusterEffects) {
+        for node in fresh {
+            let isWritten = written[node] != nil
+            change(node) { pings in
+                for (index, ping) in pings.enumerated() where !ping.isKept {
+                    guard !takesPart || now - (ping.arrival ?? now) >= Self.timeToOrder else { break }
+                    let pending = PendingPing(ping.entry.ping, receipt: pings[index].receipt.take())
+                    pings[index].isKept = true
+                    pings[index].entry.isLate = true
+                    effects.requests.append(.ping(pending))
+                    guard !ping.entry.isBroadcast, !isWritten else { continue }
+                    pings[index].entry.isBroadcast = true
+                    effects.forwardedPings.append(pending)
+                }
+            }
+        }
+    }
+
+    mutating func forgetForeignPings(at time: Timestamp) {
+        let oldest = time.unixNanoseconds - OrderedPing.maxSpread
+        foreign = foreign.mapValues { $0.filter { $0.at > oldest } }.filter { !$0.value.isEmpty }
+    }
+
+    /// The cluster's clock has jumped, and now has this offset from the monotonic clock.
+    mutating func correctTimes(offset: Int64) {
+        foreign = [:]
+        for node in Array(own.keys) {
+            change(node) { pings in
+                for (index, ping) in pings.enumerated() {
+                    pings[index].entry.at = ping.arrival?.nanoseconds.addingSaturated(offset) ?? ping.entry.at
+                }
+            }
+        }
+    }
+
+    // MARK: From etcd
+
+    /// - Returns: The pings of a key, to be applied now; nil if the job must be replayed instead.
+    mutating func receive(_ version: KeyVersion, of node: NodeIdentity, time: Timestamp) -> [PendingPing]? {
+        let entries = OrderedPing.all(in: version.value).filter { $0.ping.node.identity == node }
+        let isInOrder =
+            own[node]?.first?.isKept != true
+            && entries.allSatisfy {
+                !$0.isLate && time.unixNanoseconds.subtractingSaturated($0.at) < SharedJob.maxDelay
+            }
+        let pings = entries.map { PendingPing($0.ping, receipt: removeOwnCopy(of: $0, node)) }
+        return isInOrder ? pings : nil
+    }
+
+    /// Drops the pings that etcd has, although no watch has brought them.
+    mutating func removeWritten(in view: ClusterView, after revision: Int64) {
+        for node in Array(own.keys) {
+            for entry in view.pings(of: node, after: revision) { _ = removeOwnCopy(of: entry, node) }
+        }
+    }
+
+    private mutating func removeOwnCopy(of entry: OrderedPing, _ node: NodeIdentity) -> PingReceipt? {
+        if !entry.isBroadcast { foreign[node] = nil }
+        let pings = own[node] ?? []
+        guard
+            let index = pings.firstIndex(where: { $0.entry.id == entry.id })
+                ?? pings.firstIndex(where: { $0.entry.isCopy(of: entry) })
+        else {
+            if entry.isBroadcast { foreign[node, default: []].append(entry) }
+            return nil
+        }
+        change(node) { pings in
+            pings.remove(at: index)
+            for overtaken in 0..<index { pings[overtaken].entry.isLate = true }
+        }
+        return pings[index].receipt
+    }
+
+    // MARK: To etcd
+
+    mutating func writes(for member: ClusterMember, within limits: WriteLimits) -> [Transaction] {
+        let view = member.view
+        written = written.filter { $0.value > view.revision }
+        proposed = []
+        var parts: [Transaction] = []
+        var forOlderDetectors: [SharedPing] = []
+        var bytes = 0
+        for (node, pings) in own where written[node] == nil {
+            guard parts.count < limits.count, bytes < limits.bytes else { break }
+            let entries = pings.prefix(min(Self.maxPingsInKey, limits.count)).map(\.entry)
+            let range = view.keys.runs(of: node)
+            let key = range.start + entries[0].id
+            // An earlier attempt may have arrived, or another detector may have written its copy.
+            var conditions: [Transaction.Condition] = [.revision(of: key, is: 0)]
+            if entries.contains(where: \.isBroadcast) {
+                conditions += [.unchanged(range, since: view.revision), view.isUnchanged(.job(node))]
+            }
+            let json = OrderedPing.json(of: entries)
+            bytes += json.count
+            parts.append(Transaction(conditions: conditions, operations: [.put(key, json)]))
+            proposed.append(node)
+            forOlderDetectors += entries.filter { !$0.isBroadcast }.map { SharedPing($0.ping) }
+        }
+        guard !forOlderDetectors.isEmpty, !view.olderDetectors.isEmpty else { return parts }
+        return parts + [
+            Transaction(operations: [
+                .put(view.keys.pings(at: member.name), json: forOlderDetectors, lease: member.lease)
+            ])
+        ]
+    }
+
+    mutating func noteCommit(in revision: Int64) { for node in proposed { written[node] = revision } }
+
+    /// The keys were read anew, perhaps from an etcd that has lost revisions.
+    mutating func noteNewCopy() { written = [:] }
+}

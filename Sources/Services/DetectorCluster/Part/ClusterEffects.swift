@@ -1,0 +1,46 @@
+import DetectorService
+import HeartbeatProtocol
+import Incidents
+import Logging
+import PhiAccrual
+
+/// What a step of a `ClusterPart` asks for. Store its memory first, and then carry the effects out in this order.
+struct ClusterEffects: Sendable {
+    /// To the other detectors, because etcd does not take them.
+    var forwardedPings: [PendingPing] = []
+    /// To the detector loop.
+    var requests: [ClusterLink.Request] = []
+    /// They let the requests of operators go on.
+    var replies: [@Sendable () -> Void] = []
+    var journal: [JournalInput] = []
+    var incidents: [IncidentTracker.Input] = []
+    var notices: [ServiceNotice] = []
+    var orders: [EtcdOrder] = []
+    var log: [LogLine] = []
+    /// If set, the program ends.
+    var refusal: ClusterRefusal?
+
+    struct LogLine: Sendable {
+        var level = Logger.Level.warning
+        let text: String
+        var metadata: Logger.Metadata?
+    }
+}
+
+/// What a detector keeps of its cluster over a restart. It must also outlast etcd's data.
+struct ClusterMemory: Sendable {
+    /// The open alerts of a cluster, which keep their keys if all detectors are restored on an empty etcd.
+    struct Alerts: Codable, Hashable, Sendable {
+        /// The id of the cluster.
+        let id: String
+        /// The value of the key `alerts`.
+        let ledgers: String
+    }
+
+    var id: String?
+    var tokens = SeenTokens()
+    var progress: RecordExchange.Progress?
+    var position: FeedPosition?
+    var alerts: Alerts?
+    var keptPings: [NodeIdentity: [OrderedPing]] = [:]
+}

@@ -1,0 +1,93 @@
+import DetectorService
+import EventLoop
+import HeartbeatProtocol
+import Logging
+import PhiAccrual
+import PhiConfiguration
+import ReceivingService
+
+/// The thread that runs a `ClusterPart`: it brings the inputs, and carries out the effects. It never waits for etcd.
+struct ClusterRun: ~Copyable {
+    private var part: ClusterPart
+    private let link: ClusterLink
+    private let etcd: EtcdRun.Mailboxes
+    private let logger: Logger
+    private var loop: EventLoop
+    private var files: ClusterFiles
+    private var roles: SharedAccess?
+    private var forwarder: PingForwarder
+    /// Their senders get an answer when the kept pings are stored.
+    private var unstoredPings: [PendingPing] = []
+
+    init(
+        _ link: ClusterLink, _ etcd: EtcdRun.Mailboxes, _ files: ClusterFiles, _ configuration: ServiceConfiguration,
+        access: AccessControl,
+        logger: Logger, stop: WakeUp
+    ) {
+        var status = link.status
+        status.id = configuration.cluster.id ?? files.stored.id
+        let member = ClusterMember(
+            name: status.detector, cluster: status.name, levels: configuration.levels.map(\.name),
+            retention: configuration.retention,
+            joinWithin: configuration.joinWithin, tokens: files.stored.tokens)
+        part = ClusterPart(
+            member, status, files.stored, address: configuration.security.listen?.advertised.description ?? "",
+            incidentLevel: configuration.incidents.level, seed: .random(in: .min ... .max),
+            machineOffset: Self.machineOffset, at: MonotonicClock.now)
+        loop = EventLoop(until: stop)
+        loop.add(link.reports)
+        loop.add(etcd.news)
+        roles = SharedAccess(configuration)
+        forwarder = PingForwarder(access)
+        self.link = link
+        self.etcd = etcd
+        self.files = files
+        self.logger = logger
+    }
+
+    /// A thread that is held up between the two clocks reads too low an offset.
+    private static var machineOffset: Int64 { max(WallClock.offset, WallClock.offset) }
+
+    /// - Throws: `ClusterRefusal` at the start.
+    mutating func run() throws {
+        while !loop.isStopped {
+            try step()
+            try loop.wait(until: min(part.nextStep, forwarder.nextTurn ?? part.nextStep))
+        }
+        try step()
+        try carryOut(part.stop())
+        files.store(part.memory, isLast: true)
+    }
+
+    private mutating func step() throws {
+        var inputs: [ClusterPart.Input] = [.machineOffset(Self.machineOffset), .condition(link.condition)]
+        if part.status.scope == .cluster, let changes = roles?.reconcile(with: part.member.view, at: MonotonicClock.now)
+        {
+            let problem = roles?.failure.map {
+                "the detector \(part.member.name) cannot share its invitations and secrets: \($0)"
+            }
+            inputs += [.detector(.changed(changes)), .accessProblem(problem)]
+        }
+        inputs += link.reports.drain().map(ClusterPart.Input.detector)
+        inputs += etcd.news.drain().map(ClusterPart.Input.etcd)
+        try carryOut(part.step(inputs, at: MonotonicClock.now))
+    }
+
+    private mutating func carryOut(_ effects: ClusterEffects) throws {
+        files.store(part.memory)
+        for case .ping(let ping) in effects.requests { unstoredPings.append(ping) }
+        if !files.awaits(pingsOf: part.memory) { unstoredPings = [] }
+        let offset = part.clock.isSettled ? part.clock.offset : nil
+        link.clock.offset.withLock { $0 = offset }
+        link.show(part.status, part.standing, part.fleet)
+        forwarder.send(effects.forwardedPings, from: part.member, at: MonotonicClock.now)
+        link.send(effects.requests)
+        for reply in effects.replies { reply() }
+        for input in effects.journal { link.send(input) }
+        for input in effects.incidents { link.send(input) }
+        for notice in effects.notices { link.publish(notice) }
+        for order in effects.orders { etcd.orders.put(order) }
+        for line in effects.log { logger.log(level: line.level, "\(line.text)", metadata: line.metadata) }
+        if let refusal = effects.refusal { throw refusal }
+    }
+}

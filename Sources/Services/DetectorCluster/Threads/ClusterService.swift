@@ -1,0 +1,48 @@
+import DetectorService
+import EventLoop
+import HeartbeatProtocol
+import Logging
+import PhiConfiguration
+import ReceivingService
+import ServiceLifecycle
+
+/// Makes a detector a member of a cluster on etcd. It has its own threads, and no thread of the detector ever waits for them.
+package final class ClusterService: Service {
+    private let thread: ServiceThread
+    private let etcd: ServiceThread
+
+    /// Starts. etcd need not be running.
+    package init(_ link: ClusterLink, _ configuration: ServiceConfiguration, access: AccessControl, logger: Logger)
+        throws
+    {
+        let stop = try WakeUp()
+        if configuration.security.key == nil, configuration.security.listen == nil,
+            configuration.cluster.presence != "off"
+        {
+            logger.warning(
+                "without keys, any peer can state the labels of any node, such as its address in the keys of presence")
+        }
+        let (own, levels) = (configuration.cluster, configuration.levels.map(\.name))
+        let files = ClusterFiles(in: configuration.state, logger: logger)
+        var identity = ClusterIdentity(
+            cluster: link.status.name, id: own.id ?? files.stored.id, levels: levels, replicas: own.replicas,
+            presence: own.presenceLevel(among: levels))
+        identity.formerID = files.stored.alerts?.id
+        let mailboxes = try EtcdRun.Mailboxes(orders: Mailbox(), news: Mailbox())
+        let run = EtcdRun(
+            name: link.status.detector, identity: identity, access: own.etcd, mailboxes: mailboxes, stop: try WakeUp())
+        etcd = try ServiceThread(name: "phi-etcd", owning: run, until: run.stop) { $0.run() }
+        thread = try ServiceThread(
+            name: "phi-cluster",
+            owning: ClusterRun(link, mailboxes, files, configuration, access: access, logger: logger, stop: stop),
+            until: stop
+        ) { try $0.run() }
+    }
+
+    /// Runs until the task is cancelled or the service group shuts down, and then leaves the cluster.
+    /// - Throws: If the cluster refuses the detector at its start.
+    package func run() async throws {
+        defer { etcd.stop() }
+        try await thread.run(stoppingWith: thread.stop)
+    }
+}

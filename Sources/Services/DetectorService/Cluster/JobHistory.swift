@@ -1,0 +1,81 @@
+import HeartbeatProtocol
+import PhiAccrual
+
+/// A job as its cluster has it: a checkpoint, and the pings since then in their order.
+package struct JobHistory: Hashable, Sendable {
+    package struct Entry: Hashable, Sendable {
+        package let ping: Ping
+        /// When it arrived, in Unix nanoseconds.
+        package let time: Int64
+
+        package init(_ ping: Ping, at time: Int64) {
+            self.ping = ping
+            self.time = time
+        }
+    }
+
+    /// With its latest labels.
+    package var node: NodeAnnouncement
+    package var checkpoint: SharedJob?
+    package var pings: [Entry] = []
+    /// False if a detector may know more: etcd has no checkpoint yet, was restored, or has one of version 0.5.
+    package var isComplete = false
+
+    package init(of node: NodeAnnouncement) { self.node = node }
+
+    fileprivate func lacksPings(of own: SharedJob) -> Bool {
+        guard !isComplete else { return false }
+        if let checkpoint { return own.lastPing.subtractingSaturated(checkpoint.lastPing) > 0 }
+        return own.firstPing.addingSaturated(SharedJob.maxDelay) < pings.first?.time ?? .max
+    }
+}
+
+extension WatchedFleet {
+    /// Makes a job what its history says. Past pings cause no events: only the result does.
+    ///
+    /// - Parameter listeningSince: Since when some detector has always listened, in Unix nanoseconds.
+    /// - Returns: Whether the job has changed.
+    mutating func replay(_ history: JobHistory, listeningSince: Int64, at now: Instant) -> Bool {
+        let node = history.node
+        guard watches(node.key) else { return false }
+        let own = detector.inspector.sharedJob(of: node.key)
+        var history = history
+        if let own, history.lacksPings(of: own) {
+            history.checkpoint = own
+            history.pings.removeAll { $0.time <= own.lastPing }
+            sharing?.report(.jobChanged(node.identity, isGone: false))
+        }
+        guard let job = result(of: history, at: now) else {
+            if own != nil { receive(Ping(.leaving, of: node), at: now) }
+            return own != nil
+        }
+        guard !isNews(inPing: node) || announce(node, at: now) else { return false }
+        if own?.hasExcuse(missingIn: job, listeningSince: listeningSince) == true {
+            sharing?.report(.jobChanged(node.identity, isGone: false))
+            return false
+        }
+        guard own?.isEquivalent(to: job) != true else { return false }
+        apply(.sharedJob(job, of: node.key, at: now))
+        return true
+    }
+
+    /// Nil if the job has said goodbye.
+    private mutating func result(of history: JobHistory, at now: Instant) -> SharedJob? {
+        let present = civilTime(of: now).unixNanoseconds
+        let terms = detector.configuration.rules.jobs[history.node.identity]
+        var job = history.checkpoint
+        job?.limitTimes(to: present)
+        for entry in history.pings {
+            let time = min(entry.time, present)
+            let details = details(of: entry.ping, at: now)
+            job = job ?? SharedJob(configured: terms, at: time)
+            switch entry.ping.report {
+            case .started: job?.start(details, at: time)
+            case .failed: job?.fail(details, at: time)
+            case .alive: job?.succeed(details, at: time)
+            case .leaving: job = nil
+            }
+        }
+        return job
+    }
+}
