@@ -9,9 +9,11 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from harness import Program, until
-from live import ROOT, Run, require
+from etcd import Etcd
+from harness import Detector, Program, until
+from live import ROOT, Run, call, get, require
 from network import Network
+from packaged.earlier import earlier_program
 
 SETTINGS = """
 cluster: {name: shop, etcd: [%s]}
@@ -26,7 +28,8 @@ SUBSCRIBER = "import phi_detector\nfor event in phi_detector.cluster_events(): p
 class Site:
     """The fourth host has the nodes and the operator. Each joins with one invitation."""
 
-    def __init__(self, run: Run, *options: str) -> None:
+    def __init__(self, run: Run, *options: str, program: Path | None = None) -> None:
+        self.program = program or run.phi
         self.run, self.options = run, options
         self.network = Network(run, 4)
         *self.hosts, self.outside = self.network.hosts
@@ -60,7 +63,7 @@ class Site:
         for folder in (keys.parent, keys):
             folder.mkdir(0o700, exist_ok=True)
         shutil.copy(self.run.folder / "detector.key", keys)
-        return host.start(self.run.phi, "detect", "--config=phi.yaml", f"--name=d{number}", f"--state=d{number}", f"--listen={host.address}", *self.options)
+        return host.start(self.program, "detect", "--config=phi.yaml", f"--name=d{number}", f"--state=d{number}", f"--listen={host.address}", *self.options)
 
     def beat(self, name: str, rack: int) -> Program:
         return self.outside.start("env", self.invitation, self.run.phi, "beat", f"--node={name}", f"--label=rack=r{rack}", "--every=500ms")
@@ -249,4 +252,113 @@ def isolation(run: Run) -> None:
     run.expect(subjects == {"web/n2", "members", "etcd"}, f"no further alert: {subjects}")
 
 
-Run(__doc__).main(replacement, two_replicas, restore, outages, isolation)
+def pings_of(site: Site, number: int, job: str) -> int:
+    return sum(each["pings"] for each in site.explain(number, job).get("job", {}).get("runs", []))
+
+
+def secrets(run: Run) -> None:
+    """a secret URL works at each detector, also at one without etcd, until it is removed at any of them"""
+    site = Site(run)
+    secret = "only-for-this-test-0123456789"
+    lines = run.output("keygen", "--ping", "jobs", f"--secret={secret}").splitlines()
+    text = next(line for line in lines if line.startswith("sha256:")) + "\n"
+    (run.folder / "d0/keys/roles/pings").write_text(text)
+    site.everywhere("the secret", lambda number: site.get(number, f"ping/{secret}/backup?every=1d"))
+
+    site.etcd[2].kill()
+    site.hosts[2].configure("rule add ipproto tcp dport 2379 prohibit")
+    until("the loss of etcd", lambda: site.ask(2, "status")["cluster"]["scope"] == "local")
+    assert site.get(2, f"ping/{secret}/backup")
+    site.everywhere("the forwarded ping", lambda number: pings_of(site, number, "jobs/backup") >= 4)
+    site.hosts[2].configure("rule del ipproto tcp dport 2379 prohibit")
+
+    (run.folder / "d1/keys/roles/pings").write_text("")
+    site.everywhere("the removal", lambda number: not site.get(number, f"ping/{secret}/other"))
+    run.expect(run.short or pings_of(site, 0, "jobs/backup") == 4, "the forwarded ping counts once")
+
+    assert site.detectors[0].stop() == 0
+    (run.folder / "d0/keys/shared").unlink()
+    (run.folder / "d0/keys/roles/pings").write_text(text)
+    site.detectors[0] = site.start_detector(0)
+    until("the removal from an old copy", lambda: not (run.folder / "d0/keys/roles/pings").read_text(), site.detectors[0])
+
+
+def upgrade(run: Run) -> None:
+    """a cluster of version 0.5.0 is upgraded one detector at a time"""
+    site = Site(run, program=earlier_program(run.folder / "source"))
+    site.prepare()
+    site.death("n8", "before the upgrade")
+    until("the page in etcd", lambda: "acknowledged" in site.call(0, "etcdctl", "get", "/phi/shop/alerts").stdout)
+    site.program = run.phi
+    dead = ["n8"]
+    for number in range(3):
+        assert site.detectors[number].stop() == 0
+        site.detectors[number] = site.start_detector(number)
+        site.detectors[number].line("joined the cluster")
+        for addressee in range(3):
+            for path, state in (("/3", "suspected"), ("?every=1d", "trusted")):
+                assert site.get(addressee, f"beat/jobs/mixed{path}")
+                site.everywhere(f"a job that is {state}", lambda each, state=state: site.explain(each, "jobs/mixed").get("votes", {}).get(f"d{each}") == state)
+        dead.append(f"n{2 + 2 * number}")
+        site.death(dead[-1], f"{number + 1} of 3 are upgraded")
+    site.command(3, "forget", "jobs/mixed")
+    site.check(dead)
+    site.everywhere("the runs of a job", lambda number: pings_of(site, number, "jobs/daily") == 1)
+    site.beat("n8", rack=4)
+    end = until("the end of the earlier alert", lambda: site.messages("web/n8", "closed"))[0]
+    pages = [each["id"] for each in site.messages("web/n8")]
+    run.expect(pages == [end["id"]], f"an open alert goes on without a new page: {pages} ends as {end['id']}")
+
+
+def lone_member(run: Run, etcd: Etcd, state: str, *options: str) -> Detector:
+    (run.folder / "lone.yaml").write_text("incidents: {after: 0s}\nnotify: [{exec: 'cat >> pages'}]")
+    detector = Detector(run, "--config=lone.yaml", "--cluster=shop", etcd.option, f"--state={state}", f"--name={state}", *options,
+                        name=state, endpoints={"http": "127.0.0.1:0"})
+    detector.program.line("joined the cluster")
+    return detector
+
+
+def total_loss(run: Run) -> None:
+    """a backup on an empty etcd keeps the keys of open alerts, and a ping that waits for etcd survives a kill"""
+    etcd = Etcd(run, 1)
+    first = lone_member(run, etcd, "first")
+    get(first.at["http"], "/beat/jobs/backup/3?every=1d")
+    until("the stored alert", lambda: any(b"acknowledged" in file.read_bytes() for file in run.folder.glob("first/cluster-alerts.*")))
+    scope = json.loads(first.phi("status", "--json"))["service"]["alert_scope"]
+    first.phi("backup", "backup")
+    first.kill()
+    etcd.kill(0)
+
+    etcd = Etcd(run, 1)
+    run.output("restore", "backup", "--state=second")
+    second = lone_member(run, etcd, "second")
+    until("the same scope", lambda: json.loads(second.phi("status", "--json"))["service"]["alert_scope"] == scope)
+    until("the job in etcd", lambda: etcd.values("/phi/shop/jobs/") and etcd.values("/phi/shop/alerts"))
+    etcd.kill(0)
+    assert get(second.at["http"], "/beat/jobs/backup")[0] == 200
+    second.kill()
+    etcd.start(0)
+    second.start()
+    until("the success", lambda: etcd.values("/phi/shop/verdicts/suspect/").get("jobs/backup", {}).get("to") == "trusted", second.program)
+    until("the end of the alert", lambda: "incident.closed" in (run.folder / "pages").read_text())
+
+
+def strained_etcd(run: Run) -> None:
+    """a login takes seconds, the quota fills, and the past comes in fragments"""
+    etcd = Etcd(run, 1, "--bcrypt-cost=15", "--quota-backend-bytes=8000000", "--max-request-bytes=200000")
+    first = lone_member(run, etcd, "first")
+    get(first.at["http"], "/beat/jobs/backup/3?every=1d")
+    control = ["etcdctl", f"--endpoints={etcd.urls[0]}", "--command-timeout=60s"]
+    for _ in range(62):
+        call(*control, "put", "/phi/shop/unknown", "x" * 100_000)
+    first.program.line("of its quota")
+    first.kill()
+    run.start(*control, "user", "add", "root:word").wait()  # etcd may stop waiting for its own hash
+    until("authentication", lambda: run.start(*control, "auth", "enable").wait() == 0)
+    (run.folder / "password").write_text("word")
+    second = lone_member(run, etcd, "second", "--etcd-user=root", "--etcd-password-file=password")
+    until("the job in the history", lambda: "jobs/backup" in second.phi("history"))
+    run.expect(etcd.metric(0, 'grpc_server_started_total{grpc_method="Authenticate"') == 1, "one login is enough")
+
+
+Run(__doc__).main(replacement, two_replicas, restore, outages, isolation, secrets, upgrade, total_loss, strained_etcd)

@@ -13,11 +13,10 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
-from debian_root import ORIGINALS
 from live import ROOT, Run, call
+from packaged.earlier import earlier_packages
 from packaged.guest import Guest
 
-EARLIER_RELEASE = "eada4522"
 API = "curl -fsS localhost:7780/api/v1"
 INSTALL = "dpkg --force-confold --install"
 # It stands in for Slack and Alertmanager, and keeps their messages where a full disk does not matter.
@@ -31,16 +30,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
 http.server.HTTPServer(("127.0.0.1", 9093), Handler).serve_forever()
 """
-
-
-def earlier_packages(scratch: Path) -> Path:
-    folder = ORIGINALS / f"packages-{EARLIER_RELEASE}"
-    if not (folder / "SHA256SUMS").exists():
-        print("building the packages of the earlier release, once")
-        call("git", "clone", ROOT, scratch)
-        call("git", "-C", scratch, "checkout", EARLIER_RELEASE)
-        call(scratch / "tools/package", "--only", "debian", "--output", folder)
-    return folder
 
 
 def pack_files(run: Run) -> None:

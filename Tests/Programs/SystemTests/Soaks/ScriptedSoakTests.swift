@@ -74,8 +74,9 @@ extension SystemTests.Soaks {
                 && ["/usr/bin/etcd", "/usr/bin/etcdctl", "/usr/sbin/nft"].allSatisfy(FileManager.default.fileExists),
             "needs root, etcd, and nftables: run tools/setup --all-tests"))
     func `three detectors are one installation`() async throws {
-        try await runScript(of: .cluster, part: Soak.isFull ? "" : "replacement")
-        if !Soak.isFull { try await runScript(of: .cluster, part: "restore") }
+        for part in Soak.isFull ? [""] : ["replacement", "restore", "secrets", "total_loss"] {
+            try await runScript(of: .cluster, part: part)
+        }
     }
 
     @Test(
