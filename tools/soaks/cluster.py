@@ -256,6 +256,10 @@ def pings_of(site: Site, number: int, job: str) -> int:
     return sum(each["pings"] for each in site.explain(number, job).get("job", {}).get("runs", []))
 
 
+def await_votes(site: Site, node: str, verdict: str) -> None:
+    until(f"three votes for {verdict}", lambda: list(site.explain(0, node).get("votes", {}).values()) == [verdict] * 3)
+
+
 def secrets(run: Run) -> None:
     """a secret URL works at each detector, also at one without etcd, until it is removed at any of them"""
     site = Site(run)
@@ -298,7 +302,7 @@ def upgrade(run: Run) -> None:
         for addressee in range(3):
             for path, state in (("/3", "suspected"), ("?every=1d", "trusted")):
                 assert site.get(addressee, f"beat/jobs/mixed{path}")
-                site.everywhere(f"a job that is {state}", lambda each, state=state: site.explain(each, "jobs/mixed").get("votes", {}).get(f"d{each}") == state)
+                await_votes(site, "jobs/mixed", state)
         dead.append(f"n{2 + 2 * number}")
         site.death(dead[-1], f"{number + 1} of 3 are upgraded")
     site.command(3, "forget", "jobs/mixed")
