@@ -55,11 +55,15 @@ extension ClusterView {
             firstRevision = mark?.revision ?? firstRevision
             firstTime = mark?.at ?? job.lastPing
         }
+        // A time from a clock that was ahead would hide the pings that have come since.
         if firstTime > time.unixNanoseconds + SharedJob.maxDelay { firstTime = .min }
 
+        // Usually the revision says whether a ping is new. Its time must say so in two cases: a late ping has got its revision after
+        // newer pings, and a checkpoint of version 0.5 names no revision.
         let lacksMark = history.checkpoint != nil && mark == nil
         for entry in pings(of: node, after: firstRevision) + kept
         where entry.at > firstTime || !entry.isLate && !lacksMark {
+            // A late ping goes before those that have overtaken it.
             let place = entry.isLate ? history.pings.firstIndex { $0.time > entry.at } : nil
             history.pings.insert(JobHistory.Entry(entry.ping, at: entry.at), at: place ?? history.pings.endIndex)
         }

@@ -57,13 +57,14 @@ struct JobCheckpoints: Sendable {
         return exchange(&due, with: []).compactMap { node in
             if !view.hasJob(node) || !member.isWatched(node) { gone[node] = nil }
             if !member.isWatched(node) { amended.remove(node) }
-            guard member.isWatched(node), gone[node] != nil || needsCheckpoint(node, in: view, at: now) else {
-                return nil
-            }
+            guard member.isWatched(node) else { return nil }
+            let isNeeded = needsCheckpoint(node, in: view, at: now)
+            guard isNeeded || gone[node] != nil else { return nil }
+            // The job is examined again until the watch shows that its checkpoint is written, or that it is removed.
             postponed.insert(node)
-            guard questions[node] == nil, pings.kept(of: node).isEmpty,
-                needsCheckpoint(node, in: view, at: now) || mayRemove(node, at: now)
-            else { return nil }
+            guard isNeeded || mayRemove(node, at: now) else { return nil }
+            // The detector has applied the kept pings, which have no revision yet.
+            guard questions[node] == nil, pings.kept(of: node).isEmpty else { return nil }
             let times = view.pings(of: node, after: 0).map(\.at) + [view.mark(of: node)?.at].compactMap(\.self)
             questions[node] = Question(
                 mark: CheckpointMark(revision: view.revision, at: times.max(), isAmended: amended.contains(node)),

@@ -86,14 +86,24 @@ struct PingOrder: Sendable {
         }
     }
 
-    /// A start goes together with its end. The first other pings stay, because they may end runs whose starts etcd has.
+    /// Makes room among the kept pings of a job.
+    ///
+    /// If the end of a run were dropped and its start stayed, the run would seem to hang. So a start is dropped together with its
+    /// end. The first few other pings stay, because they may end runs that began before etcd was lost.
     private static func dropOldRun(from pings: inout [Own]) {
+        let protectedPings = 4
         let kept = pings.prefix(while: \.isKept).map(\.entry.ping)
         for (index, ping) in kept.enumerated() {
-            let end = kept[index...].firstIndex { $0.report != .started && $0.options.runID == ping.options.runID }
-            if ping.report == .started, let end { pings.remove(at: end) } else if index < 4 { continue }
-            pings.remove(at: index)
-            return
+            let endsThisRun = { (other: Ping) in other.report != .started && other.options.runID == ping.options.runID }
+            if ping.report == .started, let end = kept[index...].firstIndex(where: endsThisRun) {
+                pings.remove(at: end)
+                pings.remove(at: index)
+                return
+            }
+            if index >= protectedPings {
+                pings.remove(at: index)
+                return
+            }
         }
     }
 
