@@ -1,5 +1,5 @@
 # One small installation: nine nodes on three machines, each in its own rack, two jobs, and two probed servers.
-# docs/how-to/run-a-site.md starts it and goes through its daily chores. Paths start at the directory in which you run phi.
+# Copy this directory, and run 'phi detect --config phi.yaml' there. Paths start at the directory in which you run phi.
 
 # What the detector has learned and which alerts are open. Without it, a restart forgets every dead node.
 state: state

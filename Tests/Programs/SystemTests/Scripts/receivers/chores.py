@@ -68,7 +68,7 @@ def example(run):
     probes = run.folder / "probes.yaml"
     probes.write_text(probes.read_text().replace("8080", str(server.server_port)).replace("5432", str(server.server_port)))
     text = (run.folder / "phi.yaml").read_text().replace('alertmanager: "http://localhost:9093"', f'webhook: "{receiver.url}"')
-    text = text.replace("listen: 127.0.0.2", "listen: none")  # the page run-a-site.md joins the machines
+    text = text.replace("listen: 127.0.0.2", "listen: none")  # Tests/Pages/site.md joins the machines
     text += "incidents: {after: 0s}\njoin_within: 1h\n"
     site = Site(run, text)
     for name, rack in RACKS.items():

@@ -55,18 +55,17 @@ def manual(run):
     machines = {name: Machine(run, name, host) for name, host in zip(("monitor", "web-1", "laptop"), network.hosts, strict=True)}
     monitor, web, laptop = machines.values()
     monitor.environment["PHI_NOTIFY"] = "[{exec: 'cat >> alerts; echo >> alerts'}]"
-    (run.folder / "phi.yaml").write_text(re.search(r"file=phi.yaml\n(.*?)```", MANUAL, re.DOTALL)[1])
+    monitor.environment["PHI_STATE"] = "fleet"
+    monitor.start("phi detect --listen 192.0.2.1").ready()
     tokens, programs = [], {}
     for name, block in re.findall(r"```sh[^\n]*\n# On (\S+)\n(.*?)```", MANUAL, re.DOTALL):
-        for line in block.replace("TOKEN", "".join(tokens[-1:])).splitlines():
-            if line.startswith("phi detect"):
-                programs[name] = monitor.start(line)
-                programs[name].ready()
-            elif line.startswith("phi beat --label"):
+        for line in block.replace("sudo ", "").replace("/var/lib/phi", "fleet").replace("TOKEN", "".join(tokens[-1:])).splitlines():
+            if line.startswith("phi beat --label"):
                 programs[name] = web.start(line)
                 until("the node", lambda: "1 trusted" in monitor.call("phi status --node web/web-1", None))
             elif "\nphi join " in (output := machines[name].call(line)):
                 tokens.append(token_in(output))
+    web.call("phi beat --once --group jobs --node logs --every 1d -- true")
     assert "jobs/logs" in monitor.call("phi status --all") and "after=5s" in monitor.call("phi tune")
     until("the refusal of the operator", lambda: "does not admit" in laptop.call("phi status", None))
     assert "requires a key" in laptop.call("PHI_INVITATION=none phi status --control 192.0.2.1 --insecure", 2)
