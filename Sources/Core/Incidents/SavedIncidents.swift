@@ -152,7 +152,7 @@ extension NodeTroubles {
         for slot in outage.members.sorted() where fleet.failedRuns[slot] == nil {
             replacements.noteDeath(of: slot, lastHeard: time, appeared: time, in: fleet)
         }
-        return outages.table.restore(outage)
+        return outages.restore(outage, in: fleet, at: moment)
     }
 }
 

@@ -16,6 +16,11 @@ struct Onset: Sendable {
         lastHeard = suspicion.lastHeard ?? .distantPast
     }
 
+    /// How long the node had been silent when it failed; zero if that is unknown.
+    var silence: Duration {
+        lastHeard == .distantPast ? .zero : .nanoseconds(time.unixNanoseconds.subtractingSaturated(lastHeard.unixNanoseconds))
+    }
+
     /// Whether a cause that began at this time is too old to explain the failure.
     func isTooLate(for cause: Timestamp) -> Bool { start > cause || wasHeard(IncidentTiming.spreading, after: cause) }
 

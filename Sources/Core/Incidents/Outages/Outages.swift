@@ -64,8 +64,6 @@ struct Outages: Sendable {
         let cause = verdict.cause.flatMap(Evidence.Cause.init)
         let isSilence =
             verdict.isJob ? cause == .timeout && verdict.timeout <= IncidentTiming.nextRun : cause != .failureReported
-        let together = min(
-            max(verdict.silence, IncidentTiming.spreading - IncidentTiming.grace), IncidentTiming.together.upperBound)
         let wait = max(settings.after(for: verdict.node), Self.timeForNextRun(of: slot, verdict, in: fleet, at: now))
         let due = now + max(wait, minDelay)
         if wait > settings.after {
@@ -74,8 +72,27 @@ struct Outages: Sendable {
         }
         recent[slot] = Recent(
             suspectedAt: now, expectedAt: isSilence ? now - verdict.silence + verdict.interval : nil, due: due,
-            together: together)
+            together: Self.timeTogether(after: verdict.silence))
         dueTimers[slot] = due
+    }
+
+    private static func timeTogether(after silence: Duration) -> Duration {
+        min(max(silence, IncidentTiming.spreading - IncidentTiming.grace), IncidentTiming.together.upperBound)
+    }
+
+    /// Continues an outage of an earlier run, or of another observer. Later failures are grouped with it as they would have been there.
+    /// - Returns: False if one of its nodes is in another outage.
+    mutating func restore(_ saved: Outage, in fleet: Fleet, at moment: Moment) -> Bool {
+        var outage = saved
+        outage.lastFailure = outage.members.map(fleet.lastFailure).max() ?? .distantPast
+        guard table.restore(outage) else { return false }
+        if let root = outage.root(in: fleet), let onset = fleet.onsets[root] {
+            let suspectedAt = min(moment.now, moment.instant(of: onset.time))
+            recent[root] = Recent(
+                suspectedAt: suspectedAt, due: suspectedAt + settings.after(for: fleet[root].identity),
+                together: Self.timeTogether(after: onset.silence))
+        }
+        return true
     }
 
     /// A frequent job that has failed only during a pause gets its next run first.
