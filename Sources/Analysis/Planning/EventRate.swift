@@ -34,8 +34,9 @@ package struct EventRate: Hashable, Sendable {
 }
 
 extension EventRate: CustomStringConvertible {
-    /// The rate per month, with its interval.
+    /// The rate per month, with its interval. A single event says too little for a rate, so it gives only the interval.
     package var description: String {
-        "\(perMonth.formattedToThreeDigits) (\(low.formattedToThreeDigits) … \(high.formattedToThreeDigits))"
+        let rate = count == 1 ? "unknown" : perMonth.formattedToThreeDigits
+        return "\(rate) (\(low.formattedToThreeDigits) … \(high.formattedToThreeDigits))"
     }
 }

@@ -106,7 +106,7 @@ package struct PlanPage: Sendable {
             return Mark.NotedPoint(
                 Point(seconds(row.forecast.interval), time),
                 "\(time.formattedDuration), p99 \(row.forecast.detectionTimeP99?.formattedDuration ?? "-"); "
-                    + "\(row.forecast.falseSuspicions.perMonth.formattedToThreeDigits) false suspicions per month; "
+                    + "false suspicions per month: \(row.forecast.falseSuspicions); "
                     + "\(row.bytesPerDay.formattedBytes) per day"
                     + (row.forecast.budget?.verdict == .missed ? "; budget missed" : ""))
         }

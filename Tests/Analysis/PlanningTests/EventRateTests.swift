@@ -12,6 +12,11 @@ import Testing
         #expect(abs(rate.low - low) < 0.03 && abs(rate.high - high) < 0.03)
     }
 
+    @Test(arguments: [0, 1, 2]) func `is not printed for a single event`(count: Int) {
+        let rate = EventRate(count, in: Self.month, coverage: .infinity)
+        #expect(rate.description.hasPrefix("unknown (") == (count == 1))
+    }
+
     @Test func `is no better known than the data behind it`() {
         let rate = EventRate(100, in: Self.month, coverage: Self.month / 100)
         #expect(abs(rate.perMonth - 100) < 1e-9)
