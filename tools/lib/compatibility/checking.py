@@ -71,6 +71,7 @@ def check_scene(build: Build, releases: list[Release], scene: Script) -> list[Fi
 
 def check_fixture(build: Build, release: Release, fixture: Path) -> list[Finding]:
     promised: Facts = {key: value for key, value in release.promises("stored").items() if key[0] == fixture.name}
+    promised = stored.without_adaptive_deadlines(promised)
     outcome = play(build, partial(stored.observe, fixture=fixture))
     if outcome.failure:
         return [Finding(release.version, fixture.name, f"the fixture {fixture.relative_to(release.root)}", f"does not open: {outcome.failure}", READ)]

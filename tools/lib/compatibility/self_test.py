@@ -117,7 +117,7 @@ def recording(build: Build, release: Release, folder: Path) -> Planted:
     copy = copied(release, folder)
     file = min((copy.fixtures / "recording").iterdir())
     file.write_bytes(gzip.compress(flipped(gzip.decompress(file.read_bytes()))))
-    return {"a changed byte of a recording": "recording: deadlines"}, checking.check_fixture(build, copy, copy.fixtures / "recording")
+    return {"a changed byte of a recording": "recording: arrivals"}, checking.check_fixture(build, copy, copy.fixtures / "recording")
 
 
 def golden(build: Build, release: Release, folder: Path) -> Planted:

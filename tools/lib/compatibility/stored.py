@@ -50,6 +50,11 @@ def still_due(promised: Facts, fixtures: Path) -> Facts:
         if not thing.startswith(PAUSE) or has_pauses(fixtures / section)}
 
 
+def without_adaptive_deadlines(promised: Facts) -> Facts:
+    """A replay applies the present model, which each release may improve. The deadlines of the baselines must stay."""
+    return {(section, thing): value for (section, thing), value in promised.items() if section != "recording" or not thing.startswith("deadlines")}
+
+
 def install(stage: Stage, fixture: Path) -> None:
     """Makes the stage's state folder from a stored state folder, or from a backup."""
     if fixture.is_dir():
