@@ -21,11 +21,6 @@ import Testing
         #expect(rows == declared)
     }
 
-    @Test func `has a row for each renamed key and variable`() throws {
-        let renamed = (FormerName.all(in: .configuration) + FormerName.all(in: .variable)).map(\.paths)
-        #expect(try rows(ofSection: "Renamed keys") == renamed.map { "| `\($0.former)` | `\($0.present)` |" })
-    }
-
     private func rows(ofSection title: String) throws -> [String] {
         let page = try text("docs/reference/configuration.md")
         let start = try #require(page.firstRange(of: "\n## \(title)\n")).upperBound

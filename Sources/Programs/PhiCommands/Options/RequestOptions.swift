@@ -17,7 +17,7 @@ struct RequestOptions: ParsableArguments {
             "Maximum time to wait for the answer (default: from 3s to 2m, depending on the request).",
             valueName: "duration"), transform: Parsing.duration)
     var timeout: Duration?
-    @Flag(help: "Print one JSON object.")
+    @Flag(help: "Print JSON.")
     var json = false
     @OptionGroup(title: "Security") var keys: KeyOptions
 
