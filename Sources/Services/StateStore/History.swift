@@ -80,18 +80,8 @@ package struct HistoryBounds: Hashable, Sendable {
 }
 
 extension Database {
-    /// Moves the events before this one from the event log to the history.
-    func moveEventsToHistory(before sequence: UInt64, within bounds: HistoryBounds) throws {
-        try addToHistory(try events(before: sequence), within: bounds)
-        try run("DELETE FROM events WHERE sequence < ?", [.number(sequence)])
-    }
-
-    func events(before sequence: UInt64) throws -> [StoredEvent] {
-        try select("SELECT * FROM events WHERE sequence < ? ORDER BY sequence", [.number(sequence)])
-    }
-
     /// Adds events, and removes some entries that exceed the bounds: twice as many as were added.
-    private func addToHistory(_ events: [StoredEvent], within bounds: HistoryBounds) throws {
+    func addToHistory(_ events: [PackedEvent], within bounds: HistoryBounds) throws {
         guard let newest = events.map(\.at).max() else { return }
         var (lastID, bytes) = try lastOfHistory()
         func add(_ entry: HistoryEntry) throws {
@@ -100,8 +90,8 @@ extension Database {
             (entry.id, entry.bytes) = (lastID, bytes)
             try put(entry, into: "history")
         }
-        for event in events where !event.isFirstHeartbeat { try add(HistoryEntry(event)) }
-        for first in FirstHeartbeats.count(in: events) {
+        for event in events where !event.isFirstHeartbeat { try add(HistoryEntry(event.unpacked)) }
+        for first in FirstHeartbeats.count(in: events.lazy.filter { $0.formerVerdict == .new }.map(\.unpacked)) {
             if var known = try firstHeartbeats(at: first.second, group: first.group) {
                 known.firstHeartbeats += first.count
                 try put(known, into: "history")
@@ -148,6 +138,12 @@ extension Database {
     }
 }
 
+extension PackedEvent {
+    fileprivate var isFirstHeartbeat: Bool {
+        verdict?.isUp == true && (formerVerdict == .new || formerVerdict == .learning)
+    }
+}
+
 extension HistoryEntry: StoredRow {
     var columns: [StoredValue] {
         let (level, group, node) = topic.names
@@ -191,7 +187,7 @@ extension StateStore {
     /// The events of the log before this one. They leave it some at a time, so there may be some more than its capacity.
     package func events(before sequence: UInt64) throws(StoreError) -> [StoredEvent] {
         var events: [StoredEvent] = []
-        try perform { file in events = try file.read { try $0.events(before: sequence) } }
+        try perform { file in events = try file.read { try EventTable($0).log(before: sequence).map(\.unpacked) } }
         return events
     }
 }

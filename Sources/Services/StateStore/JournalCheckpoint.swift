@@ -10,13 +10,11 @@ extension StoreDatabase {
     ) throws {
         guard let last = records.last else { return }
         try write { database in
-            var tables = EventTables(database)
-            for record in records {
-                for event in record.events { try tables.append(event) }
-                for change in record.changes { try database.apply(change) }
-            }
-            try database.put(AppliedPosition(applied: last.number), into: "journal")
-            if let first { try database.moveEventsToHistory(before: first, within: history) }
+            let table = EventTable(database)
+            try table.add(records.flatMap(\.events))
+            for change in records.lazy.flatMap(\.changes) { try database.apply(change) }
+            try database.put(StoredNumber(last.number), into: "journal")
+            if let first { try table.shortenLog(to: first, keeping: history) }
         }
     }
 
@@ -28,7 +26,7 @@ extension StoreDatabase {
         lastRecord: UInt64, isWhole: Bool
     ) {
         let (records, damage) = try journal.records()
-        var (number, sequence) = try read { (try $0.lastAppliedRecord(), try $0.lastSequence()) }
+        var (number, sequence) = try read { (try $0.number(in: "journal") ?? 0, try EventTable($0).lastSequence()) }
         var (unapplied, isWhole): (ArraySlice<JournalRecord>, Bool) = ([], damage == nil)
         for var record in records where record.number > number {
             isWhole = isWhole && record.number == number + 1
@@ -39,56 +37,5 @@ extension StoreDatabase {
         }
         try checkpoint(unapplied, keeping: history)
         return (number, isWhole)
-    }
-}
-
-extension Database {
-    fileprivate func lastAppliedRecord() throws -> UInt64 {
-        var mark: AppliedPosition?
-        try forEach(AppliedPosition.self, of: "journal", orderedBy: "id") { mark = $0 }
-        return mark?.applied ?? 0
-    }
-    func firstSequence() throws -> UInt64 {
-        UInt64(clamping: try integer(of: "SELECT min(sequence) FROM events") ?? 1)
-    }
-    func lastSequence() throws -> UInt64 {
-        UInt64(clamping: try integer(of: "SELECT max(sequence) FROM events") ?? 0)
-    }
-}
-
-/// The two tables that each event goes to.
-struct EventTables {
-    private let database: Database
-    private var events: RowWriter
-    private var state: RowWriter
-
-    init(_ database: Database) {
-        self.database = database
-        events = RowWriter(database, table: "events")
-        // Keeps the row in place: deleting and appending it would touch three more pages.
-        state = RowWriter(
-            database, table: "state",
-            """
-            ON CONFLICT ("group", node, level) DO UPDATE SET sequence = excluded.sequence,
-            incarnation = excluded.incarnation, verdict = excluded.verdict, at = excluded.at, json = excluded.json,
-            checksum = excluded.checksum
-            """)
-    }
-
-    mutating func append(_ event: StoredEvent) throws {
-        let row = event.row
-        try events.put(row)
-        try updateState(after: event, row)
-    }
-
-    /// For an event that is too old for the log.
-    mutating func putIntoState(_ event: StoredEvent) throws { try updateState(after: event, event.row) }
-
-    private mutating func updateState(after event: StoredEvent, _ row: [StoredValue]) throws {
-        guard event.endsTopic else { return try state.put(row) }
-        let (level, group, node) = event.topic.names
-        try database.run(
-            #"DELETE FROM state WHERE "group" = ? AND node = ? AND level IN (?, ?)"#,
-            [group, node, level, nil].map(StoredValue.name))
     }
 }

@@ -3,42 +3,41 @@ import HeartbeatProtocol
 import PhiAccrual
 
 /// Written to the journal as a unit, all or nothing: events, and the changes that follow from them.
-struct JournalRecord: Equatable {
-    /// Counts from 1 across all runs. `AppliedPosition` stores the number of the last record that the tables contain.
+struct JournalRecord {
+    /// Counts from 1 across all runs. The table `journal` has the number of the last record that the tables contain.
     var number: UInt64
-    var events: [StoredEvent]
+    var events: [PackedEvent]
     var changes: [StoreChange]
 
     var rows: Int { events.count + changes.count }
 }
 
 extension JournalRecord: BinaryCodable {
+    /// It stands before the `EventBlock`. Up to schema 5, the number of events stood there, and each event followed as JSON.
+    private static let markOfBlock = UInt32.max
+
     func write(to writer: inout BinaryWriter) {
         writer.write(number)
-        writer.write(UInt32(clamping: events.count))
-        for event in events { writer.write(event) }
+        writer.write(Self.markOfBlock)
+        EventBlock.write(events[...], to: &writer)
         writer.write(UInt32(clamping: changes.count))
         for change in changes { writer.write(change) }
     }
     init(from reader: inout BinaryReader) throws(CorruptData) {
         number = try reader.integer(in: 1...UInt64(Int64.max))
         (events, changes) = ([], [])
-        for _ in 0..<(try reader.integer(UInt32.self)) { events.append(try reader.state()) }
+        var packer = EventPacker()
+        switch try reader.integer(UInt32.self) {
+        case Self.markOfBlock: events = try EventBlock.read(from: &reader, with: &packer)
+        case let count: for _ in 0..<count { events.append(packer.pack(try StoredEvent(fromFormerRecord: &reader))) }
+        }
         for _ in 0..<(try reader.integer(UInt32.self)) { changes.append(try reader.state()) }
         guard reader.isAtEnd else { throw CorruptData("a journal record has extra bytes") }
     }
 }
 
-extension StoredEvent: BinaryCodable {
-    package func write(to writer: inout BinaryWriter) {
-        let (level, group, node) = topic.names
-        writer.write(sequence)
-        for name in [level, group, node, verdict?.rawValue] { writer.write(name: name) }
-        writer.write(incarnation)
-        writer.write(at)
-        writer.write(bytes: json.span.bytes)
-    }
-    package init(from reader: inout BinaryReader) throws(CorruptData) {
+extension StoredEvent {
+    fileprivate init(fromFormerRecord reader: inout BinaryReader) throws(CorruptData) {
         let sequence: UInt64 = try reader.integer()
         guard let topic = FeedTopic(storedLevel: try reader.name(), group: try reader.name(), node: try reader.name())
         else { throw CorruptData("a name of an event has a '/'") }

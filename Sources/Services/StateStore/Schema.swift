@@ -2,7 +2,7 @@
 enum Schema {
     /// Each makes the tables of one version from those of the version before. The first makes version 1.
     private static let migrations: [@Sendable (Database) throws -> Void] = [
-        makeTables, makeAppliedPosition, makeLives, makeHistory, makeSelectionPauses,
+        makeTables, makeAppliedPosition, makeLives, makeHistory, makeSelectionPauses, makeEventBlocks,
     ]
     /// The table of the versions whose migrations have run. Its name is a part of the stored format.
     private static let versions = "grdb_migrations"
@@ -96,5 +96,16 @@ enum Schema {
                 checksum INTEGER NOT NULL);
             """)
         for former in pauses { try database.put(former.pause, into: "pauses") }
+    }
+
+    /// The blocks of `EventTable`, and two tables of one row: where the log starts, and until when the detector has listened.
+    @Sendable private static func makeEventBlocks(in database: Database) throws {
+        try database.execute(
+            """
+            CREATE TABLE event_blocks (last INTEGER PRIMARY KEY, events BLOB NOT NULL, checksum INTEGER NOT NULL);
+            CREATE TABLE log_start (id INTEGER PRIMARY KEY, sequence INTEGER NOT NULL, checksum INTEGER NOT NULL);
+            CREATE TABLE observed (id INTEGER PRIMARY KEY, until INTEGER NOT NULL, checksum INTEGER NOT NULL);
+            """)
+        try database.convertFormerEventTables()
     }
 }

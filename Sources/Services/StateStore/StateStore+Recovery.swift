@@ -26,8 +26,11 @@ extension StateStore {
         let store = StateStore(
             folder: folder, file: recovery.file,
             backlog: StoreBacklog(journal: recovery.journal, lastRecord: recovery.lastRecord, found: recovery.found),
+            compaction: Compaction(
+                startOfLog: recovery.found.log.first?.sequence ?? 1, stored: recovery.eventsBeforeLog,
+                needed: recovery.found.lastEvents.count, capacityOfLog: capacity),
             capacity: capacity, history: history)
-        recovery.found.events.removeFirst(max(0, recovery.found.events.count - max(1, capacity)))
+        recovery.found.log.removeFirst(max(0, recovery.found.log.count - max(1, capacity)))
         return (store, recovery.found)
     }
 }
@@ -39,6 +42,7 @@ private struct StoreRecovery {
     let lastRecord: UInt64
     let header: LogHeader
     var found = StoreContents()
+    var eventsBeforeLog = 0
 
     init(
         of folder: borrowing StateFolder, history: HistoryBounds, boot: String?, at unixMilliseconds: UInt64
@@ -48,7 +52,7 @@ private struct StoreRecovery {
         journal = try EventJournal(folder.journal, in: folder.path)
         let isJournalWhole: Bool
         (lastRecord, isJournalWhole) = try file.catchUp(with: journal, keeping: history)
-        let (last, log) = try file.read { (try $0.logHeader(), try $0.log()) }
+        let (last, log) = try file.read { (try $0.logHeader(), try EventTable($0).contents()) }
 
         var incompleteReason = last?.incompleteReason(boot: boot, isComplete: isComplete)
         switch folder.lastRecord {
@@ -75,14 +79,12 @@ private struct StoreRecovery {
         (found.epoch, found.endedCleanly) = (header.epoch, last?.isClean ?? false)
         // On disk before anything is published: if the machine stops, the next start must know about this run.
         try file.writeDurably { [header] database in
-            if isNew {
-                try database.moveEventsToHistory(before: .max, within: history)
-                try database.execute("DELETE FROM state")
-            }
+            if isNew { try EventTable(database).removeAll(keeping: history) }
             try database.put(header, into: "meta")
         }
         try journal.removeAll()
-        if !isNew, let log { (found.events, found.state) = log }
+        if !isNew, let log { (found.log, found.lastEvents, eventsBeforeLog) = log }
+        found.observedUntil = try file.read { try $0.number(in: "observed") }.map { Int64(clamping: $0) }
         try restoreOperatorChanges()
     }
 

@@ -6,9 +6,9 @@ import HeartbeatProtocol
 package protocol PresentLog {
     var epoch: UInt64 { get }
     /// All events after this one; nil if some of them are no longer kept.
-    func allEvents(after sequence: UInt64) -> [StoredEvent]?
+    func allEvents(after sequence: UInt64) -> [PackedEvent]?
     /// All events that are kept, and the last transition of each node and level.
-    var contents: (events: [StoredEvent], state: [StoredEvent]) { get }
+    var contents: (events: [PackedEvent], state: [PackedEvent]) { get }
 }
 
 extension StateStore {
@@ -60,7 +60,10 @@ extension StateStore {
                     try write(log, to: database)
                     for change in changes { try database.apply(change) }
                 }
-                let (first, last) = try file.read { (try $0.firstSequence(), try $0.lastSequence()) }
+                let (first, last) = try file.read {
+                    (try EventTable($0).firstSequence(), try EventTable($0).lastSequence())
+                }
+                compaction.withLock { $0 = Compaction() }
                 try folder.markComplete()
                 let lastRecord = backlog.withLock { backlog in
                     backlog.endLoss(firstSequence: first, lastSequence: last)
@@ -72,17 +75,14 @@ extension StateStore {
     }
 
     private func write(_ log: some PresentLog, to database: Database) throws {
-        var tables = EventTables(database)
+        let table = EventTable(database)
         var header = try database.logHeader()
-        if header?.epoch == log.epoch, let missed = log.allEvents(after: try database.lastSequence()) {
-            for event in missed { try tables.append(event) }
-            return
+        if header?.epoch == log.epoch, let missed = log.allEvents(after: try table.lastSequence()) {
+            return try table.add(missed)
         }
-        try database.moveEventsToHistory(before: .max, within: historyBounds)
-        try database.execute("DELETE FROM state")
+        try table.removeAll(keeping: historyBounds)
         let (events, state) = log.contents
-        for event in state { try tables.putIntoState(event) }
-        for event in events { try tables.append(event) }
+        try table.fill(log: events, state: state)
         header?.epoch = log.epoch
         if let header { try database.put(header, into: "meta") }
     }

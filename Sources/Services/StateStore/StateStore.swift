@@ -22,9 +22,12 @@ package final class StateStore: Sendable {
     /// Nil once it is closed. A method that needs both locks takes this one first.
     let database: Mutex<StoreDatabase?>
     let backlog: Mutex<StoreBacklog>
+    /// Used only with the lock of the database.
+    let compaction: Mutex<Compaction>
 
     init(
-        folder: consuming StateFolder, file: StoreDatabase, backlog: StoreBacklog, capacity: Int, history: HistoryBounds
+        folder: consuming StateFolder, file: StoreDatabase, backlog: StoreBacklog, compaction: Compaction,
+        capacity: Int, history: HistoryBounds
     ) {
         identity = FileIdentity(folder.database)
         self.folder = folder
@@ -32,6 +35,7 @@ package final class StateStore: Sendable {
         historyBounds = history
         database = Mutex(file)
         self.backlog = Mutex(backlog)
+        self.compaction = Mutex(compaction)
     }
 
     /// Why the state store was lost; nil while it works.
@@ -47,8 +51,8 @@ package final class StateStore: Sendable {
     package var lastSequence: UInt64 { backlog.withLock { $0.lastSequence } }
     /// Number of events and changes that await a checkpoint.
     package var pendingRows: Int { backlog.withLock { $0.rows } }
-    /// Number of rows that a checkpoint takes at most, about. Rows that are written together share the pages of the index. But the
-    /// history needs each event in the tables before it leaves the log, so they are a small part of that.
+    /// Number of rows that a checkpoint takes at most, about. The history needs each event in the tables before it leaves
+    /// the log, so they are a small part of that.
     package var rowsPerCheckpoint: Int { Int(min(4096, max(32, capacity / 32))) }
     /// Whether the tables lack operator changes. Operators may not repeat them, so a machine stop should not undo them
     /// either.
@@ -59,7 +63,7 @@ package final class StateStore: Sendable {
     /// until the journal reaches its limits.
     ///
     /// - Precondition: The events are numbered from `lastSequence + 1`, without gaps.
-    package func append(_ events: [StoredEvent], _ changes: [StoreChange] = []) throws(StoreError) {
+    package func append(_ events: [PackedEvent], with changes: [StoreChange]) throws(StoreError) {
         guard !events.isEmpty || !changes.isEmpty else { return }
         if let loss { throw loss }
         while backlog.withLock({ $0.isJournalFull }) { try checkpoint() }
@@ -75,14 +79,19 @@ package final class StateStore: Sendable {
     /// Moves some records from the journal to the tables, oldest first. Empties the journal once the tables have all
     /// records.
     ///
-    /// An event replaces the previous one of its topic in the state. If a node is forgotten at a level, its events at
-    /// that level and its events without a level leave the state.
-    ///
     /// - Throws: Also if the files were deleted or replaced, even if there is nothing to move.
     package func checkpoint() throws(StoreError) {
         try perform { file in
             guard folder.isInPlace(identity) else { throw StoreError.replaced(file: folder.database) }
-            _ = try moveRecords(through: .max, to: file)
+            if try !moveRecords(through: .max, to: file) { try compact(file) }
+        }
+    }
+
+    private func compact(_ file: StoreDatabase) throws {
+        let startOfLog = backlog.withLock { $0.firstSequence }
+        try compaction.withLock { compaction in
+            guard compaction.isDue(startOfLog: startOfLog) else { return }
+            try file.write { try compaction.step(in: EventTable($0), capacityOfLog: Int(capacity)) }
         }
     }
 
@@ -101,6 +110,7 @@ package final class StateStore: Sendable {
         try backlog.withLock { try $0.removeRecords(records.count, deletedEvents: deleted) }
         // Start to write it to disk now, not with the next scheduled SQLite checkpoint.
         if records.contains(where: \.hasOperatorChanges) { file.checkpoint() }
+        try compact(file)
         return true
     }
 
@@ -197,9 +207,11 @@ extension StoreDatabase {
         case .nodes(let nodes):
             try write { database in
                 // Ascending order of keys is cheapest.
-                var learned = RowWriter(database, table: "learned")
-                for node in nodes.sorted(by: { $0.key.rawValue < $1.key.rawValue }) { try learned.put(node.row) }
+                for node in nodes.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
+                    try database.put(node, into: "learned")
+                }
             }
+        case .observed(let time): try write { try $0.put(StoredNumber(UInt64(clamping: time)), into: "observed") }
         case .holding: break
         case .group(let group): try write { try $0.put(group, into: "group_learned") }
         case .formerGroup(let name):

@@ -8,6 +8,8 @@ package enum StoredPage: Sendable {
     case group(StoredGroup)
     /// A group that no longer exists.
     case formerGroup(String)
+    /// The pages before it have all that a restart needs of the time up to then, in Unix nanoseconds.
+    case observed(until: Int64)
     /// Stores nothing. The value is released once the pages before it are stored, or lost.
     case holding(any Sendable)
 }
@@ -35,7 +37,7 @@ struct StoreBacklog {
 
     init(journal: EventJournal, lastRecord: UInt64, found: StoreContents) {
         (self.journal, self.lastRecord) = (journal, lastRecord)
-        (firstSequence, lastSequence) = (found.events.first?.sequence ?? 1, found.lastSequence)
+        (firstSequence, lastSequence) = (found.log.first?.sequence ?? 1, found.lastSequence)
     }
 
     var pageCount: Int { pages.count }
@@ -46,7 +48,7 @@ struct StoreBacklog {
 
     // MARK: Adding
 
-    mutating func append(_ events: [StoredEvent], _ changes: [StoreChange]) throws(StoreError) {
+    mutating func append(_ events: [PackedEvent], _ changes: [StoreChange]) throws(StoreError) {
         precondition(
             zip(events, (lastSequence + 1)...).allSatisfy { $0.sequence == $1 }, "events are numbered without gaps")
         let record = JournalRecord(number: lastRecord + 1, events: events, changes: changes)

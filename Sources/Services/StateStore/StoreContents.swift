@@ -3,13 +3,13 @@ import PhiAccrual
 
 /// What a service restores from its state store when it starts. The learned state of nodes is read separately, node by
 /// node.
-package struct StoreContents: Hashable, Sendable {
+package struct StoreContents: Sendable {
     /// Identifies the log: Unix milliseconds of its creation, later than the epoch of every earlier log.
     package internal(set) var epoch: UInt64 = 0
     /// The newest events, in order and without gaps. The next event gets the number after the last one's.
-    package internal(set) var events: [StoredEvent] = []
+    package internal(set) var log: [PackedEvent] = []
     /// The last event of each topic since the log began, in order, without those of forgotten nodes.
-    package internal(set) var state: [StoredEvent] = []
+    package internal(set) var lastEvents: [PackedEvent] = []
     package internal(set) var tunings: [Tuning] = []
     package internal(set) var pauses: [StoredPause] = []
     package internal(set) var selectionPauses: [StoredSelectionPause] = []
@@ -18,13 +18,15 @@ package struct StoreContents: Hashable, Sendable {
     package internal(set) var lives: [NodeKey: StoredLife] = [:]
     /// Whether the earlier run ended after it had persisted everything.
     package internal(set) var endedCleanly = false
+    /// The earlier run listened at least until then, in Unix nanoseconds; nil if that is unknown.
+    package internal(set) var observedUntil: Int64?
     /// The highest life of a node that was forgotten.
     package internal(set) var formerLife: UInt32 = 0
     /// Sentences for operators, without a full stop.
     package internal(set) var warnings: [String] = []
 
     /// Sequence of the last event; 0 if there was none.
-    package var lastSequence: UInt64 { events.last?.sequence ?? 0 }
+    package var lastSequence: UInt64 { log.last?.sequence ?? 0 }
 }
 
 extension StoreContents {
@@ -32,11 +34,14 @@ extension StoreContents {
     package mutating func updateStateWithPresentLives() {
         // By the topics of the nodes' notices.
         var laterLabels: [FeedTopic: [String: String]] = [:]
-        for index in state.indices.reversed() {
-            let event = state[index]
-            if let labels = event.labelsOfNotice { laterLabels[event.topic] = labels }
+        var packer = EventPacker()
+        for index in lastEvents.indices.reversed() {
+            let event = lastEvents[index]
+            if event.verdict == nil, case let notice = event.unpacked {
+                laterLabels[notice.topic] = notice.labelsOfNotice
+            }
             guard event.verdict?.isUp == true, !lives.isEmpty || !laterLabels.isEmpty,
-                case (_, let group?, let name?) = event.topic.names,
+                case (_, let group?, let name?) = event.names,
                 let node = try? NodeIdentity(group: group, name: name)
             else { continue }
             let stored = lives[NodeKey(of: node)]
@@ -44,7 +49,9 @@ extension StoreContents {
             present.incarnation = stored?.incarnation
             present.life = stored?.life
             present.labels = laterLabels[FeedTopic(level: nil, group: group, node: name)]
-            if stored != nil || present.labels != nil { state[index] = present.updating(event) }
+            if stored != nil || present.labels != nil {
+                lastEvents[index] = packer.pack(present.updating(event.unpacked))
+            }
         }
     }
 }
@@ -52,7 +59,7 @@ extension StoreContents {
 extension StoredEvent {
     /// Nil unless it is a notice with the labels of its node. Before version 0.6, some kinds of notices had none.
     fileprivate var labelsOfNotice: [String: String]? {
-        guard verdict == nil, let message = try? EventMessage(self), message.node != nil else { return nil }
+        guard let message = try? EventMessage(self), message.node != nil else { return nil }
         return message.labels.isEmpty ? PresentLife(message)?.labels : message.labels
     }
 }
@@ -84,16 +91,15 @@ struct LogHeader: Hashable, StoredRow {
     }
 }
 
-/// Number of the last journal record whose content is in the tables.
-struct AppliedPosition: StoredRow {
-    var applied: UInt64
+/// The row of a table that has one number, such as that of the last journal record whose content is in the tables.
+struct StoredNumber: StoredRow {
+    var value: UInt64
 
-    init(applied: UInt64) { self.applied = applied }
-
-    var columns: [StoredValue] { [.number(1), .number(applied)] }
+    init(_ value: UInt64) { self.value = value }
+    var columns: [StoredValue] { [.number(1), .number(value)] }
     init(from row: inout RowReader) throws(StoreDamage) {
         _ = try row.integer(Int.self)
-        applied = try row.integer()
+        value = try row.integer()
     }
 }
 
@@ -104,20 +110,9 @@ extension Database {
         return header
     }
 
-    /// Events and state. Nil if a row is damaged, events have gaps, or the state is newer than the events.
-    func log() throws -> (events: [StoredEvent], state: [StoredEvent])? {
-        var isWhole = true
-        func all(_ table: String, orderedBy order: String) throws -> [StoredEvent] {
-            let (events, damaged) = try readable(StoredEvent.self, of: table, orderedBy: order)
-            isWhole = isWhole && damaged == 0
-            return events
-        }
-        let events = try all("events", orderedBy: "sequence")
-        let state = try all("state", orderedBy: "rowid").sorted { $0.sequence < $1.sequence }
-        let first = events.first?.sequence ?? 1
-        isWhole = isWhole && first >= 1 && zip(events, first...).allSatisfy { $0.sequence == $1 }
-        isWhole = isWhole && state.last?.sequence ?? 0 <= events.last?.sequence ?? 0
-        return isWhole ? (events, state) : nil
+    /// Nil if the table's `StoredNumber` is missing or damaged.
+    func number(in table: String) throws -> UInt64? {
+        try readable(StoredNumber.self, of: table, orderedBy: "id").values.last?.value
     }
 
     /// The readable rows, and the number of damaged ones.

@@ -16,8 +16,8 @@ final class StoreDatabase: Sendable {
     /// to the disk itself.
     private static let pagesPerCheckpoint = 4000
 
-    /// In bytes. It holds the index of `state` for 100,000 nodes, which each event changes at another place.
-    private static let cacheSize = 16 << 20
+    /// In KiB. Few pages are needed again, and the kernel has those.
+    private static let cacheSize = 512
 
     private let database: Database
     private let checkpoints: CheckpointThread
@@ -55,7 +55,8 @@ final class StoreDatabase: Sendable {
             """
             PRAGMA synchronous = NORMAL;
             PRAGMA journal_size_limit = 20000000;
-            PRAGMA cache_size = -\(cacheSize >> 10);
+            PRAGMA cache_size = -\(cacheSize);
+            PRAGMA secure_delete = FAST;
             """)
         database.takeOverCheckpoints()
         return database
@@ -64,8 +65,6 @@ final class StoreDatabase: Sendable {
     private func check() throws {
         let verdict = try database.text(of: "PRAGMA quick_check(1)")
         if verdict != "ok" { throw StoreDamage(verdict ?? "the integrity check gave no result") }
-        // The check filled the cache with pages of which few are needed again.
-        try database.execute("PRAGMA shrink_memory")
     }
 
     func read<Result>(_ body: (Database) throws -> Result) throws -> Result { try database.read(body) }
@@ -107,7 +106,7 @@ final class StoreDatabase: Sendable {
 struct DatabaseHeader {
     /// “Phi1” in ASCII.
     static let application: UInt32 = 0x5068_6931
-    static let version: UInt32 = 5
+    static let version: UInt32 = 6
     /// 0 in files of Phi 0.1.
     private let application: UInt32
     private let version: UInt32

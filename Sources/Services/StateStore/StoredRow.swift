@@ -100,33 +100,11 @@ struct RowReader {
     }
 }
 
-/// Writes rows to one table.
-struct RowWriter {
-    private let database: Database
-    private let table: String
-    private let end: String
-    private var statement: Statement?
-
-    /// A row replaces one with the same primary key, unless `end`, the end of the statement, says otherwise.
-    init(_ database: Database, table: String, _ end: String = "") {
-        (self.database, self.table, self.end) = (database, table, end)
-    }
-
-    mutating func put(_ row: [StoredValue]) throws {
-        if statement == nil {
-            let marks = String(repeating: "?,", count: row.count - 1) + "?"
-            let verb = end.isEmpty ? "REPLACE" : "INSERT"
-            statement = try database.statement("\(verb) INTO \(table) VALUES (\(marks)) \(end)")
-        }
-        try statement?.run(row)
-    }
-}
-
 extension Database {
     /// Writes a row. It replaces a row with the same primary key.
     func put(_ value: some StoredRow, into table: String) throws {
-        var writer = RowWriter(self, table: table)
-        try writer.put(value.row)
+        let row = value.row
+        try run("REPLACE INTO \(table) VALUES (\(String(repeating: "?,", count: row.count - 1))?)", row)
     }
 
     /// Reads the rows of a table one by one; damaged ones are nil.
@@ -146,7 +124,7 @@ extension Database {
 
 extension StoredRow {
     /// Nil if the row is damaged.
-    fileprivate init?(reading row: Row) {
+    init?(reading row: Row) {
         do throws(StoreDamage) {
             var reader = try RowReader(row)
             try self.init(from: &reader)

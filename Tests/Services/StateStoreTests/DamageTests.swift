@@ -30,7 +30,7 @@ import Testing
             try scratch.corrupt { bytes in for index in 8192..<(bytes.count / 2) { bytes[index] = UInt8(index & 0xFF) }
             }
         case "no database": try scratch.corrupt { $0 = Array("Dear diary,".utf8) }
-        default: try scratch.execute("DROP TABLE events; CREATE TABLE events (a)")
+        default: try scratch.execute("DROP TABLE event_blocks; CREATE TABLE event_blocks (a)")
         }
         var (store, found): (StateStore?, StoreContents) = try scratch.open(at: 1_800_000_000_000)
         #expect(found.epoch == 1_800_000_000_000 && found.events.isEmpty && found.tunings.isEmpty)
@@ -54,7 +54,7 @@ import Testing
 
     @Test func `with only wrong events keeps the learned state`() throws {
         let scratch = try prepared()
-        try scratch.replace("{\"sequence\":123}", by: "{\"sequence\":124}")
+        try scratch.replace("g/n12/", by: "g/n13/")
         let (store, found) = try scratch.open(at: 5000)
         #expect(found.epoch == 5000 && found.events.isEmpty && found.state.isEmpty)
         #expect(found.tunings.count == 1 && scratch.damaged.isEmpty)
@@ -62,23 +62,9 @@ import Testing
         #expect(found.warnings.count == 1 && found.warnings[0].contains("cannot be read"))
     }
 
-    @Test(arguments: [("suspect", 300), ("sus/ect", 0)])
-    func `with a slash in the name of an event starts a new log`(level: String, kept: Int) throws {
-        struct Changed: StoredRow {
-            var columns: [StoredValue]
-            init(columns: [StoredValue]) { self.columns = columns }
-            init(from row: inout RowReader) { columns = [] }
-        }
-        let scratch = try prepared()
-        var row = Changed(columns: Self.events[199].columns)
-        row.columns[1] = .name(level)
-        try Database(path: scratch.database).write { try $0.put(row, into: "events") }
-        #expect(try scratch.open(at: 5000).found.events.count == kept)
-    }
-
     @Test func `that lacks an event starts a new log`() throws {
         let scratch = try prepared()
-        try scratch.execute("DELETE FROM events WHERE sequence = 200")
+        try scratch.execute("DELETE FROM event_blocks WHERE last = 256")
         #expect(try scratch.open(at: 5000).found.epoch == 5000)
     }
 

@@ -52,22 +52,6 @@ import Testing
         #expect(found.events.count == 7)
     }
 
-    @Test func `are rows with these values`() throws {
-        let scratch = Scratch()
-        let store = try scratch.open().store
-        try store.append([.transition(1, of: "ünï’"), .notice(2), .notice(3, of: "n1")])
-        try store.checkpointAll()
-        for table in ["events", "state"] {
-            // The last number is the checksum of all others, and of the JSON.
-            #expect(
-                try scratch.rows(of: table) == [
-                    #"1 suspect g ünï’ 7 suspected 1000000001 {"sequence":1} 3297531214"#,
-                    "2 - - - 0 - 5 {} 1613310560",
-                    "3 - g n1 0 - 5 {} 2737403268",
-                ])
-        }
-    }
-
     @Test func `keep their exact bytes`() throws {
         let scratch = Scratch()
         var event = StoredEvent.transition(1)
@@ -87,10 +71,10 @@ import Testing
         let store = try scratch.open().store
         try store.append([.transition(1)])
         try scratch.execute(
-            "CREATE TRIGGER refusal BEFORE INSERT ON events WHEN new.sequence = 3 BEGIN SELECT RAISE(FAIL, 'no'); END")
+            "CREATE TRIGGER refusal BEFORE INSERT ON journal BEGIN SELECT RAISE(FAIL, 'no'); END")
         try store.append([.transition(2), .transition(3)])
         #expect(throws: StoreError.self) { try store.checkpoint() }
-        #expect(try scratch.count("events") == 0)
+        #expect(try scratch.loggedEvents() == 0)
     }
 }
 
@@ -102,7 +86,7 @@ import Testing
         for sequence in 51...1000 as ClosedRange<UInt64> {
             try store?.append([.transition(sequence, of: "busy")])
             try store?.checkpoint()
-            if sequence.isMultiple(of: 50) { #expect(try scratch.count("events") < 164) }
+            if sequence.isMultiple(of: 50) { #expect(try scratch.loggedEvents() < 164) }
         }
         store = nil
         let found = try scratch.open(keeping: 100).found
@@ -121,7 +105,7 @@ import Testing
         for sequence in 1001...1030 as ClosedRange<UInt64> {
             try again.append([.transition(sequence)])
             try again.checkpoint()
-            counts.append(try scratch.count("events"))
+            counts.append(try scratch.loggedEvents())
         }
         #expect(zip([1000] + counts, counts).allSatisfy { $0 - $1 <= 64 })
         #expect(try #require(counts.last) < 10 + 64)

@@ -12,7 +12,8 @@ import Testing
             let store = try scratch.open(at: 1000).store
             try store.append([.transition(1)])
             try store.store([.numbered(1)])
-            try scratch.execute("CREATE TRIGGER refusal BEFORE INSERT ON events BEGIN SELECT RAISE(FAIL, 'no'); END")
+            try scratch.execute(
+                "CREATE TRIGGER refusal BEFORE INSERT ON event_blocks BEGIN SELECT RAISE(FAIL, 'no'); END")
             try store.append([.transition(2)])
             let loss = try #require(throws: StoreError.self) { try store.checkpoint() }
             #expect(loss.description.contains("persists nothing"))

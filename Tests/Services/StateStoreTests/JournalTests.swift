@@ -9,15 +9,15 @@ import Testing
 @Suite struct `The journal` {
     private static let node = try? NodeIdentity(group: "g", name: "n1")
     private static let records: [JournalRecord] = [
-        JournalRecord(number: 1, events: [.transition(1, of: "ünï’"), .notice(2), .notice(3, of: "n1")], changes: []),
+        JournalRecord(number: 1, plain: [.transition(1, of: "ünï’"), .notice(2), .notice(3, of: "n1")], changes: []),
         JournalRecord(
-            number: 2, events: [],
+            number: 2, plain: [],
             changes: [
                 .tuning(level: "suspect", .everyone, .phi(0.1)), .tuning(level: "evict", .group("g"), nil),
                 .resumption(NodeKey(rawValue: .max)), .forgetting(NodeKey(rawValue: 0)),
             ]),
         JournalRecord(
-            number: 3, events: [.transition(4, to: .forgotten)],
+            number: 3, plain: [.transition(4, to: .forgotten)],
             changes: node.map {
                 [
                     .tuning(level: "suspect", .node($0), .price(1000)),
@@ -56,7 +56,7 @@ import Testing
         #expect(records == [Self.records[1]] && damage == nil)
     }
 
-    @Test func `stores a record of events as these bytes`() throws {
+    @Test func `reads a record of schema 5`() throws {
         func number(_ value: some FixedWidthInteger) -> [UInt8] {
             withUnsafeBytes(of: value.littleEndian) { Array($0) }
         }
@@ -72,9 +72,8 @@ import Testing
             text("{}"),
             number(UInt32(0)),
         ]
-        var writer = BinaryWriter()
-        writer.write(Self.records[0])
-        #expect(writer.bytes == Array(parts.joined()))
+        var reader = BinaryReader(Array(parts.joined()))
+        #expect(try reader.state() == Self.records[0])
     }
 
     @Test func `truncated anywhere returns the complete records`() throws {
@@ -113,7 +112,7 @@ import Testing
         var event = StoredEvent.notice(1)
         event.json = [UInt8](repeating: 1, count: 17 << 20)
         let error = #expect(throws: StoreError.self) {
-            try journal.append(JournalRecord(number: 1, events: [event], changes: []))
+            try journal.append(JournalRecord(number: 1, plain: [event], changes: []))
         }
         #expect(error?.description.contains("too large") == true && journal.size == 0)
     }
@@ -230,7 +229,7 @@ import Testing
         switch kind {
         case "damage": journal[journal.count - 1] ^= 1
         case "gap": journal.removeFirst(journal.count / 2)
-        case "gap in events": try scratch.execute("DELETE FROM events WHERE sequence = 2")
+        case "gap in events": try scratch.execute("DELETE FROM event_blocks")
         default: journal += Array(repeating: 0, count: 100)
         }
         if kind == "gap" {
@@ -240,7 +239,7 @@ import Testing
             let last = try EventJournal(whole.journal, in: whole.path)
             try last.append(
                 JournalRecord(
-                    number: 3, events: [.transition(4)], changes: [.tuning(level: "suspect", .everyone, .phi(2))]))
+                    number: 3, plain: [.transition(4)], changes: [.tuning(level: "suspect", .everyone, .phi(2))]))
             journal = try bytes(of: whole)
         }
         try write(journal, to: scratch)
@@ -263,7 +262,7 @@ import Testing
         let before = store.pendingRows
         try store.checkpoint()
         #expect(before - store.pendingRows == 3125)
-        #expect(try scratch.count("events") == 10_050 - store.pendingRows)
+        #expect(try scratch.loggedEvents() == 10_050 - store.pendingRows)
         // The journal still has the checkpointed rows, and recovery skips them.
         let copy = try withExtendedLifetime(store) { try scratch.killed() }
         #expect(try copy.open(keeping: 100_000).found.events.count == 10_050)
@@ -275,7 +274,7 @@ import Testing
         try store.append([.transition(1)])
         try store.close()
         #expect(try bytes(of: scratch).isEmpty)
-        #expect(try scratch.count("events") == 1)
+        #expect(try scratch.loggedEvents() == 1)
     }
 
     @Test func `is moved aside together with damaged tables`() throws {

@@ -14,9 +14,9 @@ private struct Log: PresentLog {
         let last = Dictionary(events.map { ($0.topic, $0) }) { $1 }
         return last.values.filter { $0.verdict != .forgotten }.sorted { $0.sequence < $1.sequence }
     }
-    var contents: (events: [StoredEvent], state: [StoredEvent]) { (events.suffix(capacity), state) }
-    func allEvents(after sequence: UInt64) -> [StoredEvent]? {
-        events.count - Int(sequence) > capacity ? nil : Array(events.dropFirst(Int(sequence)))
+    var contents: (events: [PackedEvent], state: [PackedEvent]) { (events.packed.suffix(capacity), state.packed) }
+    func allEvents(after sequence: UInt64) -> [PackedEvent]? {
+        events.count - Int(sequence) > capacity ? nil : Array(events.dropFirst(Int(sequence))).packed
     }
 }
 
@@ -51,7 +51,8 @@ private struct Log: PresentLog {
         }
         for _ in 0..<3 {
             try work(steps: .random(in: 1..<10, using: &random))
-            try scratch.execute("CREATE TRIGGER refusal BEFORE INSERT ON events BEGIN SELECT RAISE(FAIL, 'no'); END")
+            try scratch.execute(
+                "CREATE TRIGGER refusal BEFORE INSERT ON event_blocks BEGIN SELECT RAISE(FAIL, 'no'); END")
             #expect(throws: StoreError.self) { try store.checkpoint() }
             try work(steps: .random(in: 0..<30, using: &random))
             #expect(throws: StoreError.self) { try store.reopen() }

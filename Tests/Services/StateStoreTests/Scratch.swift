@@ -40,16 +40,8 @@ final class Scratch {
 
     /// Changes the database from outside the state store.
     func execute(_ sql: String) throws { try Database(path: database).write { try $0.execute(sql) } }
-    /// The rows of a table, in order of sequence, each as one line.
-    func rows(of table: String) throws -> [String] {
-        var rows: [String] = []
-        try Database(path: database).run("SELECT * FROM \(table) ORDER BY sequence") { rows.append($0.line) }
-        return rows
-    }
-    func count(_ table: String) throws -> Int {
-        Int(try Database(path: database).integer(of: "SELECT count(*) FROM \(table)") ?? 0)
-    }
-
+    /// The number of events in the log of the database.
+    func loggedEvents() throws -> Int { try EventTable(Database(path: database)).log(before: .max).count }
     /// Changes the bytes of the database file.
     func corrupt(_ body: (inout [UInt8]) -> Void) throws {
         var bytes = Array(try Data(contentsOf: URL(fileURLWithPath: database)))

@@ -34,7 +34,7 @@ import Testing
             let scratch = Scratch()
             try FileManager.default.createDirectory(atPath: scratch.path, withIntermediateDirectories: true)
             let journal = try EventJournal(scratch.journal, in: scratch.path)
-            try journal.append(JournalRecord(number: number, events: events, changes: changes))
+            try journal.append(JournalRecord(number: number, plain: events, changes: changes))
             golden.add(name, Array(try Data(contentsOf: URL(fileURLWithPath: scratch.journal))))
         }
         for verdict in Verdict.allCases { try add("transition to \(verdict)", [.transition(1, to: verdict)], []) }
@@ -65,6 +65,8 @@ import Testing
                 key: NodeKey(rawValue: 5), identity: nil, model: "normal/1 node/2", state: [], lastArrival: .min),
         ])
         try store.store([StoredGroup(group: "g", model: "normal/1 node/2", state: [4, 5])])
+        store.enqueue(.observed(until: 6))
+        try store.storeNextPage()
         try store.close()
 
         var golden = GoldenBytes("database.txt")

@@ -18,7 +18,8 @@ struct Onset: Sendable {
 
     /// How long the node had been silent when it failed; zero if that is unknown.
     var silence: Duration {
-        lastHeard == .distantPast ? .zero : .nanoseconds(time.unixNanoseconds.subtractingSaturated(lastHeard.unixNanoseconds))
+        lastHeard == .distantPast
+            ? .zero : .nanoseconds(time.unixNanoseconds.subtractingSaturated(lastHeard.unixNanoseconds))
     }
 
     /// Whether a cause that began at this time is too old to explain the failure.

@@ -52,7 +52,8 @@ extension Detector {
         _ identity: NodeIdentity, key: NodeKey, bytes: [UInt8]?, version: String = Model.persistedVersion,
         verdicts: [Verdict?], last: Verdict? = nil, incarnation: UInt32,
         life: (number: UInt32, restarts: UInt32) = (0, 0), lastHeard: Instant? = nil, persistedArrival: Instant? = nil,
-        isExpected: Bool = false, soonest: Instant, latest: Instant, timeouts: @autoclosure () -> [Int64?] = [],
+        observedUntil: Instant? = nil, isExpected: Bool = false, soonest: Instant, latest: Instant,
+        timeouts: @autoclosure () -> [Int64?] = [],
         at now: Instant, into events: inout [Event]
     ) -> Bool {
         guard !knows(key), announce(identity, key: key, at: now, into: &events), let slot = nodes.slot(of: key) else {
@@ -60,7 +61,8 @@ extension Detector {
         }
         let node = Restoration<Model>(
             slot: slot, verdicts: verdicts, last: last, incarnation: incarnation, life: life, lastHeard: lastHeard,
-            persistedArrival: persistedArrival, isExpected: isExpected, soonest: soonest, latest: latest, now: now,
+            persistedArrival: persistedArrival, observedUntil: min(now, observedUntil ?? .earliest),
+            isExpected: isExpected, soonest: soonest, latest: latest, now: now,
             learner: learner)
         let wasRead = node.restore(bytes, of: version, timeouts: timeouts, in: &nodes, clocks: &clocks, into: &events)
         budgets.restore(slot, in: nodes)

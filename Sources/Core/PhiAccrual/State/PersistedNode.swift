@@ -24,6 +24,8 @@ extension Inspector {
     }
 
     /// Persisted state of one node; nil if the node or its name is unknown.
+    @specialized(where Model == AdaptiveModel)
+    @specialized(where Model == NormalModel)
     package func persistedNode(of key: NodeKey, at now: Instant) -> PersistedNode? {
         nodes.slot(of: key).flatMap { persistedNode(ofSlot: $0, at: now) }
     }

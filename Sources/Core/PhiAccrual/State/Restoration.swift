@@ -18,6 +18,8 @@ struct Restoration<Model: ArrivalModel> {
     let lastHeard: Instant?
     /// The last arrival that was persisted with the learned state, on the present clock.
     let persistedArrival: Instant?
+    /// The earlier run listened at least until then. It had no reason to persist the node again.
+    let observedUntil: Instant
     /// Whether this run expects the node.
     let isExpected: Bool
     /// The instant by which the node can have reconnected.
@@ -141,7 +143,7 @@ struct Restoration<Model: ArrivalModel> {
         var suspicions = saved.coldState.suspicions
         let persistedAt = countdown.persistedAt ?? saved.record.arrivedAt + .nanoseconds(countdown.silence)
         for level in suspicions.recoveries.indices {
-            suspicions.recoveries[level].shift(by: stopped - persistedAt, downtime: now - stopped)
+            suspicions.recoveries[level].shift(by: stopped - persistedAt, downtime: now - max(stopped, observedUntil))
         }
         nodes[verdictsOf: slot].restore(suspicions, of: saved.record.state, at: now)
     }
@@ -255,7 +257,8 @@ struct Restoration<Model: ArrivalModel> {
         }
         guard nodes.followsJob(slot) else { return }
         silence.restart?.lastHeard = nodes.instant(ofWallTime: lastRun)
-        JobKeeper(learner: learner).endDowntime(slot, from: wallTime, to: soonest, in: &nodes)
+        let startOfDowntime = observedUntil > .earliest ? max(wallTime, nodes.wallTime(of: observedUntil)) : wallTime
+        JobKeeper(learner: learner).endDowntime(slot, from: startOfDowntime, to: soonest, in: &nodes)
     }
 
     /// Estimates when the earlier run suspected the node, so that its retention goes on. If that is over, the node is still kept

@@ -36,7 +36,7 @@ struct ClusterJournal {
     var subscribers = WaitingSubscribers()
     /// The own notices wait until the past has been read, so that times rise. Nil afterwards.
     private var held: [NoticeMessage]? = []
-    private var unstored: [StoredEvent] = []
+    private var unstored: [PackedEvent] = []
     private var pauses = LoggedPauses()
     private var isPastComplete = true
     /// The time of the first past event of this run.
@@ -88,7 +88,7 @@ struct ClusterJournal {
             }
         case .stateComplete(let nodes):
             for case (let level?, let group?, let name?) in log.state.filter({ !$0.isDropped }).map(
-                \.unpacked.topic.names)
+                \.names)
             {
                 guard let node = try? NodeIdentity(group: group, name: name), nodes[node] == nil else {
                     continue
@@ -189,14 +189,13 @@ struct ClusterJournal {
         }
         event.place = log.nextPlace(on: event.topic, at: max(event.place.at, since ?? event.place.at))
         let stored = StoredEvent(event)
-        log.append(stored, of: event)
-        unstored.append(stored)
+        unstored.append(log.append(stored, of: event))
         availability.add(AvailabilityEvent(event, json: stored.json))
         if unstored.count >= 256 { persist() }
     }
 
     mutating func persist() {
-        if !unstored.isEmpty { store?.append(exchange(&unstored, with: []), []) }
+        if !unstored.isEmpty { store?.append(exchange(&unstored, with: []), with: []) }
     }
 
     /// - Parameter isTimeUp: True once a second.

@@ -36,22 +36,19 @@ struct EventLog: Sendable {
     init(_ found: StoreContents, levels: [String], capacity: Int) {
         self.init(epoch: found.epoch, capacity: capacity)
         lastSequence = found.lastSequence
-        for event in found.events.suffix(self.capacity) {
-            recent.append(packer.pack(event))
-            if let level = event.topic.names.level { lastOfLevel[level] = event.sequence }
-        }
+        recent += found.log.suffix(self.capacity)
+        for event in recent { if let level = event.names.level { lastOfLevel[level] = event.sequence } }
         storedBytes = recent.reduce(0) { $0 + $1.memory }
-        latest.reserveCapacity(found.state.count)
-        for event in found.state {
-            guard let level = event.topic.names.level, let verdict = event.verdict else {
-                latest[PackedTopic(event.topic)] = event.sequence
+        latest.reserveCapacity(found.lastEvents.count)
+        for event in found.lastEvents {
+            guard let level = event.names.level, let verdict = event.verdict else {
+                latest[event.topic] = event.sequence
                 continue
             }
             guard levels.contains(level) else { continue }
-            let packed = packer.pack(event)
-            latest[packed.topic] = event.sequence
-            state.append(packed)
-            storedBytes += packed.memory
+            latest[event.topic] = event.sequence
+            state.append(event)
+            storedBytes += event.memory
             counts[level, default: [:]][verdict, default: 0] += 1
             lastOfLevel[level] = max(lastOfLevel[level] ?? 0, event.sequence)
         }
@@ -70,7 +67,9 @@ struct EventLog: Sendable {
     /// Appends an event.
     ///
     /// - Parameter message: The same event, with the position from `nextPlace`.
-    mutating func append(_ event: StoredEvent, of message: EventMessage) {
+    /// - Returns: The event in the form that the state store takes.
+    @discardableResult
+    mutating func append(_ event: StoredEvent, of message: EventMessage) -> PackedEvent {
         let event = packer.pack(event)
         let topic = event.topic
         lastSequence = event.sequence
@@ -83,7 +82,7 @@ struct EventLog: Sendable {
         guard case .transition(let transition) = message else {
             if case .notice(let notice) = message, notice.code == NodeNotice.forgottenCode { latest[topic] = nil }
             if let life = PresentLife(message), let node = message.node { updateState(of: node, with: life) }
-            return
+            return event
         }
         lastOfLevel[transition.level] = lastSequence
         count(transition)
@@ -102,6 +101,7 @@ struct EventLog: Sendable {
         }
         // Superseded events are removed once they are the majority, so an event costs constant time on average.
         if state.count > 64, 2 * superseded > state.count { removeSuperseded() }
+        return event
     }
 
     private mutating func updateState(of node: NodeIdentity, with life: PresentLife) {

@@ -30,6 +30,7 @@ struct EventPublisher: ~Copyable {
     /// What is to be persisted and then published.
     private struct Batch {
         var events: [StoredEvent] = []
+        var packedEvents: [PackedEvent] = []
         var changes: [StoreChange] = []
         /// Logged once they are published, because a line takes longer than an event.
         var unlogged: [EventMessage] = []
@@ -231,7 +232,7 @@ struct EventPublisher: ~Copyable {
 
     private mutating func number(_ message: EventMessage) throws(ZeroMQError) {
         let event = StoredEvent(message)
-        log.append(event, of: message)
+        batch.packedEvents.append(log.append(event, of: message))
         batch.events.append(event)
         if cluster == nil { incidents.add(message, json: event.json) }
         cluster?.add(message, incidents.link.availability)
@@ -243,7 +244,7 @@ struct EventPublisher: ~Copyable {
         cluster?.journal.persist()
         guard !batch.events.isEmpty || !batch.changes.isEmpty else { return }
         links.limits.note(kept: log.storedBytes, by: .eventLog)
-        store?.append(batch.events, batch.changes)
+        store?.append(exchange(&batch.packedEvents, with: []), with: batch.changes)
         batch.changes.removeAll(keepingCapacity: true)
         for event in batch.events { try sockets.publish(event, epoch: log.epoch) }
         batch.events.removeAll(keepingCapacity: true)

@@ -1,6 +1,7 @@
 import HeartbeatProtocol
 import Incidents
 import PhiAccrual
+import StateStore
 
 extension VerdictSnapshot {
     /// The last transition of each node and level, as the event log has them now.

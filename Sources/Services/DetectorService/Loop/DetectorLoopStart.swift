@@ -43,7 +43,8 @@ struct DetectorLoopStart: ModelVisitor {
         let now = clocks.now
         let learnedState = recovered.store.map { _ in
             LearnedStateWriter(
-                LearnedStateSchedule(unpersisted: unpersisted, nodes: detector.nodeCount, at: now), links)
+                LearnedStateSchedule(unpersisted: unpersisted, firstSlot: .random(in: 0...detector.nodeCount), at: now),
+                links)
         }
         let pauses = recovered.pausePlan(windows: configuration.maintenance, labels: labels, shard: configuration.shard)
         var fleet = WatchedFleet(

@@ -1,112 +1,143 @@
-import HeapModule
 import PhiAccrual
 
-/// When learned state is persisted: of new nodes soon, of all other nodes gradually, in passes.
+/// Decides which nodes are persisted, and when. Pure.
+///
+/// New nodes and goodbyes are urgent. For everything else, a pass looks at all nodes, and persists those that `SavedOutlines` finds
+/// changed. So a healthy fleet costs almost no writes.
 struct LearnedStateSchedule {
-    /// A pass takes at most ten minutes with so many pages, and a fleet that is all new is persisted within three.
+    /// If all nodes have changed, a pass takes ten minutes with so many pages. A fleet that is all new is persisted within three.
     private static let maxPages = 12_000
-    static let pageInterval: Duration = .milliseconds(10)
-    /// Interval between pages of a pass, which is not urgent.
-    static let passPageInterval: Duration = .milliseconds(50)
+    private static let urgentPageInterval: Duration = .milliseconds(10)
+    private static let passPageInterval: Duration = .milliseconds(50)
+    /// How many nodes a pass looks at for one page.
+    private static let nodesPerStep = 512
     /// Minimum time from the beginning of one pass to the next: an eighth of the time since the start, within these bounds. A service
     /// that is killed again and again then keeps most of the silence that it has observed.
-    static let passIntervals: ClosedRange<Duration> = .seconds(1)...(.seconds(10))
-    /// Maximum duration of the last pass, when the service stops.
-    static let lastPass: Duration = .seconds(1)
+    private static let passIntervals: ClosedRange<Duration> = .seconds(1)...(.seconds(10))
     /// Encoding and storing a page keeps two threads busy. So a page keeps this far from deadlines and transitions, and waits for that
     /// up to `maxYield`.
-    static let distanceFromEvents: Duration = .milliseconds(2)
-    static let maxYield: Duration = .milliseconds(10)
+    private static let distanceFromEvents: Duration = .milliseconds(2)
+    private static let maxYield: Duration = .milliseconds(10)
 
     /// Nodes per page. Whatever is due while a page is encoded waits, so pages are as small as their number allows.
-    static func pageSize(for nodes: Int) -> Int { max(5, (nodes + maxPages - 1) / maxPages) }
-    /// One more than the nodes fill: the last nodes, and the first ones of the next round.
-    static func pagesOfPass(for nodes: Int) -> Int { nodes / pageSize(for: nodes) + 2 }
+    static func pageSize(for nodes: Int) -> Int { max(8, (nodes + maxPages - 1) / maxPages) }
 
     /// What to persist next.
-    enum Page: Equatable {
-        /// Nodes that were not persisted since they changed from `new` or `learning`.
-        case unpersisted([NodeKey])
-        /// The next page of the present pass over all nodes, from this cursor on.
-        case pass(Int)
-        /// The groups: a pass begins.
-        case groups
+    struct Page {
+        var nodes: [PersistedNode] = []
+        /// Whether a pass ends with it.
+        var endsPass = false
+        /// With this page, the store has all that a restart needs of the time up to this instant.
+        var observedUntil: Instant?
     }
 
-    /// Nodes that were not persisted since they changed from `new` or `learning`, and the same as a set. In the order of
-    /// their keys, many are stored with a fraction of the work.
-    private var unpersisted = Heap<UInt64>()
-    private var unpersistedKeys: Set<NodeKey> = []
-    /// From when on a page of the pass comes before the next page of those nodes; nil after a page of the pass.
-    private var turnOfPass: Instant?
-    /// Where the next page of a pass begins. The first pass begins at a random slot: a service that is killed again and
-    /// again then persists every node eventually.
-    var cursor: Int
-    /// Pages left in the present pass.
-    private var pagesLeft = 0
+    /// Where the pass goes on; nil between passes.
+    private(set) var cursor: Int?
+    /// When the pass began; nil if it does not cover all nodes.
+    private var startOfPass: Instant?
+    private var saved = SavedOutlines()
+    private var urgent = KeySweep()
+    /// The nodes of which only the statistics are out of date. They get the room that a pass leaves.
+    private var outdated = KeySweep()
     private var nextPage: Instant
+    private var nextPageOfPass: Instant
     private var nextPass: Instant
     private let start: Instant
     private var lastTransition: Instant?
-    /// Groups whose learned state is in the store.
-    private var groups: Set<String> = []
 
-    /// Notes the groups that are persisted now. Returns those of the pass before that no longer exist.
-    mutating func replaceGroups(with names: Set<String>) -> Set<String> {
-        defer { groups = names }
-        return groups.subtracting(names)
-    }
-
-    init(unpersisted: [NodeKey], nodes: Int, at now: Instant) {
-        cursor = Int.random(in: 0...nodes)
-        (nextPage, nextPass, start) = (now + Self.pageInterval, now, now)
+    /// - Parameter firstSlot: Where the first pass begins. With a random one, a service that is killed again and again persists every
+    ///   node eventually.
+    init(unpersisted: [NodeKey], firstSlot: Int, at now: Instant) {
+        cursor = firstSlot
+        start = now
+        nextPage = now + Self.urgentPageInterval
+        nextPageOfPass = now
+        nextPass = now
         for key in unpersisted { note(key) }
     }
 
-    /// Notes a node that should be persisted soon: until then, the store has only its name, or is wrong about its goodbye.
+    /// Until an urgent node is persisted, the store has only its name, or is wrong about its goodbye.
     mutating func note(_ transition: Transition) {
         lastTransition = transition.at
         let hasReturned = transition.from == .left && transition.to != .forgotten
-        guard transition.from == .new || transition.from == .learning || hasReturned || transition.to == .left else {
-            return
+        if transition.from == .new || transition.from == .learning || hasReturned || transition.to == .left {
+            note(NodeKey(of: transition.node))
+        } else if transition.to == .trusted {
+            // No pass may have seen the suspicion, which counts towards flapping.
+            outdated.insert(NodeKey(of: transition.node))
         }
-        note(NodeKey(of: transition.node))
-    }
-    mutating func note(_ key: NodeKey) {
-        if unpersistedKeys.insert(key).inserted { unpersisted.insert(key.rawValue) }
     }
 
-    /// Whether enough time has passed since the last page.
-    func isDue(at now: Instant) -> Bool { now >= nextPage }
+    mutating func note(_ key: NodeKey) { urgent.insert(key) }
 
-    /// What to persist now, if anything. The pass goes on between pages of changed nodes: after a start many
-    /// nodes change, and neither kind may stop the other.
-    ///
-    /// - Parameter nodes: Number of all nodes.
-    mutating func next(of nodes: Int, at now: Instant, nextDeadline: Instant? = nil) -> Page? {
-        guard isDue(at: now) else { return nil }
+    /// A state store that was lost has dropped its pages.
+    mutating func noteLossOfPages() {
+        saved = SavedOutlines()
+        startOfPass = nil
+    }
+
+    /// Whether to take the next page now.
+    mutating func takesTurn(at now: Instant, nextDeadline: @autoclosure () -> Instant?) -> Bool {
+        guard now >= nextPage else { return false }
         let isNearEvent =
-            nextDeadline.map { $0 < now + Self.distanceFromEvents } == true
+            nextDeadline().map { $0 < now + Self.distanceFromEvents } == true
             || lastTransition.map { now < $0 + Self.distanceFromEvents } == true
-        if isNearEvent, now < nextPage + Self.maxYield { return nil }
+        if isNearEvent, now < nextPage + Self.maxYield { return false }
         // If events are near all the time, pages are late, but not fewer.
         let due = isNearEvent ? now - Self.maxYield : now
-        nextPage = due + (unpersisted.isEmpty ? Self.passPageInterval : Self.pageInterval)
-        let isPassDue = pagesLeft > 0 || now >= nextPass
-        if !unpersisted.isEmpty, !isPassDue || turnOfPass.map({ due < $0 }) ?? true {
-            turnOfPass = turnOfPass ?? due + (Self.passPageInterval - Self.pageInterval)
-            let keys = (0..<Self.pageSize(for: nodes)).compactMap { _ in unpersisted.popMin().map(NodeKey.init) }
-            unpersistedKeys.subtract(keys)
-            return .unpersisted(keys)
+        nextPage = due + (urgent.isEmpty ? Self.passPageInterval : Self.urgentPageInterval)
+        return !urgent.isEmpty || !outdated.isEmpty || cursor != nil || now >= nextPass
+    }
+
+    /// After a start many nodes are urgent. They and the pass must not stop each other.
+    /// - Parameter now: Until when silence was observed.
+    mutating func nextPage<Model>(of nodes: Inspector<Model>, count: Int, at now: Instant) -> Page {
+        let size = Self.pageSize(for: count)
+        var page = Page(nodes: persist(urgent.dequeue(upTo: size), of: nodes, at: now))
+        guard urgent.isEmpty || nextPage >= nextPageOfPass else { return page }
+        nextPageOfPass = nextPage + Self.passPageInterval
+        if cursor == nil, now >= nextPass {
+            cursor = 0
+            startOfPass = now
+            nextPass = now + min(max((now - start) / 8, Self.passIntervals.lowerBound), Self.passIntervals.upperBound)
         }
-        turnOfPass = nil
-        if pagesLeft > 0 {
-            pagesLeft -= 1
-            return .pass(cursor)
+        var changed: [NodeKey] = []
+        if let first = cursor {
+            let (outlines, next) = nodes.outlines(from: first, limit: Self.nodesPerStep, at: now)
+            cursor = next
+            changed = examine(outlines, limit: size, at: now)
+            page.endsPass = cursor == nil
+            if page.endsPass, urgent.isEmpty { page.observedUntil = startOfPass }
         }
-        guard isPassDue else { return nil }
-        nextPass = now + min(max((now - start) / 8, Self.passIntervals.lowerBound), Self.passIntervals.upperBound)
-        pagesLeft = Self.pagesOfPass(for: nodes)
-        return .groups
+        page.nodes += persist(changed + outdated.dequeue(upTo: max(1, size - changed.count)), of: nodes, at: now)
+        return page
+    }
+
+    /// - Returns: The nodes whose facts have changed. If they are too many, the cursor goes back to the first one that is left out.
+    private mutating func examine(_ outlines: [NodeOutline], limit: Int, at now: Instant) -> [NodeKey] {
+        var changed: [NodeKey] = []
+        for node in outlines where !urgent.contains(node.key) {
+            guard changed.count < limit else {
+                cursor = node.slot
+                break
+            }
+            switch saved.change(of: node, at: now) {
+            case .facts: changed.append(node.key)
+            case .statistics: outdated.insert(node.key)
+            case .none: break
+            }
+        }
+        return changed
+    }
+
+    /// Encodes nodes, which the caller must store.
+    mutating func persist<Model>(_ keys: [NodeKey], of nodes: Inspector<Model>, at now: Instant) -> [PersistedNode] {
+        keys.compactMap { key in
+            guard let node = nodes.persistedNode(of: key, at: now), let outline = nodes.outline(of: key, at: now) else {
+                return nil
+            }
+            saved.note(persisted: outline, at: now)
+            return node
+        }
     }
 }

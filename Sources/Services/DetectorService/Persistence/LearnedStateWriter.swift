@@ -10,6 +10,12 @@ struct LearnedStateWriter {
     private var persistedJobs: (counts: [NodeKey: Int], since: Instant)
     /// The jobs that have sent a ping to this run of the service.
     private var jobs: Set<NodeKey> = []
+    /// The groups whose learned state is in the store.
+    private var storedGroups: Set<String> = []
+    /// The groups of the nodes that were persisted in this pass. What a group has learned is persisted as often as its nodes are.
+    private var changedGroups: Set<String> = []
+    /// Maximum duration of the last pass, when the service stops.
+    private static let lastPass: Duration = .seconds(1)
     /// So many jobs are encoded in some milliseconds.
     private static let jobsAtOnce = 2000
     /// Enough for the start and the end of a short run, and a retry.
@@ -29,9 +35,9 @@ struct LearnedStateWriter {
 
     /// After a loss of the state store, jobs cannot wait for the next pass: their runs are in no event, and do not come again.
     mutating func persistJobsAgain<Model>(of fleet: inout WatchedFleet<Model>) {
-        let now = links.now
+        schedule.noteLossOfPages()
         persist(
-            jobs.prefix(Self.jobsAtOnce).compactMap { fleet.detector.inspector.persistedNode(of: $0, at: now) },
+            schedule.persist(Array(jobs.prefix(Self.jobsAtOnce)), of: fleet.detector.inspector, at: links.now),
             of: Model.self)
         for key in jobs.dropFirst(Self.jobsAtOnce) { schedule.note(key) }
     }
@@ -47,7 +53,7 @@ struct LearnedStateWriter {
         let keys = Set(pinged).filter { persistedJobs.counts[$0, default: 0] < Self.maxWritesOfJobPerSecond }
         guard !keys.isEmpty else { return }
         for key in keys { persistedJobs.counts[key, default: 0] += 1 }
-        persist(keys.compactMap { fleet.detector.inspector.persistedNode(of: $0, at: now) }, of: Model.self)
+        persist(schedule.persist(Array(keys), of: fleet.detector.inspector, at: now), of: Model.self)
         guard !receipts.isEmpty else { return }
         links.publisher.put(.learned(.holding(receipts)))
         links.publisher.put(.reading { _ in withExtendedLifetime(receipts) {} })
@@ -56,37 +62,33 @@ struct LearnedStateWriter {
     /// Persists the next page, if one is due.
     /// - Parameter receivedUntil: Until when silence was observed.
     mutating func proceed<Model>(with fleet: inout WatchedFleet<Model>, receivedUntil: Instant, at now: Instant) {
-        guard schedule.isDue(at: now) else { return }
-        switch schedule.next(of: fleet.detector.nodeCount, at: now, nextDeadline: fleet.recorded.nextDeadline) {
-        case .unpersisted(let keys):
-            persist(
-                keys.compactMap { fleet.detector.inspector.persistedNode(of: $0, at: receivedUntil) }, of: Model.self)
-        case .pass(let cursor): persistPage(from: cursor, of: fleet, receivedUntil: receivedUntil)
-        case .groups: persistGroups(of: fleet)
-        case nil: break
-        }
+        guard schedule.takesTurn(at: now, nextDeadline: fleet.recorded.nextDeadline) else { return }
+        let page = schedule.nextPage(of: fleet.detector.inspector, count: fleet.detector.nodeCount, at: receivedUntil)
+        persist(page.nodes, of: Model.self)
+        if page.endsPass { persistGroups(of: fleet) }
+        guard let until = page.observedUntil else { return }
+        links.publisher.put(.learned(.observed(until: links.clocks.civilTime(of: until).unixNanoseconds)))
     }
 
-    /// Begins where the present pass is, with the nodes that were persisted longest ago.
+    /// Begins where the present pass is, with the nodes that were looked at longest ago.
     mutating func persistAll<Model>(of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant) {
-        let end = links.now + LearnedStateSchedule.lastPass
+        let end = links.now + Self.lastPass
+        changedGroups.formUnion(fleet.detector.persistedGroups.map(\.group))
         persistGroups(of: fleet)
-        for _ in 0..<LearnedStateSchedule.pagesOfPass(for: fleet.detector.nodeCount) where links.now < end {
-            persistPage(from: schedule.cursor, of: fleet, receivedUntil: receivedUntil)
+        let first = schedule.cursor ?? 0
+        for slots in [first..<Int.max, 0..<first] {
+            var cursor: Int? = slots.lowerBound
+            while let slot = cursor, slots.contains(slot), links.now < end {
+                let (page, next) = fleet.detector.inspector.persistedNodes(from: slot, limit: 256, at: receivedUntil)
+                persist(page, of: Model.self)
+                cursor = next
+            }
         }
     }
 
-    private mutating func persistPage<Model>(
-        from cursor: Int, of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant
-    ) {
-        let (page, next) = fleet.detector.inspector.persistedNodes(
-            from: cursor, limit: LearnedStateSchedule.pageSize(for: fleet.detector.nodeCount), at: receivedUntil)
-        persist(page, of: Model.self)
-        schedule.cursor = next ?? 0
-    }
-
-    private func persist<Model: ArrivalModel>(_ persistedNodes: [PersistedNode], of model: Model.Type) {
+    private mutating func persist<Model: ArrivalModel>(_ persistedNodes: [PersistedNode], of model: Model.Type) {
         guard !persistedNodes.isEmpty else { return }
+        for node in persistedNodes { changedGroups.insert(node.identity.group) }
         let (offset, version) = (links.clocks.civilOffset, Model.persistedVersion)
         let nodes = persistedNodes.map { node in
             StoredNode(
@@ -97,12 +99,16 @@ struct LearnedStateWriter {
     }
 
     private mutating func persistGroups<Model>(of fleet: borrowing WatchedFleet<Model>) {
+        let changed = exchange(&changedGroups, with: [])
+        guard !changed.isEmpty else { return }
         let (version, groups) = (Model.persistedVersion, fleet.detector.persistedGroups)
-        for (group, bytes) in groups {
+        // The group without a name is for nodes that have not announced theirs.
+        for (group, bytes) in groups where changed.contains(group) || group.isEmpty {
             links.publisher.put(.learned(.group(StoredGroup(group: group, model: version, state: bytes))))
         }
         // Their numbers were given to others.
-        for former in schedule.replaceGroups(with: Set(groups.map(\.0))) {
+        let names = Set(groups.map(\.group))
+        for former in exchange(&storedGroups, with: names).subtracting(names) {
             links.publisher.put(.learned(.formerGroup(former)))
         }
     }

@@ -7,9 +7,9 @@ import StateStore
 
 /// Restores an earlier run's nodes into the detector of the next run.
 ///
-/// Events are authoritative for verdicts, since subscribers know them. Learned state may be some seconds older.
+/// Events are authoritative for verdicts, since subscribers know them. Learned state may be many minutes older.
 struct NodeRecovery {
-    /// What the events say of a node. Events are given by their indices in `StoreContents.state`, which has them in order.
+    /// What the events say of a node. Events are given by their indices in `StoreContents.lastEvents`, which has them in order.
     private struct PublishedState {
         let identity: NodeIdentity
         let key: NodeKey
@@ -31,10 +31,10 @@ struct NodeRecovery {
     }
 
     private func publishedStates() -> [NodeKey: PublishedState] {
-        var published = [NodeKey: PublishedState](minimumCapacity: found.state.count / max(1, levels.count))
+        var published = [NodeKey: PublishedState](minimumCapacity: found.lastEvents.count / max(1, levels.count))
         var previous: PublishedState?
-        for (index, event) in found.state.enumerated() {
-            let names = event.topic.names
+        for (index, event) in found.lastEvents.enumerated() {
+            let names = event.names
             guard let level = names.level, event.verdict != nil, let group = names.group, let name = names.node,
                 let identity = try? NodeIdentity(group: group, name: name)
             else { continue }
@@ -52,13 +52,13 @@ struct NodeRecovery {
     }
 
     /// Something of the last transition of each level.
-    private func atEachLevel<Value>(of node: PublishedState, _ value: (StoredEvent) -> Value?) -> [Value?] {
-        levels.indices.map { node.events[$0] < 0 ? nil : value(found.state[Int(node.events[$0])]) }
+    private func atEachLevel<Value>(of node: PublishedState, _ value: (PackedEvent) -> Value?) -> [Value?] {
+        levels.indices.map { node.events[$0] < 0 ? nil : value(found.lastEvents[Int(node.events[$0])]) }
     }
 
     /// In nanoseconds.
-    private static func timeout(in event: StoredEvent) -> Int64? {
-        event.timeoutSeconds.map { Int64(saturating: $0 * 1e9) }
+    private static func timeout(in event: PackedEvent) -> Int64? {
+        event.unpacked.timeoutSeconds.map { Int64(saturating: $0 * 1e9) }
     }
 
     /// When nodes that are not heard are suspected.
@@ -108,7 +108,7 @@ struct NodeRecovery {
             }
         }
         func restore(_ node: PublishedState, learned: StoredNode?) -> Bool {
-            let (key, lastEvent) = (node.key, node.lastEvent.map { found.state[$0] })
+            let (key, lastEvent) = (node.key, node.lastEvent.map { found.lastEvents[$0] })
             let life = lives[key]
             let wasRoom = detector.nodeCount < detector.configuration.capacity || !shard.contains(key)
             defer {
@@ -125,7 +125,7 @@ struct NodeRecovery {
                 life: (life?.life ?? 0, life?.restarts ?? 0),
                 lastHeard: lastHeard.map(instant),
                 persistedArrival: learned.flatMap { $0.lastArrival > 0 ? instant($0.lastArrival) : nil },
-                isExpected: expected.contains(node.identity),
+                observedUntil: found.observedUntil.map(instant), isExpected: expected.contains(node.identity),
                 soonest: deadlines.soonest, latest: deadlines.latest, timeouts: atEachLevel(of: node, Self.timeout),
                 at: deadlines.now, into: &result.events)
         }
@@ -182,12 +182,12 @@ struct NodeRecovery {
 extension StoreContents {
     /// When the earlier run last heard a node, in Unix nanoseconds. Nil if that run was killed and had not persisted it: the
     /// events then say it only of nodes that were silent.
-    fileprivate func lastHeard(_ learned: StoredNode?, _ last: StoredEvent?) -> Int64? {
+    fileprivate func lastHeard(_ learned: StoredNode?, _ last: PackedEvent?) -> Int64? {
         if endedCleanly { return learned.flatMap { $0.lastArrival > 0 ? $0.lastArrival : nil } }
         switch last?.verdict {
         case .left: return last?.at
         case .suspected:
-            return last?.silenceSeconds.flatMap { last?.at.subtractingSaturated(Int64(saturating: $0 * 1e9)) }
+            return last?.unpacked.silenceSeconds.flatMap { last?.at.subtractingSaturated(Int64(saturating: $0 * 1e9)) }
         default: return nil
         }
     }

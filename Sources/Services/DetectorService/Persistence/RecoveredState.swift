@@ -63,16 +63,16 @@ struct RecoveredState {
     /// The last event of a level that no longer exists may have labels that were replaced since.
     func labels(of configuration: ServiceConfiguration) -> NodeLabels {
         let levels = configuration.levels.map(\.name)
-        return NodeLabels(in: kept?.found.state ?? []) { $0.map(levels.contains) ?? false }
+        return NodeLabels(in: (kept?.found.lastEvents ?? []).lazy.map(\.unpacked)) { $0.map(levels.contains) ?? false }
     }
 
     /// The first notices: the end of each hold that was open when the earlier run ended.
     var notices: [ServiceNotice] {
         var open: Set<String?> = []
         // A hold is short, so its beginning is among the latest events.
-        let notices = kept?.found.events.filter { $0.verdict == nil && $0.topic.names.node == nil } ?? []
+        let notices = kept?.found.log.filter { $0.verdict == nil && $0.names.node == nil } ?? []
         for event in notices.suffix(1000) {
-            guard case .notice(let notice)? = try? EventMessage(event), notice.kind == .hold
+            guard case .notice(let notice)? = try? EventMessage(event.unpacked), notice.kind == .hold
             else { continue }
             if notice.code == HoldChange.Phase.begins.rawValue {
                 open.insert(notice.group)
@@ -85,9 +85,9 @@ struct RecoveredState {
 
     /// Parses the last transition of each node and level. A restart before the timeout has none, so the incarnation is brought up to date.
     var verdicts: @Sendable () -> [EventMessage] {
-        { [state = kept?.found.state ?? [], lives = kept?.found.lives ?? [:]] in
+        { [state = kept?.found.lastEvents ?? [], lives = kept?.found.lives ?? [:]] in
             state.compactMap { event in
-                guard case .transition(var transition)? = try? EventMessage(event),
+                guard case .transition(var transition)? = try? EventMessage(event.unpacked),
                     let node = try? NodeIdentity(group: transition.group, name: transition.node)
                 else { return nil }
                 if let life = lives[NodeKey(of: node)] {
@@ -165,7 +165,7 @@ struct RecoveredState {
                 ])
         }
         // A run that was killed wrote its last sign of life some seconds before.
-        let last = max(result.lastArrival, kept.found.events.last?.at ?? 0)
+        let last = max(result.lastArrival, kept.found.observedUntil ?? 0, kept.found.log.last?.at ?? 0)
         let away =
             last > 0 ? max(0, now.nanoseconds.addingSaturated(clocks.civilOffset).subtractingSaturated(last)) : nil
         return (result.unpersisted, away.map { .nanoseconds($0) }, result.events)
@@ -173,6 +173,6 @@ struct RecoveredState {
 
     private func forget(_ changes: [StoreChange]) {
         // If this fails, so does the next write to the state store, which is reported.
-        try? kept?.store.append([], changes)
+        try? kept?.store.append([], with: changes)
     }
 }

@@ -85,12 +85,12 @@ struct RetrySchedule {
 }
 
 extension EventLog: PresentLog {
-    func allEvents(after sequence: UInt64) -> [StoredEvent]? {
+    func allEvents(after sequence: UInt64) -> [PackedEvent]? {
         guard (firstInMemory - 1...lastSequence).contains(sequence) else { return nil }
-        return recentEvents(since: sequence, limit: .max).map(\.unpacked)
+        return recentEvents(since: sequence, limit: .max)
     }
 
-    var contents: (events: [StoredEvent], state: [StoredEvent]) {
-        (recentEvents(since: 0, limit: .max).map(\.unpacked), state.filter { !$0.isDropped }.map(\.unpacked))
+    var contents: (events: [PackedEvent], state: [PackedEvent]) {
+        (recentEvents(since: 0, limit: .max), state.filter { !$0.isDropped })
     }
 }

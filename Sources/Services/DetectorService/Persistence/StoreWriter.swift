@@ -65,8 +65,8 @@ final class StoreWriter: Sendable {
     var holdsEvents: Bool { store.map(StoreSchedule.mustCheckpointAtOnce) ?? false }
 
     /// Persists events and the changes that follow from them, before the events are published.
-    func append(_ events: [StoredEvent], _ changes: [StoreChange]) {
-        guard let store, (try? store.append(events, changes)) != nil else {
+    func append(_ events: [PackedEvent], with changes: [StoreChange]) {
+        guard let store, (try? store.append(events, with: changes)) != nil else {
             return missed.withLock { missed in for change in changes { missed.add(change) } }
         }
         if StoreSchedule.mustCheckpointAtOnce(store) { wake() }

@@ -33,7 +33,8 @@ final class ServedFleet {
         self.capacity = capacity
         log = EventLog(found, levels: Level.standard.map(\.name), capacity: capacity)
         fleet = WatchedFleet(
-            detector, labels: NodeLabels(in: found.state), pauses: PausePlan([], windows: [], wallOffset: 0),
+            detector, labels: NodeLabels(in: found.lastEvents.map(\.unpacked)),
+            pauses: PausePlan([], windows: [], wallOffset: 0),
             wallOffset: 0, at: now)
     }
 
@@ -87,12 +88,12 @@ final class ServedFleet {
 
     private func publish(_ message: EventMessage) {
         let event = StoredEvent(message)
-        log.append(event, of: message)
-        stored.events.append(event)
-        if let earlier = stored.state.firstIndex(where: { $0.sequence == message.place.previous }) {
-            stored.state.remove(at: earlier)
+        let packed = log.append(event, of: message)
+        stored.log.append(packed)
+        if let earlier = stored.lastEvents.firstIndex(where: { $0.sequence == message.place.previous }) {
+            stored.lastEvents.remove(at: earlier)
         }
-        if !event.endsTopic { stored.state.append(event) }
+        if !event.endsTopic { stored.lastEvents.append(packed) }
     }
 }
 

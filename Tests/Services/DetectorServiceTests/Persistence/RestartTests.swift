@@ -226,8 +226,7 @@ import Testing
                     log.nextPlace(on: $0, at: Timestamp(unixNanoseconds: $1.nanoseconds))
                 }
                 let event = StoredEvent(message)
-                log.append(event, of: message)
-                try store.append([event])
+                try store.append([log.append(event, of: message)], with: [])
             }
             for group in ["over", "open", nil] { try hold(.begins, of: group) }
             try hold(.released, of: "over")

@@ -22,8 +22,7 @@ import Testing
         }
         mutating func add(_ message: EventMessage) throws {
             let event = StoredEvent(message)
-            try store.append([event])
-            log.append(event, of: message)
+            try store.append([log.append(event, of: message)], with: [])
         }
         mutating func transition(
             of node: String, from: Verdict = .new, to verdict: Verdict, at level: String = "suspect"

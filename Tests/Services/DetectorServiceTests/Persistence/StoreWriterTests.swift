@@ -8,9 +8,10 @@ import Testing
 private func node(_ number: UInt64) -> StoredNode {
     StoredNode(key: NodeKey(rawValue: number), identity: nil, model: "m", state: [1], lastArrival: 0)
 }
-private func events(_ count: Int, after last: UInt64) -> [StoredEvent] {
-    (last + 1...last + UInt64(count)).map {
-        StoredEvent(sequence: $0, topic: FeedTopic(level: nil, group: nil, node: nil), at: 0, json: [1])
+private func events(_ count: Int, after last: UInt64) -> [PackedEvent] {
+    var packer = EventPacker()
+    return (last + 1...last + UInt64(count)).map {
+        packer.pack(StoredEvent(sequence: $0, topic: FeedTopic(level: nil, group: nil, node: nil), at: 0, json: [1]))
     }
 }
 private func learned(in folder: Folder) throws -> [UInt64] {
@@ -36,31 +37,31 @@ private func learned(in folder: Folder) throws -> [UInt64] {
     @Test mutating func `checkpoints operator changes and many events at once, and few events within a second`() throws
     {
         #expect(step(at: 5000) == 6000)
-        try store.append(events(1, after: 0))
+        try store.append(events(1, after: 0), with: [])
         store.enqueue(.nodes([node(1)]))
         #expect(step(at: 5999) == 6000)
         #expect(store.pendingPages == 0 && store.pendingRows == 1)
         #expect(step(at: 6000) == 7000)
         #expect(store.pendingRows == 0)
-        for last in [1, 33] as [UInt64] { try store.append(events(32, after: last)) }
+        for last in [1, 33] as [UInt64] { try store.append(events(32, after: last), with: []) }
         #expect([step(at: 6001), step(at: 6001)] == [6001, 7001])
         #expect(store.pendingRows == 0)
-        try store.append([], [.resumption(NodeKey(rawValue: 1))])
+        try store.append([], with: [.resumption(NodeKey(rawValue: 1))])
         #expect(step(at: 6002) == 7002)
         #expect(store.pendingRows == 0)
     }
 
     @Test mutating func `goes on after many events until the journal is empty`() throws {
         #expect(step(at: 0) == 1000)
-        try store.append(events(32, after: 0))
-        try store.append(events(1, after: 32))
+        try store.append(events(32, after: 0), with: [])
+        try store.append(events(1, after: 32), with: [])
         #expect([step(at: 1), step(at: 1)] == [1, 1001])
         #expect(store.pendingRows == 0)
     }
 
     @Test mutating func `persists learned state even if events never pause`() throws {
         for number in [1, 2] as [UInt64] { store.enqueue(.nodes([node(number)])) }
-        for _ in 0..<5 { try store.append(events(32, after: store.lastSequence)) }
+        for _ in 0..<5 { try store.append(events(32, after: store.lastSequence), with: []) }
         #expect([step(at: 0), step(at: 0)] == [0, 0])
         #expect(store.pendingPages == 0 && store.pendingRows == 96)
     }
@@ -77,7 +78,7 @@ private func learned(in folder: Folder) throws -> [UInt64] {
             let writer = try open(folder)
             for number in 1...count {
                 writer.learned(.nodes([node(number)]))
-                writer.append(events(1, after: number - 1), [.forgetting(NodeKey(rawValue: number))])
+                writer.append(events(1, after: number - 1), with: [.forgetting(NodeKey(rawValue: number))])
                 if number % 3 == 0 { writer.learned(.nodes([node(number)])) }  // it came back
             }
             writer.close(within: .seconds(86_400))
@@ -101,7 +102,7 @@ private func learned(in folder: Folder) throws -> [UInt64] {
         let folder = try Folder()
         do {
             let writer = try open(folder)
-            writer.append(events(2, after: 0), [])
+            writer.append(events(2, after: 0), with: [])
             for number in 1...100 as ClosedRange<UInt64> { writer.learned(.nodes([node(number)])) }
             writer.close(within: .zero)
         }
@@ -113,7 +114,7 @@ private func learned(in folder: Folder) throws -> [UInt64] {
         let loss = StoreError.lost(file: "f", reason: "the disk is full")
         let writer = try StoreWriter(.failure(loss), in: "/nowhere")
         writer.learned(.nodes([node(1)]))
-        writer.append(events(1, after: 0), [])
+        writer.append(events(1, after: 0), with: [])
         #expect(writer.statistics.pendingPages == 0 && writer.eventCount == 0)
         writer.close(within: .zero)
         #expect(writer.loss == loss)

@@ -82,8 +82,8 @@ def silence(run):
     heard = time.time()
     time.sleep(2)
     for _ in range(2):
-        last = select(run, "SELECT state FROM learned")
-        until("a pass over the nodes", lambda last=last: select(run, "SELECT state FROM learned") != last)
+        last = select(run, "SELECT until FROM observed")
+        until("a pass over the nodes", lambda last=last: select(run, "SELECT until FROM observed") != last)
     detector.kill()
     detector.start()
     answer = detector.get("availability")

@@ -1,8 +1,8 @@
 import HeartbeatProtocol
 import Testing
 
-@testable import DetectorService
 @testable import PhiAccrual
+@testable import StateStore
 
 @Suite struct `A packed event` {
     private func event(_ json: [UInt8], of node: String?) -> StoredEvent {

@@ -2,36 +2,33 @@ import HeartbeatProtocol
 import PhiAccrual
 import Platform
 
-/// An event of the log in a quarter of its memory. `unpacked` gives the same bytes again.
+/// An event in a quarter of its size, as memory and the disk have it. `unpacked` gives the same bytes again.
 ///
 /// Most events differ only in their numbers and in the name of their node. They share the rest of their JSON, which is their shape.
 /// Packing works on bytes and knows no field, so it also keeps the events of other versions exactly.
-struct PackedEvent: Sendable {
-    let sequence: UInt64
+package struct PackedEvent: Sendable {
+    package let sequence: UInt64
     /// When it happened, in Unix nanoseconds.
-    let at: Int64
-    private var shape: SharedShape?
+    package let at: Int64
+    private(set) var shape: SharedShape?
     /// The topic, `PackedTopic.end`, and the numbers of the JSON, with four bits for each character.
-    private var bytes: [UInt8]
-    private let incarnation: UInt32
-    let verdict: Verdict?
-    let formerVerdict: Verdict?
+    private(set) var bytes: [UInt8]
+    package let incarnation: UInt32
+    package let verdict: Verdict?
+    package let formerVerdict: Verdict?
 
-    fileprivate init(_ event: StoredEvent, shape: SharedShape, bytes: [UInt8]) {
-        (sequence, at, incarnation, verdict) = (event.sequence, event.at, event.incarnation, event.verdict)
-        (self.shape, self.bytes) = (shape, bytes)
-        formerVerdict = event.formerVerdict
+    package var topic: PackedTopic { PackedTopic(startOf: bytes) }
+    package var names: (level: String?, group: String?, node: String?) {
+        FeedTopic(bytes: bytes.prefix { $0 != PackedTopic.end }).names
     }
-
-    var topic: PackedTopic { PackedTopic(startOf: bytes) }
     /// Length of the JSON in bytes, about.
-    var size: Int { shape.map { $0.shape.text.count + 2 * bytes.count } ?? 0 }
+    package var size: Int { shape.map { $0.shape.text.count + 2 * bytes.count } ?? 0 }
 
     /// Whether only the sequence is left.
-    var isDropped: Bool { shape == nil }
-    mutating func drop() { (shape, bytes) = (nil, []) }
+    package var isDropped: Bool { shape == nil }
+    package mutating func drop() { (shape, bytes) = (nil, []) }
 
-    var unpacked: StoredEvent {
+    package var unpacked: StoredEvent {
         let topic = topic.bytes
         var numbers = NumberCode.Reader(bytes[topic.endIndex...].dropFirst())
         var json: [UInt8] = []
@@ -54,7 +51,7 @@ struct PackedEvent: Sendable {
 private typealias Bytes = UnsafeBufferPointer<UInt8>
 
 /// Packs events, and lets those of one shape share it.
-struct EventPacker: Sendable {
+package struct EventPacker: Sendable {
     /// Labels and names come from the network, and can give each event its own shape. An event keeps its shape alive, so this
     /// limits only the search for an equal one.
     private static let maxShapes = 1024
@@ -63,11 +60,16 @@ struct EventPacker: Sendable {
     private var shape = EventShape()
     private var bytes: [UInt8] = []
 
-    mutating func pack(_ event: StoredEvent) -> PackedEvent {
+    package init() {}
+
+    package mutating func pack(_ event: StoredEvent) -> PackedEvent {
         var topic = event.topic.description
         topic.withUTF8 { topic in event.json.withUnsafeBufferPointer { split($0, on: topic) } }
         // A copy allocates no more than the bytes need.
-        return PackedEvent(event, shape: sharedShape(), bytes: bytes.withUnsafeBufferPointer(Array.init))
+        return PackedEvent(
+            sequence: event.sequence, at: event.at, shape: shared(shape),
+            bytes: bytes.withUnsafeBufferPointer(Array.init),
+            incarnation: event.incarnation, verdict: event.verdict, formerVerdict: event.formerVerdict)
     }
 
     private mutating func split(_ json: Bytes, on topic: Bytes) {
@@ -109,7 +111,7 @@ struct EventPacker: Sendable {
         return json[index - 1] == quote && json[end] == quote && json[index..<end].elementsEqual(name)
     }
 
-    private mutating func sharedShape() -> SharedShape {
+    mutating func shared(_ shape: EventShape) -> SharedShape {
         if let known = shapes[shape] { return known }
         if shapes.count >= Self.maxShapes { shapes.removeAll(keepingCapacity: true) }
         let shared = SharedShape(EventShape(text: shape.text.map { $0 }, gaps: shape.gaps.map { $0 }))
@@ -119,14 +121,14 @@ struct EventPacker: Sendable {
 }
 
 /// A topic as a key that shares the memory of its event: a key of its own would take half as much again.
-struct PackedTopic: Hashable, Sendable {
+package struct PackedTopic: Hashable, Sendable {
     /// Follows the topic. No UTF-8 contains it.
     fileprivate static let end: UInt8 = 0xFF
     private let storage: [UInt8]
     /// Kept, because a large table would wait for memory at each key that it compares or moves.
     private let digest: Int
 
-    init(_ topic: FeedTopic) { self.init(startOf: Array(topic.description.utf8)) }
+    package init(_ topic: FeedTopic) { self.init(startOf: Array(topic.description.utf8)) }
     fileprivate init(startOf bytes: [UInt8]) {
         var hasher = Hasher()
         bytes.withUnsafeBytes { bytes in
@@ -135,10 +137,10 @@ struct PackedTopic: Hashable, Sendable {
         (storage, digest) = (bytes, hasher.finalize())
     }
 
-    var bytes: ArraySlice<UInt8> { storage[..<(storage.firstIndex(of: Self.end) ?? storage.count)] }
+    package var bytes: ArraySlice<UInt8> { storage[..<(storage.firstIndex(of: Self.end) ?? storage.count)] }
 
-    static func == (a: PackedTopic, b: PackedTopic) -> Bool { a.digest == b.digest && a.bytes == b.bytes }
-    func hash(into hasher: inout Hasher) { hasher.combine(digest) }
+    package static func == (a: PackedTopic, b: PackedTopic) -> Bool { a.digest == b.digest && a.bytes == b.bytes }
+    package func hash(into hasher: inout Hasher) { hasher.combine(digest) }
 
     /// The last part of a topic.
     fileprivate static func node<Topic: BidirectionalCollection<UInt8>>(in topic: Topic) -> Topic.SubSequence {
@@ -148,7 +150,7 @@ struct PackedTopic: Hashable, Sendable {
 }
 
 /// The JSON of an event without its numbers and without the name of its node.
-private struct EventShape: Hashable, Sendable {
+struct EventShape: Hashable, Sendable {
     struct Gap: Equatable, Sendable {
         private let place: UInt32
         /// Whether the name belongs there, and not a number.
@@ -168,7 +170,7 @@ private struct EventShape: Hashable, Sendable {
 }
 
 /// One reference instead of two in each event.
-private final class SharedShape: Sendable {
+final class SharedShape: Sendable {
     let shape: EventShape
     init(_ shape: EventShape) { self.shape = shape }
 }
