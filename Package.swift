@@ -156,8 +156,9 @@ let services: [Target] = [
         .services, "DetectorCluster",
         [
             "Curl", "DetectorService", "DurableFiles", "EventLoop", "HeartbeatProtocol", "HeartbeatPublisher",
-            "Incidents", "PhiAccrual", "PhiClient",
-            "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", "Roles", .deque, .logging,
+            "Incidents", "Notifications", "PhiAccrual", "PhiClient",
+            "PhiConfiguration", "Platform", "PlatformFoundation", "ReceivingService", "Roles", "StateStore", .deque,
+            .logging,
             .serviceLifecycle,
         ], settings: .computing),
     .module(

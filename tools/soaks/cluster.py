@@ -1,4 +1,5 @@
 """Three hosts with etcd and a detector each are one installation, while all of them are replaced, and while etcd fails. It needs root."""
+import contextlib
 import json
 import shutil
 import subprocess
@@ -95,14 +96,24 @@ class Site:
         for number in range(3):
             until(f"{what} at d{number}", lambda number=number: holds(number), self.detectors[number])
 
+    def sent(self) -> list[Any]:
+        return [json.loads(line) for line in (self.run.folder / "pages").read_text().split("\n")[:-1]]
+
     def messages(self, subject: str, step: str = "opened") -> list[Any]:
-        sent = [json.loads(line) for line in (self.run.folder / "pages").read_text().split("\n")[:-1]]
-        return [each["data"] for each in sent if each["type"] == f"incident.{step}" and each["data"]["subject"] == subject]
+        return [each["data"] for each in self.sent() if each["type"] == f"incident.{step}" and each["data"]["subject"] == subject]
+
+    def open_alerts(self, name: str) -> list[Any]:
+        """Those that name a node. From the third death within a minute on, the nodes share the alert of their group."""
+        last = {each["data"]["id"]: each for each in self.sent()}.values()
+        return [each["data"] for each in last if each["type"] != "incident.closed" and f"web/{name}" in each["data"]["nodes"]]
+
+    def incidents(self, number: int) -> list[list[str]]:
+        return sorted(sorted(each["nodes"]) for each in self.ask(number, "incidents")["open"] if each["nodes"])
 
     def death(self, name: str, stage: str) -> Any:
         start = time.monotonic()
         self.nodes[name].kill()
-        page = until(f"the page for {name}", lambda: self.messages(f"web/{name}"))[0]
+        page = until(f"the page for {name}", lambda: self.open_alerts(name))[0]
         print(f"  {stage}: paged after {time.monotonic() - start:.1f} s")
         return page
 
@@ -145,7 +156,9 @@ class Site:
         for name in dead:
             self.everywhere(f"{name} in the history", lambda number: "suspected" in self.phi(number, "history", f"--node=web/{name}").stdout)  # noqa: B023
             self.everywhere(f"the outage of {name}", lambda number: self.ask(number, f"availability?node=web/{name}")["total"]["outages"] == 1)  # noqa: B023
-            self.run.expect(not self.messages(f"web/{name}", "closed"), f"the alert of {name} stays open")
+            ends = [each for each in self.messages(f"web/{name}", "closed") if each["end_reason"] != "merged"]
+            self.run.expect(self.open_alerts(name) and not ends, f"the alert of {name} stays open")
+        self.everywhere("the same incidents", lambda number: self.incidents(number) == self.incidents(0))
         self.compare_availability()
         for subject in ("web/n0", "web/n1", "rack=r0", "jobs/daily", "jobs/weekly"):
             self.run.expect(not self.messages(subject), f"no page for {subject}")
@@ -166,12 +179,11 @@ def replace_all(site: Site) -> None:
     site.check(dead)
     print(f"  pages for each node: {[len(site.messages(f'web/{name}')) for name in dead]}")
     site.command(first, "forget", "web/n8")
-    site.beat("n2", rack=1)
-    for subject in ("web/n8", "web/n2"):
-        end = until(f"the end of {subject}", lambda subject=subject: site.messages(subject, "closed"))[0]
-        site.run.expect(end["id"] in [page["id"] for page in site.messages(subject)], "an alert ends under the id of its page")
+    for name in dead[1:]:
+        site.beat(name, rack=int(name[1]) // 2)
+    until("the end of each alert under the id of its page", lambda: not any(map(site.open_alerts, dead)))
     site.command(first, "resume", "web/n0")
-    until("the page after the pause", lambda: site.messages("web/n0"))
+    until("the page after the pause", lambda: site.open_alerts("n0"))
     site.run.output("invite", "--revoke=web", f"--state=d{first}")
     site.everywhere("the revocation", lambda number: "web" not in site.run.output("invite", "--list", f"--state=d{number}"))
 
@@ -248,8 +260,32 @@ def isolation(run: Run) -> None:
     site.network.heal()
     until("the ends", lambda: site.messages("members", "closed") and site.messages("etcd", "closed"))
     site.check(["n2"])
-    subjects = {json.loads(line)["data"]["subject"] for line in (run.folder / "pages").read_text().splitlines()}
+    subjects = {each["data"]["subject"] for each in site.sent()}
     run.expect(subjects == {"web/n2", "members", "etcd"}, f"no further alert: {subjects}")
+
+
+def full_disk(run: Run) -> None:
+    """the disk of the sender fills and is freed"""
+    for number in range(3):
+        disk = run.folder / f"d{number}"
+        disk.mkdir()
+        call("mount", "-t", "tmpfs", "-o", "size=16m,mode=700", "none", disk)
+        run.callback(call, "umount", "--lazy", disk)
+    site = Site(run)
+    sender = site.sender()
+    filler = run.folder / f"d{sender}/filler"
+    with contextlib.suppress(OSError):
+        filler.write_bytes(bytes(16 << 20))
+    site.prepare()
+    site.death("n2", "the sender's disk is full")
+    until("the loss of the state store", lambda: "lost" in site.ask(sender, "status")["state_store"])
+    filler.unlink()
+    site.detectors[sender].line("persistence works again")
+    site.detectors[sender].kill()
+    site.detectors[sender].wait()
+    site.detectors[sender] = site.start_detector(sender)
+    site.detectors[sender].line("joined the cluster")
+    site.check(["n2"])
 
 
 def pings_of(site: Site, number: int, job: str) -> int:
@@ -271,6 +307,9 @@ def secrets(run: Run) -> None:
 
     site.etcd[2].kill()
     site.hosts[2].configure("rule add ipproto tcp dport 2379 prohibit")
+    if not run.short:
+        site.detectors[2].stop()
+        site.detectors[2] = site.start_detector(2)
     until("the loss of etcd", lambda: site.ask(2, "status")["cluster"]["scope"] == "local")
     assert site.get(2, f"ping/{secret}/backup")
     site.everywhere("the forwarded ping", lambda number: pings_of(site, number, "jobs/backup") >= 4)
@@ -365,4 +404,4 @@ def strained_etcd(run: Run) -> None:
     run.expect(etcd.metric(0, 'grpc_server_started_total{grpc_method="Authenticate"') == 1, "one login is enough")
 
 
-Run(__doc__).main(replacement, two_replicas, restore, outages, isolation, secrets, upgrade, total_loss, strained_etcd)
+Run(__doc__).main(replacement, two_replicas, restore, outages, isolation, full_disk, secrets, upgrade, total_loss, strained_etcd)

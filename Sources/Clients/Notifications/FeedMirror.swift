@@ -165,7 +165,8 @@ package struct FeedMirror: Sendable {
 }
 
 extension EventMessage {
-    fileprivate var isNeededBesideState: Bool {
+    /// Whether an incident tracker needs it in addition to its first snapshot.
+    package var isNeededBesideState: Bool {
         switch self {
         case .transition(let transition): transition.to == .forgotten
         case .notice: amendsVerdicts && amendment != .relabelled

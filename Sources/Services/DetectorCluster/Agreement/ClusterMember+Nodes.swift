@@ -120,7 +120,7 @@ extension ClusterMember {
         if pauses[node] == .away { opinion.isAway = true }
         // Before it joined, the detector was down, stopped, or cut off. What it concluded from that time may be out of date.
         let hasNews = local.newsAt.map { $0 > joined } ?? false
-        var upToDate = hasNews ? now : joined + timeToHear(local.transitions[0]?.threshold.seconds ?? 0)
+        var upToDate = hasNews ? now : joined + timeToHear(local.transitions[0]?.timeout ?? 0)
         // A job is up to date as soon as the other detectors have shared the pings that they got while etcd was away.
         if view.hasJob(node), local.transitions[0]?.isJob == true {
             upToDate = connected + Self.timeToShareJobs
@@ -300,7 +300,7 @@ extension ClusterMember {
                 // A detector that has not reached a later level yet has no news of the node.
                 level == 0 || before == .new || motion.verdict != .trusted || record[0] == .trusted
             else { continue }
-            let evidence = local?.transitions[level]
+            let evidence = local?.transitions[level]?.message
             record.verdicts[level] = motion.verdict
             record.timeouts[level] = evidence?.threshold.seconds ?? record.timeouts[level]
             let event = events.transition(

@@ -33,6 +33,7 @@ struct ClusterMember: Sendable {
     /// When it last connected to etcd.
     var connected = Instant(nanoseconds: 0)
     var notices = PendingNotices()
+    private var packer = OwnTransition.Packer()
     private var notListeningSince: Instant?
     private var nextSweep = Instant(nanoseconds: .min)
     /// False from a change of owners until each node was examined, and has said whether it needs this detector.
@@ -95,7 +96,7 @@ struct ClusterMember: Sendable {
                 transition.to != .forgotten || table[own: node] != nil
             else { return }
             var local = table[own: node] ?? LocalNode(levels: levels.count)
-            local.apply(transition, level: level, at: now)
+            local.apply(transition, level: level, packer: &packer, at: now)
             table[own: node] = local
             // It may know a job only through etcd.
             if [.learning, .trusted].contains(transition.to), !transition.isJob { hearing.noteHeartbeat() }
@@ -172,7 +173,7 @@ struct ClusterMember: Sendable {
             case .node(let node), .opinion(let node, _), .record(.forgotten(let node)): examineSoon(node)
             case .leader(let group):
                 pendingGroups.insert(group)
-                _ = tokens.note(view.groups[group]?.leader, of: group)
+                tokens.note(view.groups[group]?.leader, of: group)
             case .presence(let node):
                 examineSoon(node)
                 pendingGroups.insert(GroupName(node.group))

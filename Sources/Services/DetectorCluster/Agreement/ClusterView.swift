@@ -36,6 +36,7 @@ struct ClusterView: Sendable {
     private(set) var leases: [Int64: Int] = [:]
     private(set) var lastWriter: KeyVersion?
     private var lastChange: KeyVersion?
+    private var levelsOfOpinions = Interner<[Opinion.AtLevel]>()
 
     /// For each write with a lease, etcd checks a role's right to all keys of that lease. So each should have few.
     private static let keysPerLease = 100
@@ -113,7 +114,10 @@ struct ClusterView: Sendable {
         case .detector(let name): detectors[name] = exists ? Stored(version) : nil
         case .hold(let scope): holds[scope] = exists ? version.revision : nil
         case .node(let node): change(node) { $0.record = Stored(version) }
-        case .opinion(let node, let name): change(node) { $0.opinions[name] = exists ? Stored(version) : nil }
+        case .opinion(let node, let name):
+            var opinion = Stored<Opinion>(version)
+            if let levels = opinion.value?.levels { opinion.value?.levels = levelsOfOpinions.shared(levels) }
+            change(node) { $0.opinions[name] = exists ? opinion : nil }
         case .leader(let group):
             moveKey(from: groups[group]?.leader.lease, to: version)
             change(group) { $0.leader = Stored(version) }

@@ -10,16 +10,15 @@ struct SeenTokens: Codable, Hashable, Sendable {
     /// The leaders that there were when the last token was seen. Every later election gives a token above `highest`.
     private var holders: [GroupName: Holder] = [:]
 
-    /// - Returns: Whether that changed anything.
-    mutating func note(_ leader: Stored<LeaderRecord>?, of group: GroupName) -> Bool {
+    mutating func note(_ leader: Stored<LeaderRecord>?, of group: GroupName) {
         let holder = leader.flatMap(Self.holder)
         highest = max(highest, holder?.token ?? 0)
-        return exchange(&holders[group], with: holder) != holder
+        holders[group] = holder
     }
 
     mutating func noteAll(in view: ClusterView) {
         holders = [:]
-        for (name, group) in view.groups { _ = note(group.leader, of: name) }
+        for (name, group) in view.groups { note(group.leader, of: name) }
     }
 
     /// Whether the keys have a former leader, or would give the next one a token that was seen already.

@@ -1,6 +1,7 @@
 import DetectorService
 import HeartbeatProtocol
 import Incidents
+import Notifications
 import PhiAccrual
 
 /// Passes the changes of a `FleetTable`, and the troubles of the cluster, on to the detector's incidents and history. Pure.
@@ -50,8 +51,7 @@ struct ClusterIncidents: Sendable {
 
     private mutating func keep(_ event: EventMessage) {
         if event.amendment == .relabelled, let node = event.node { return labels[node] = event.labels }
-        let isForgetting = if case .transition(let change) = event { change.to == .forgotten } else { false }
-        if isForgetting || event.amendsVerdicts, amendments.count < IncidentTracker.maxDroppedNodes {
+        if event.isNeededBesideState, amendments.count < IncidentTracker.maxDroppedNodes {
             amendments.append(event)
         }
     }

@@ -193,15 +193,16 @@ struct FleetTable: Sendable {
 
     /// Rule 3.
     private mutating func consider(_ subject: Subject, at now: Instant) {
-        guard let since = candidates.removeValue(forKey: subject), var change = own(subject),
+        guard let since = candidates.removeValue(forKey: subject), let own = own(subject),
             isAlone || overruled.contains(subject)
         else { return }
-        if change.to == .suspected {
-            if change.isJob, change.cause != Evidence.Cause.failureReported.rawValue { return }
-            guard change.isJob || !isCutOff && now - since >= Self.hesitation else {
+        if own.to == .suspected {
+            if own.isJob, own.cause != Evidence.Cause.failureReported.rawValue { return }
+            guard own.isJob || !isCutOff && now - since >= Self.hesitation else {
                 return candidates[subject] = since
             }
         }
+        guard var change = own.message else { return }
         change.scope = .local
         show(change, of: subject, at: now)
         if self[subject].common.verdict == change.to { overruled.remove(subject) } else { overruled.insert(subject) }
@@ -228,7 +229,7 @@ struct FleetTable: Sendable {
             forget(subject, cause: .retention, at: now, time: time)
         }
         for subject in overruled.sorted() {
-            let timeout = Duration.seconds(min(max(0, own(subject)?.threshold.seconds ?? 0), 600))
+            let timeout = Duration.seconds(min(max(0, own(subject)?.timeout ?? 0), 600))
             guard now - lastAlone > Self.timeToAgree + timeout else { continue }
             overruled.remove(subject)
             let common = self[subject].common
@@ -286,7 +287,7 @@ struct FleetTable: Sendable {
         set { rows.change(subject.node) { $0.levels[subject.level] = newValue } }
     }
 
-    private func own(_ subject: Subject) -> TransitionMessage? {
+    private func own(_ subject: Subject) -> OwnTransition? {
         let change = rows[subject.node]?.own?.transitions[subject.level]
         return change?.to == .forgotten ? nil : change
     }

@@ -4,7 +4,7 @@ import PhiAccrual
 /// What this detector's own events have said about a node.
 struct LocalNode: Sendable {
     /// The last one of each level.
-    private(set) var transitions: [TransitionMessage?]
+    private(set) var transitions: [OwnTransition?]
     var labels: [String: String] = [:]
     private var incarnation: UInt32 = 0
     private var life: UInt32?
@@ -33,12 +33,14 @@ struct LocalNode: Sendable {
         guard ![.new, .learning].contains(verdict), verdict != .forgotten || isHeard else { return nil }
         return Opinion(
             incarnation: incarnation, life: life, isHeard: isHeard,
-            levels: transitions.map { .init(verdict: $0?.to ?? .new, cause: $0?.cause, policy: $0?.threshold.policy) })
+            levels: transitions.map { .init(verdict: $0?.to ?? .new, cause: $0?.cause, policy: $0?.policy) })
     }
     var isForgotten: Bool { transitions[0]?.to == .forgotten }
 
     /// - Parameter now: Nil if an earlier run published it.
-    mutating func apply(_ transition: TransitionMessage, level: Int, at now: Instant?) {
+    mutating func apply(
+        _ transition: TransitionMessage, level: Int, packer: inout OwnTransition.Packer, at now: Instant?
+    ) {
         let isJob = transition.isJob
         if level == 0, let now {
             switch (transition.to, transition.cause.flatMap(Evidence.Cause.init)) {
@@ -61,9 +63,10 @@ struct LocalNode: Sendable {
         if transition.to == .trusted || transition.from == .trusted || transition.samples >= 2 || isReported {
             isHeard = true
         }
-        (transitions[level], incarnation, life, labels) = (
-            transition, transition.incarnation, transition.life, transition.labels
-        )
+        transitions[level] = OwnTransition(transition, packer: &packer)
+        incarnation = transition.incarnation
+        life = transition.life
+        labels = transition.labels
     }
 
     /// A node that is back before its timeout stays trusted, without a transition.

@@ -48,7 +48,8 @@ struct SenderRole: Sendable {
 
     mutating func advance(_ member: ClusterMember, receivers: [ReceiverStatus], isBehind: Bool, to now: Instant) {
         hasReceivers = !receivers.isEmpty
-        if let last = lastHandover, now - last.at > Self.timeOfWarning { lastHandover = nil }
+        // A sender whose trouble lasts must not forget that the role has gone round.
+        if troubledSince == nil, let last = lastHandover, now - last.at > Self.timeOfWarning { lastHandover = nil }
         trouble = Trouble()
         guard member.isSender else {
             unsharedAlerts = nil

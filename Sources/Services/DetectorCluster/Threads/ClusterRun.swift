@@ -30,15 +30,16 @@ struct ClusterRun: ~Copyable {
             name: status.detector, cluster: status.name, levels: configuration.levels.map(\.name),
             retention: configuration.retention,
             joinWithin: configuration.joinWithin, tokens: files.stored.tokens)
+        let address = configuration.security.listen?.advertised.description ?? ""
         part = ClusterPart(
-            member, status, files.stored, address: configuration.security.listen?.advertised.description ?? "",
+            member, status, files.stored, address: address,
             incidentLevel: configuration.incidents.level, seed: .random(in: .min ... .max),
             machineOffset: Self.machineOffset, at: MonotonicClock.now)
         loop = EventLoop(until: stop)
         loop.add(link.reports)
         loop.add(etcd.news)
         roles = SharedAccess(configuration)
-        forwarder = PingForwarder(access)
+        forwarder = PingForwarder(access, formerAddresses: roles?.rememberedAddresses.filter { $0 != address } ?? [])
         self.link = link
         self.etcd = etcd
         self.files = files

@@ -13,6 +13,8 @@ struct PingForwarder: ~Copyable {
     private static let idleTime = Duration.seconds(60)
 
     private let access: AccessControl
+    /// The other detectors that an earlier run knew. They count until this run has read etcd.
+    private let formerAddresses: [String]
     private var sender: HeartbeatSender?
     private var openedAt = Instant(nanoseconds: 0)
     private var usedAt = Instant(nanoseconds: 0)
@@ -21,7 +23,10 @@ struct PingForwarder: ~Copyable {
     /// Nil unless it waits for its connections.
     private(set) var nextTurn: Instant?
 
-    init(_ access: AccessControl) { self.access = access }
+    init(_ access: AccessControl, formerAddresses: [String]) {
+        self.access = access
+        self.formerAddresses = formerAddresses
+    }
 
     /// Call it also without pings.
     mutating func send(_ pings: [PendingPing], from member: ClusterMember, at now: Instant) {
@@ -47,7 +52,8 @@ struct PingForwarder: ~Copyable {
     /// An older detector would refuse the key.
     private mutating func connect(_ member: ClusterMember, at now: Instant) {
         let skipped = member.view.olderDetectors + [member.name]
-        let endpoints = member.view.members.filter { !skipped.contains($0.key) }.values.compactMap(access.endpoint)
+        let present = member.view.members.filter { !skipped.contains($0.key) }.map(\.value)
+        let endpoints = (member.view.members.isEmpty ? formerAddresses : present).compactMap(access.endpoint)
         if !endpoints.isEmpty { sender = try? HeartbeatSender(connect: endpoints, bind: [], queue: 10_000) }
         openedAt = now
     }

@@ -1,5 +1,6 @@
 import DetectorService
 import DurableFiles
+import EventLoop
 import PhiAccrual
 import PhiConfiguration
 import Roles
@@ -27,12 +28,17 @@ struct SharedAccess {
         folder = KeyFolder(inState: state)
     }
 
+    /// The addresses of all members, as etcd last had them.
+    var rememberedAddresses: [String] { folder.lines(of: "cluster") }
+
     var failure: String? { lastingFailure ?? failureOfSecrets }
 
     /// Changes the files, and returns the changes for etcd.
     mutating func reconcile(with view: ClusterView, at now: Instant) -> [SharedChange] {
         guard now >= nextCheck else { return [] }
-        nextCheck = now + Self.interval
+        // Large files may take only a small share of the thread's time.
+        let start = MonotonicClock.now
+        defer { nextCheck = now + max(Self.interval, (MonotonicClock.now - start) * 20) }
         do {
             let changes = try reconcile(with: view)
             failures = 0
