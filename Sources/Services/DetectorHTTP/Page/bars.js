@@ -15,7 +15,7 @@ const RANGES = new Map([
   ['month', { seconds: 30 * 86_400, buckets: 30, words: '30 days', short: '30 d' }],
 ]);
 /** From the bottom of a bucket to its top. */
-const PARTS = { suspected: 'down or suspected', unknown: 'detector could not judge', paused: 'paused', left: 'said goodbye', trusted: 'up' };
+const PARTS = { suspected: 'down or suspected', unknown: 'detector could not judge', paused: 'paused', left: 'left', trusted: 'trusted' };
 /** An outage of a second must show in a bucket of a day. */
 const MIN_SUSPECTED = 0.3;
 const SOON_MS = 3000;

@@ -6,17 +6,17 @@ const STATES = {
   U: { condition: 'no-timeout', words: 'no timeout yet', colour: '--pale', sign: 'M3.2 3.2h3.6v3.6H3.2z' },
   H: { condition: 'held', words: 'held', colour: '--held', sign: 'M5 2.3L7.7 5 5 7.7 2.3 5z' },
   P: { condition: 'paused', words: 'paused', colour: '--accent', sign: 'M3.6 2.5v5M6.4 2.5v5' },
-  N: { condition: 'new', words: 'not heard yet', colour: '--pale', sign: 'M4 5h2' },
-  L: { condition: 'left', words: 'said goodbye', colour: '--line', sign: 'M2.5 7.5l5-5' },
+  N: { condition: 'new', words: 'new', colour: '--pale', sign: 'M4 5h2' },
+  L: { condition: 'left', words: 'left', colour: '--line', sign: 'M2.5 7.5l5-5' },
 };
 for (let tenth = 0; tenth < 10; tenth++) {
   const share = `${tenth * 10} to ${tenth * 10 + 10} % of its timeout used`;
-  STATES[tenth] = { condition: 'up', words: `up, ${share}`, colour: '--used', tenth };
+  STATES[tenth] = { condition: 'up', words: `trusted, ${share}`, colour: '--used', tenth };
   STATES['abcdefghij'[tenth]] = { condition: 'late', words: `late, ${share}`, colour: '--late', sign: 'M5 3l2.3 4H2.7z', tenth };
 }
 
 export const FREE = '-';
-export const LEGEND = [['0369', 'up: fills as the timeout is used'], ['j', 'late'], ...[...'SDHPNUL'].map((code) => [code, STATES[code].words])];
+export const LEGEND = [['0369', 'trusted: fills as the timeout is used'], ['j', 'late'], ...[...'SDHPNUL'].map((code) => [code, STATES[code].words])];
 export const conditionOf = (code) => STATES[code]?.condition;
 export const describe = (code) => STATES[code]?.words ?? 'forgotten';
 export const colour = (name) => getComputedStyle(document.documentElement).getPropertyValue(name);

@@ -74,8 +74,10 @@ export function nodeName(name) {
 export const nodeLink = (name) => element('a', { href: nodeAddress(name) }, nodeName(name));
 
 const SIGNS = { down: '✕', suspected: '!', held: '◆', paused: '‖', up: '✓', trusted: '✓', late: '▲', 'no-timeout': '?' };
-const WORDS = { 'no-timeout': 'no timeout yet', new: 'not heard yet', left: 'said goodbye' };
+const WORDS = { 'no-timeout': 'no timeout yet', up: 'trusted' };
 const MEANINGS = {
+  new: 'The node is expected, and has not been heard yet.',
+  left: 'The node said goodbye.',
   down: 'The node has stayed suspected, and has an incident.',
   suspected: 'The node exceeded a timeout. It has no incident yet.',
   late: 'A heartbeat is missing, but the timeout has not passed.',

@@ -83,7 +83,7 @@ def operator(run):
     page.on("dialog", lambda dialog: dialog.accept())
     for button, place, text in [
         ("#apply", "#levels", re.compile("1/7d.*tune, node edge/b")), ("#unset", "#levels", "option"),
-        ("#pause", "#node-title", "paused"), ("#resume", "#node-title", re.compile("up|late")), ("#forget", "#maintained", "Forgotten"),
+        ("#pause", "#node-title", "paused"), ("#resume", "#node-title", re.compile("trusted|late")), ("#forget", "#maintained", "Forgotten"),
     ]:
         press(page, button)
         expect(page.locator(place)).to_contain_text(text)
@@ -170,7 +170,7 @@ def rack(run):
     nodes = [detector.beat(name, "--every=500ms", "--label=rack=2") for name in ("web/b1", "web/b2", "db/b3", "db/b4")]
     page = open_page(run, detector.address)
     calm = expect_headline(page, "ok", "✓", "All 10 nodes are up")
-    expect(page.locator("#rows [data-key='db/a0']")).to_contain_text(re.compile(r"a0 rack=1.*up.*100\s%no suspicion4 h"))
+    expect(page.locator("#rows [data-key='db/a0']")).to_contain_text(re.compile(r"a0 rack=1.*trusted.*100\s%no suspicion4 h"))
 
     for node in nodes:
         node.send_signal(signal.SIGSTOP)
