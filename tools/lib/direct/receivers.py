@@ -41,12 +41,12 @@ def total(metrics: str, name: str, *labels: str) -> float:
 
 
 class MeasuredDetector(Detector):
-    """'phi detect' with its defaults, except for the addresses."""
+    """'phi detect' with its defaults and a state directory."""
 
     def __init__(self, phi: Path, stage: Stage, *options: object) -> None:
         self.port = free_port()
         endpoints = {"heartbeats": f"tcp://127.0.0.1:{self.port}", "events": "tcp://127.0.0.1:*", "control": "tcp://127.0.0.1:*", "http": "127.0.0.1:*"}
-        super().__init__(stage.workspace, *options, launcher=[phi], endpoints=endpoints)
+        super().__init__(stage.workspace, "--state", stage.folder / f"state-{len(stage.processes)}", *options, launcher=[phi], endpoints=endpoints)
         self.process = Process("phi detect", self.program, stage.file())
         stage.processes.append(self.process)
         self.process.wait_for(self.port)
