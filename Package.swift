@@ -136,7 +136,7 @@ let services: [Target] = [
         [
             "BinaryCoding", "CSQLite", "CZlib", "DurableFiles", "HeartbeatProtocol", "PhiAccrual", "Platform",
             "PlatformFoundation", .deque,
-        ]),
+        ], settings: .computing),
     .module(
         .services, "DetectorService",
         [

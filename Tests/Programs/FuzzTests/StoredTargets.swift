@@ -52,7 +52,9 @@ extension FuzzTarget {
         var writer = BinaryWriter()
         writer.write(record)
         reader = BinaryReader(writer.bytes)
-        try require((try? reader.state()) == record, "a record can be written again")
+        let copy: JournalRecord? = try? reader.state()
+        let hasSameEvents = copy?.events.map(\.unpacked) == record.events.map(\.unpacked)
+        try require(hasSameEvents && copy?.changes == record.changes, "a record can be written again")
     }
 
     private static let goldenDetectors = (try? goldenEntries("Tests/Core/PhiAccrualTests/Golden/detectors.txt")) ?? []

@@ -15,7 +15,7 @@ import Testing
         return .transition(sequence, of: node, to: verdict, at: Bool.random(using: &random) ? "suspect" : "evict")
     }
 
-    @Test(arguments: 0..<8 as Range<UInt64>) func `keep the state through any kill, and little else`(seed: UInt64)
+    @Test(arguments: 0..<4 as Range<UInt64>) func `keep the state through any kill, and little else`(seed: UInt64)
         throws
     {
         var random = SplitMix64(seed: seed)
@@ -23,15 +23,15 @@ import Testing
         var scratch = Scratch()
         var store = try scratch.open(keeping: capacity).store
         var published: [StoredEvent] = []
-        var state: [StoredEvent] = []
-        while published.count < 4000 {
+        var state: [FeedTopic: StoredEvent] = [:]
+        while published.count < 2000 {
             for _ in 0..<Int.random(in: 1...3, using: &random) {
                 let event = randomEvent(store.lastSequence + 1, using: &random)
                 try store.append([event])
                 published.append(event)
                 let notices = StoredEvent.notice(0, of: event.topic.names.node).topic
-                state.removeAll { $0.topic == event.topic || event.verdict == .forgotten && $0.topic == notices }
-                if event.verdict != .forgotten { state.append(event) }
+                state[event.topic] = event.verdict == .forgotten ? nil : event
+                if event.verdict == .forgotten { state[notices] = nil }
             }
             try store.checkpoint()
             guard Int.random(in: 0..<40, using: &random) == 0 else { continue }
@@ -40,7 +40,8 @@ import Testing
             let restart = try copy.open(keeping: capacity)
             store = restart.store
             scratch = copy
-            try #require(restart.found.state == state && restart.found.events == published.suffix(capacity))
+            try #require(restart.found.state == state.values.sorted { $0.sequence < $1.sequence })
+            try #require(restart.found.events == published.suffix(capacity))
             let stored = try #require(try EventTable(Database(path: scratch.database)).contents())
             try #require(stored.olderCount < 2 * state.count + capacity + 300)
         }

@@ -3,6 +3,7 @@ import EventLoop
 import HeartbeatProtocol
 import Logging
 import PhiAccrual
+import Platform
 
 /// Keeps a `ClusterMemory` in the state folder.
 struct ClusterFiles {
@@ -87,12 +88,15 @@ struct ClusterFiles {
 
         let now = MonotonicClock.now
         guard reached.map({ now - $0.at >= .seconds(3) }) ?? true,
-            let position = exchange(&reached, with: (memory.position, now))?.position
+            let position = exchange(&reached, with: (memory.position, now))?.position, isHistoryComplete
         else { return }
         store(\.position, position, in: .position) { _ in
             Array("\(position.epoch) \(ClusterEvent.lastSequence(of: position.revision))\n".utf8)
         }
     }
+
+    /// The state store of the history removes this file while it cannot write. The next run must then read those events from etcd again.
+    private var isHistoryComplete: Bool { folder.flatMap { FileStatus(of: "\($0)/cluster/complete") } != nil }
 
     private mutating func store<Value: Equatable>(
         _ path: WritableKeyPath<ClusterMemory, Value>, _ value: Value, in file: File, as bytes: (Value) -> [UInt8]

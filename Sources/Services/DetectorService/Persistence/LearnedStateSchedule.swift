@@ -96,14 +96,16 @@ struct LearnedStateSchedule {
         var page = Page(nodes: persist(urgent.dequeue(upTo: size), of: nodes, at: now))
         guard urgent.isEmpty || nextPage >= nextPageOfPass else { return page }
         nextPageOfPass = nextPage + Self.passPageInterval
+        let interval = min(max((now - start) / 8, Self.passIntervals.lowerBound), Self.passIntervals.upperBound)
         if cursor == nil, now >= nextPass {
             cursor = 0
             startOfPass = now
-            nextPass = now + min(max((now - start) / 8, Self.passIntervals.lowerBound), Self.passIntervals.upperBound)
+            nextPass = now + interval
         }
         var changed: [NodeKey] = []
         if let first = cursor {
-            let (outlines, next) = nodes.outlines(from: first, limit: Self.nodesPerStep, at: now)
+            // A node that has only just become overdue has most likely lost one heartbeat, which is not worth two writes.
+            let (outlines, next) = nodes.outlines(from: first, limit: Self.nodesPerStep, at: now - interval / 4)
             cursor = next
             changed = examine(outlines, limit: size, at: now)
             page.endsPass = cursor == nil

@@ -16,6 +16,7 @@ struct SavedOutlines {
     private struct Saved {
         let key: NodeKey
         let firstSavedAt: Instant
+        let at: Instant
         let facts: Int
         let lastArrival: Instant
         /// These three are in nanoseconds.
@@ -35,7 +36,8 @@ struct SavedOutlines {
     private var nodes: [Saved?] = []
 
     func change(of node: NodeOutline, at now: Instant) -> Change {
-        guard let saved = self[node], saved.facts == node.facts, !node.isCountingDown else { return .facts }
+        guard let saved = self[node], saved.facts == node.facts else { return .facts }
+        if node.isCountingDown, now - saved.at >= Self.expendableSilence(of: node, saved) { return .facts }
         // A restart would wait for a heartbeat that has come early.
         let storedSilence = Float((now + SelfObservation.reconnectionTime - saved.lastArrival).nanoseconds)
         if node.lastArrival != saved.lastArrival, storedSilence < saved.interval { return .facts }
@@ -51,13 +53,20 @@ struct SavedOutlines {
         let first = self[node]?.firstSavedAt ?? now
         while nodes.count <= node.slot { nodes.append(nil) }
         nodes[node.slot] = Saved(
-            key: node.key, firstSavedAt: first, facts: node.facts, lastArrival: node.lastArrival,
+            key: node.key, firstSavedAt: first, at: now, facts: node.facts, lastArrival: node.lastArrival,
             interval: Float(node.interval.nanoseconds), firstTimeout: Float(node.timeouts.first),
             lastTimeout: Float(node.timeouts.last), round: Self.round(at: now, since: first))
     }
 
     private subscript(node: NodeOutline) -> Saved? {
         node.slot < nodes.count && nodes[node.slot]?.key == node.key ? nodes[node.slot] : nil
+    }
+
+    /// How much of a countdown a kill may forget. After a restart, a healthy node counts down until its next heartbeat, which may be
+    /// a day away. Most of what a run has observed must still be kept, or a series of kills would hide a dead node.
+    private static func expendableSilence(of node: NodeOutline, _ saved: Saved) -> Duration {
+        let listened = saved.at - node.lastArrival
+        return listened < node.interval ? listened / 8 : .zero
     }
 
     private static func isClose(_ time: Int64, to saved: Float) -> Bool {

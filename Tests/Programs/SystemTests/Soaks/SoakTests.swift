@@ -94,8 +94,8 @@ extension SystemTests {
                 detector.program.terminate()
                 #expect(try await detector.program.exit() == 0)
                 let kept = try StateStore.open(in: bed.path("state"), at: 0).found
-                #expect(kept.warnings.isEmpty && kept.events.map(\.sequence) == Array(1...kept.lastSequence))
-                let log = kept.events.map { String(decoding: $0.json, as: UTF8.self) }
+                #expect(kept.warnings.isEmpty && kept.log.map(\.sequence) == Array(1...kept.lastSequence))
+                let log = kept.log.map { String(decoding: $0.unpacked.json, as: UTF8.self) }
                 for subscriber in [subscriber, try #require(late)] {
                     try await subscriber.lines(log.count)
                     subscriber.terminate()

@@ -6,9 +6,11 @@ import Testing
 @Suite struct `What was learned about nodes` {
     private func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
 
-    @Test func `is written a few times an hour for healthy, paused, and long dead nodes`() throws {
+    @Test func `is written a few times an hour for healthy, lossy, paused, and long dead nodes`() throws {
         var fleet = try PersistedFleet(intervals: [1, 1, 1, 5, 30, 60, 86_400])
         fleet.nodes[6].isJob = true
+        fleet.nodes[2].lossPeriod = 17
+        fleet.nodes[2].next = at(500)
         fleet.run(for: .seconds(600))
         var events: [Event] = []
         fleet.detector.pause(fleet.nodes[0].key, Pause(until: at(86_400_000), reason: ""), at: fleet.now, into: &events)
@@ -45,6 +47,16 @@ import Testing
         #expect(fleet.suspected == dead)
     }
 
+    @Test func `is rarely written for a slow node that a restarted detector has not heard yet`() throws {
+        var fleet = try PersistedFleet(intervals: [86_400])
+        fleet.run(for: .seconds(60))
+        fleet.kill(for: .seconds(1))
+        fleet.run(for: .seconds(3600))
+        let before = fleet.writes
+        fleet.run(for: .seconds(3600))
+        #expect(fleet.writes - before < 10)
+    }
+
     @Test func `has a new pace within a pass`() throws {
         var fleet = try PersistedFleet(intervals: [1])
         fleet.run(for: .seconds(1300))
@@ -55,15 +67,16 @@ import Testing
     }
 
     @Test func `excuses only a run that was due while no detector listened`() throws {
-        for (kill, downtime, isExcused) in [(75, 2, false), (-30, 100, true)] {
+        for isExcused in [false, true] {
             var fleet = try PersistedFleet(intervals: [3600])
             fleet.nodes[0].isJob = true
             fleet.nodes[0].next = at(600_000)
             fleet.run(for: .seconds(3 * 3600))
             fleet.nodes[0].isAlive = false
-            fleet.run(for: .seconds(600 + kill))
+            let margin = fleet.timeout(of: 0) - .seconds(3600)
+            fleet.run(for: isExcused ? .seconds(570) : .seconds(630) + margin / 3)
             try #require(fleet.suspected.isEmpty)
-            fleet.kill(for: .seconds(downtime))
+            fleet.kill(for: .seconds(isExcused ? 100 : 2))
             fleet.run(for: .seconds(3000))
             #expect(fleet.suspected.isEmpty == isExcused)
         }

@@ -9,6 +9,8 @@ struct PersistedFleet {
         var interval: Duration
         var isJob = false
         var isAlive = true
+        /// Every so many heartbeats, one is lost.
+        var lossPeriod = UInt32.max
         var next = Instant(nanoseconds: 0)
         var sequence: UInt32 = 0
         var key: NodeKey { NodeKey(of: identity) }
@@ -83,7 +85,7 @@ struct PersistedFleet {
             var heartbeat = Heartbeat(
                 key: node.key, sequence: node.sequence, announcedInterval: node.interval.nanoseconds)
             heartbeat.isPing = node.isJob
-            sent.append((node.identity, heartbeat))
+            if !(node.sequence + 1).isMultiple(of: node.lossPeriod) { sent.append((node.identity, heartbeat)) }
             nodes[index].sequence += 1
             nodes[index].next = now + node.interval
         }
