@@ -146,7 +146,7 @@ private struct StoreRecovery {
         }
         if pauses.damaged > 0 {
             found.warnings.append(
-                "dropped \(counted(pauses.damaged, "planned absence")) set by 'phi pause': damaged in the state store")
+                "dropped \(counted(pauses.damaged, "pause")) set by 'phi pause': damaged in the state store")
         }
         if groups.damaged > 0 {
             found.warnings.append(

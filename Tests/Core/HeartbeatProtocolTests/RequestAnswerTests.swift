@@ -143,7 +143,7 @@ import Testing
         #expect(
             answer.sentences.dropFirst(2) == [
                 "At level suspect, the node is paused. Policy phi=8 (default) gives a timeout of 2 s.",
-                "The node's connection closed 3 s ago.", "Planned absence for another 90 min; reason: kernel.",
+                "The node's connection closed 3 s ago.", "Paused for another 90 min; reason: kernel.",
                 "Suspicions of this node have been held back for 4 s: many nodes fell silent at once.",
             ])
     }

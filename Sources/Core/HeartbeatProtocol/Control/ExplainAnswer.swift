@@ -217,8 +217,8 @@ extension ExplainAnswer {
             pause.map { pause in
                 let time = pause.secondsLeft.formattedDuration
                 return pause.reason.isEmpty
-                    ? "Planned absence for another \(time)."
-                    : "Planned absence for another \(time); reason: \(pause.reason)."
+                    ? "Paused for another \(time)."
+                    : "Paused for another \(time); reason: \(pause.reason)."
             },
             heldSeconds.map {
                 "Suspicions of this node have been held back for \($0.formattedDuration): many nodes fell silent at once."

@@ -131,7 +131,7 @@ extension NodesAnswer.Node {
         case (.left, _): return isAwaited ? "said goodbye, and is expected back" : nil
         case (.paused, _):
             return pause.map {
-                "planned absence for another \($0.secondsLeft.spokenDuration)"
+                "paused for another \($0.secondsLeft.spokenDuration)"
                     + ($0.reason.isEmpty ? "" : ": \($0.reason)")
             }
         case (.trusted, _), (.learning, _):

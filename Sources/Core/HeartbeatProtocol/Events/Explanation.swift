@@ -207,10 +207,10 @@ enum Explanation {
         case .flapping:
             return "\(node) is flapping: it was suspected too often. It is trusted again only after a quiet period."
         case .paused:
-            guard let pause = notice.pause else { return "Planned absence: \(node) is not suspected." }
+            guard let pause = notice.pause else { return "Paused: \(node) is not suspected." }
             let duration = formatted(max(0, (pause.until - notice.at).nanoseconds))
-            return joined("Planned absence: \(node) is not suspected for \(duration).", reason(notice))
-        case .resumed: return joined("The planned absence of \(node) ended.", presence(notice), reason(notice))
+            return joined("Paused: \(node) is not suspected for \(duration).", reason(notice))
+        case .resumed: return joined("The pause of \(node) ended.", presence(notice), reason(notice))
         case .runSucceeded: return ofFirstSuccess
         case .intervalChanged, .scheduleAdvised: return notice.finding.map { of($0, about: node) } ?? ""
         }

@@ -86,7 +86,7 @@ struct PausePlan {
         if case .all = request.target, others >= Self.maxSelections {
             throw ControlError(
                 .refused,
-                "\(others) planned absences of groups, patterns, and labels are the maximum: end one with 'phi resume'")
+                "\(others) pauses of groups, patterns, and labels are the maximum: end one with 'phi resume'")
         }
         remove(of: request.target) { $0.kind == .request }
         add(

@@ -67,7 +67,7 @@ def keys(run):
     terminal.type("w", "phi=-1", "Enter", sees="invalid policy")
     terminal.type("w", "phi=3", "Enter", sees="proposed policy phi=3")
     terminal.type("p", "5m", "Enter", sees="^>edge/y .* paused")
-    terminal.resize(200, 60, sees="planned absence for another .* from phi top")
+    terminal.resize(200, 60, sees="paused for another .* from phi top")
     terminal.type("r", sees="^>edge/y .* in .*[⠁-⣿]")
     for key, text in [("s", "sorted by share"), ("?", "median deviation"), ("e", "edge/z suspected"), ("Space", "frozen"), ("Escape", "SILENCE")]:
         terminal.type(key, sees=text)

@@ -49,7 +49,7 @@ extension SystemTests {
                 try await watch.transition(of: "other", to: .suspected)
                 let explained = try await bed.run("explain lab/absent", to: detector)
                 #expect(
-                    explained.contains("Planned absence for another 60 min; reason: upgrade, by ops (unverified)."),
+                    explained.contains("Paused for another 60 min; reason: upgrade, by ops (unverified)."),
                     "\(explained)")
                 #expect(explained.contains { $0.contains("learning → trusted") })
                 #expect(
