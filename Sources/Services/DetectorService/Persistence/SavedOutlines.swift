@@ -29,8 +29,10 @@ struct SavedOutlines {
     static let refreshInterval = Duration.seconds(20 * 60)
     /// A young node learns quickly, so it is also refreshed at these ages.
     private static let earlyRefreshes: [Duration] = [.seconds(4), .seconds(16), .seconds(64), .seconds(256)]
-    /// Times that differ by a smaller share count as the same.
-    private static let tolerance: Float = 0.1
+    /// The factors by which a time may change and still count as the same. On a lossy link, timeouts rise and fall all the time. A stored
+    /// timeout that is too short would blame a living node, so a rise counts sooner than a fall.
+    private static let sameInterval: ClosedRange<Float> = 0.9...1.1
+    private static let sameTimeout: ClosedRange<Float> = 0.65...1.2
 
     /// By slot.
     private var nodes: [Saved?] = []
@@ -43,9 +45,9 @@ struct SavedOutlines {
         if node.lastArrival != saved.lastArrival, storedSilence < saved.interval { return .facts }
 
         let isSame =
-            Self.isClose(node.interval.nanoseconds, to: saved.interval)
-            && Self.isClose(node.timeouts.first, to: saved.firstTimeout)
-            && Self.isClose(node.timeouts.last, to: saved.lastTimeout)
+            Self.sameInterval.contains(Self.factor(from: saved.interval, to: node.interval.nanoseconds))
+            && Self.sameTimeout.contains(Self.factor(from: saved.firstTimeout, to: node.timeouts.first))
+            && Self.sameTimeout.contains(Self.factor(from: saved.lastTimeout, to: node.timeouts.last))
         return isSame && saved.round == Self.round(at: now, since: saved.firstSavedAt) ? .none : .statistics
     }
 
@@ -69,9 +71,7 @@ struct SavedOutlines {
         return listened < node.interval ? listened / 8 : .zero
     }
 
-    private static func isClose(_ time: Int64, to saved: Float) -> Bool {
-        abs(Float(time) - saved) <= tolerance * saved
-    }
+    private static func factor(from saved: Float, to time: Int64) -> Float { max(1, Float(time)) / max(1, saved) }
 
     /// It changes when a refresh is due. All older nodes are due together, because neighbours share the pages of the database.
     private static func round(at now: Instant, since first: Instant) -> Int16 {

@@ -63,6 +63,22 @@ import Testing
         #expect(history.members[1]?.nodesInIncidents == [["web/n3"]])
     }
 
+    @Test func `let another one send what the sender cannot deliver`() throws {
+        let history = try TwinHistory(seed: 1)
+        try history.wait(45)
+        func sender() -> WholeDetector? {
+            history.members.compactMap(\.self).first { $0.member?.part.standing.isSender == true }
+        }
+        let mute = try #require(sender())
+        mute.reachesReceivers = false
+        history.stop(3)
+        try history.wait(60)
+        let successor = try #require(sender()).name
+        #expect(
+            successor != mute.name
+                && history.story.contains { $0.contains("\(successor) sends") && $0.contains("web/n3") })
+    }
+
     @Test func `follow a step of the clock once most of them have it`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(20)
