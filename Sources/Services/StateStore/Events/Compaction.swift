@@ -11,7 +11,7 @@ struct Compaction: Sendable {
     /// Where the log started when the present round began; nil between rounds.
     private var end: UInt64?
     private var cursor: UInt64 = 0
-    private var found = LastEvents()
+    private var found = LastEvents<UInt64>()
     /// Nil while the round still reads.
     private var needed: Set<UInt64>?
 
@@ -36,8 +36,8 @@ struct Compaction: Sendable {
         cursor = blocks.last.map { $0.last + 1 } ?? 0
         let events = blocks.flatMap { $0.events ?? [] }
         guard let needed else {
-            for event in events { found.apply(event) }
-            if blocks.isEmpty { self.needed = exchange(&found, with: LastEvents()).sequences }
+            for event in events { found.apply(event, keeping: event.sequence) }
+            if blocks.isEmpty { self.needed = Set(exchange(&found, with: LastEvents()).values) }
             return
         }
         if blocks.isEmpty {

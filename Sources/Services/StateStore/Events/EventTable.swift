@@ -93,20 +93,20 @@ struct EventTable {
     func contents() throws -> (log: [PackedEvent], state: [PackedEvent], olderCount: Int)? {
         let first = try firstSequence()
         var log: [PackedEvent] = []
-        var state = LastEvents()
+        var state = LastEvents<PackedEvent>()
         var olderCount = 0
         var isReadable = true
         try forEachBlock { block in
             guard let events = block.events else { return isReadable = false }
             for event in events {
-                state.apply(event)
+                state.apply(event, keeping: event)
                 if event.sequence < first { olderCount += 1 } else { log.append(event) }
             }
         }
         guard isReadable, first == 1 || !log.isEmpty, zip(log, first...).allSatisfy({ $0.sequence == $1 }) else {
             return nil
         }
-        return (log, state.inOrder, olderCount)
+        return (log, state.values.sorted { $0.sequence < $1.sequence }, olderCount)
     }
 }
 

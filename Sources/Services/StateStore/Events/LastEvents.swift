@@ -4,21 +4,18 @@ import PhiAccrual
 /// The state that follows from events: the last event of each topic.
 ///
 /// If a node is forgotten at a level, its event at that level and its last notice leave the state.
-struct LastEvents: Sendable {
-    private var events: [PackedTopic: PackedEvent] = [:]
+struct LastEvents<Value: Sendable>: Sendable {
+    /// By the 64-bit digests of the topics, as nodes are known by those of their names. The topics would take eight times the memory.
+    private var byTopic: [Int: Value] = [:]
 
-    var inOrder: [PackedEvent] { events.values.sorted { $0.sequence < $1.sequence } }
-    var sequences: Set<UInt64> { Set(events.values.lazy.map(\.sequence)) }
+    var values: some Collection<Value> { byTopic.values }
 
-    mutating func apply(_ event: PackedEvent) {
-        let topic = event.topic
-        // The key is replaced too, because it would keep the memory of the earlier event.
-        events[topic] = nil
-        if event.verdict == .forgotten {
-            let names = event.names
-            events[PackedTopic(FeedTopic(level: nil, group: names.group, node: names.node))] = nil
-        } else if event.verdict != nil || !event.unpacked.endsTopic {
-            events[topic] = event
-        }
+    /// - Parameter value: What to keep of the event.
+    mutating func apply(_ event: PackedEvent, keeping value: Value) {
+        let endsTopic = event.verdict == .forgotten || event.verdict == nil && event.unpacked.endsTopic
+        byTopic[event.topic.digest] = endsTopic ? nil : value
+        guard event.verdict == .forgotten else { return }
+        let names = event.names
+        byTopic[PackedTopic(FeedTopic(level: nil, group: names.group, node: names.node)).digest] = nil
     }
 }

@@ -126,7 +126,7 @@ package struct PackedTopic: Hashable, Sendable {
     fileprivate static let end: UInt8 = 0xFF
     private let storage: [UInt8]
     /// Kept, because a large table would wait for memory at each key that it compares or moves.
-    private let digest: Int
+    let digest: Int
 
     package init(_ topic: FeedTopic) { self.init(startOf: Array(topic.description.utf8)) }
     fileprivate init(startOf bytes: [UInt8]) {
