@@ -162,9 +162,16 @@ struct Ledger: Sendable {
     /// - Returns: Whether there were any.
     mutating func endAll(but open: Set<String>, at now: Instant, time: Timestamp) -> Bool {
         let lost = alerts.values.filter { $0.record.end == nil && !$0.isTakenOver && !open.contains($0.id.incident) }
+        // The former sender of a cluster may have grouped the same nodes in another way.
+        let continued = alerts.values.filter { $0.record.phase == .firing && open.contains($0.id.incident) }
+        let reported = Set(continued.flatMap(\.record.incident.nodes))
         for var alert in lost {
-            alert.end(
-                .forgotten, "no longer reported after a restart: \(alert.record.incident.summary)", at: now, time: time)
+            let incident = alert.record.incident
+            if incident.count > 0, incident.nodes.count(where: reported.contains) == incident.count {
+                alert.end(.merged, "continues in a new alert: \(incident.summary)", at: now, time: time)
+            } else {
+                alert.end(.forgotten, "no longer reported after a restart: \(incident.summary)", at: now, time: time)
+            }
             alert.retries.notBefore = now + IncidentTiming.changeDelay
             keep(alert, at: now)
         }
