@@ -325,6 +325,12 @@ def secrets(run: Run) -> None:
     site.detectors[0] = site.start_detector(0)
     until("the removal from an old copy", lambda: not (run.folder / "d0/keys/roles/pings").read_text(), site.detectors[0])
 
+    count = 20 if run.short else 1000
+    lines = [f"sha256:{run.random.randbytes(32).hex()} jobs/job-{number}\n" for number in range(count)]
+    (run.folder / "d0/keys/roles/pings").write_text("".join(lines))
+    until("a secret for each of many jobs", lambda: (run.folder / "d1/keys/roles/pings").read_text().count("sha256:") == count)
+    run.expect(run.short or "lease of this detector has ended" not in site.detectors[1].log(), "they do not hold a detector up")
+
 
 def upgrade(run: Run) -> None:
     """a cluster of version 0.5.0 is upgraded one detector at a time"""

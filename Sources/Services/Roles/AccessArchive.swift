@@ -120,7 +120,7 @@ package struct AccessArchive: Codable, Sendable {
         let keys = try InvitedKeys(in: [folder.ownRoles], folder.revocations)
         let known = try folder.revocations.read().union(keys.entries().map(\.fingerprint))
         for (fingerprint, line) in invitations.sorted(by: { $0.key < $1.key }) where !known.contains(fingerprint) {
-            try keys.add(line: line, fingerprint: fingerprint)
+            try keys.add(lines: [fingerprint: line])
         }
     }
 

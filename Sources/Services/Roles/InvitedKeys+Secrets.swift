@@ -21,16 +21,37 @@ extension InvitedKeys {
         return found
     }
 
-    /// Adds, replaces, or with nil removes the line with this id. A new line goes into the state directory, which the detector can write.
-    package func setSecret(_ id: String, to line: String?) throws {
-        guard let role = Role(rawValue: String(id.prefix { $0 != "/" })), role.hasHashes,
-            line.map({ !$0.contains(where: \.isNewline) && Self.id(of: $0, as: role) == id }) ?? true
-        else { throw InvalidSecurity("the cluster has an invalid line for \(id.escapingControls)") }
-        for folder in folders {
-            try edit(role, in: folder) { lines in
-                lines.removeAll { Self.id(of: $0, as: role) == id }
-                if let line, folder == folders.last { lines.append(line) }
+    /// Adds or replaces the lines with these ids, and removes those whose line is empty. A new line goes into the state directory, which
+    /// the detector can write. Each file is written once.
+    ///
+    /// - Throws: If some changes are impossible. The others are made even so.
+    package func setSecrets(_ changes: [String: String]) throws {
+        var invalid = Set(changes.keys)
+        var failure: (any Error)?
+        for role in Role.allCases where role.hasHashes {
+            var wanted = changes.filter { id, line in
+                id.hasPrefix("\(role.rawValue)/")
+                    && (line.isEmpty || !line.contains(where: \.isNewline) && Self.id(of: line, as: role) == id)
             }
+            invalid.subtract(wanted.keys)
+            for folder in folders where !wanted.isEmpty {
+                var present: [String?] = []
+                do {
+                    try edit(role, in: folder) { lines in
+                        present = lines.map { Self.id(of: $0, as: role) }
+                        lines = zip(lines, present).filter { wanted[$0.1 ?? ""] == nil }.map(\.0)
+                        if folder == folders.last { lines += wanted.values.filter { !$0.isEmpty }.sorted() }
+                    }
+                } catch {
+                    failure = error
+                    // The old lines are still there, and must not get a second version.
+                    for case let id? in present { wanted[id] = nil }
+                }
+            }
+        }
+        if let failure { throw failure }
+        if let id = invalid.min() {
+            throw InvalidSecurity("the cluster has an invalid line for \(id.escapingControls)")
         }
     }
 

@@ -63,17 +63,18 @@ package struct InvitedKeys: ~Copyable {
         return entries
     }
 
-    /// Adds the `line` of another detector's entry. It leaves out what is no invitation for the key with this fingerprint.
-    package func add(line: String, fingerprint: String) throws {
+    /// Adds the `line` of each of another detector's entries, by their fingerprints. It leaves out what is no invitation for that key.
+    package func add(lines: [String: String]) throws {
         for role in Self.roles {
             let start = "\(role.rawValue) "
-            guard let found = line.split(whereSeparator: \.isNewline).first(where: { $0.hasPrefix(start) }) else {
-                continue
+            let texts = lines.compactMap { fingerprint, line -> String? in
+                guard let found = line.split(whereSeparator: \.isNewline).first(where: { $0.hasPrefix(start) }) else {
+                    return nil
+                }
+                let text = String(found.dropFirst(start.count))
+                return (try? Self.entries(in: text, as: role, at: "").map(\.fingerprint)) == [fingerprint] ? text : nil
             }
-            let text = String(found.dropFirst(start.count))
-            if (try? Self.entries(in: text, as: role, at: "").map(\.fingerprint)) == [fingerprint] {
-                try edit(role) { $0.append(text) }
-            }
+            if !texts.isEmpty { try edit(role) { $0 += texts.sorted() } }
         }
     }
 

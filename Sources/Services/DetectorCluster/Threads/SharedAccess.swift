@@ -11,6 +11,7 @@ import Roles
 /// It remembers which lines both sides had. If one side lacks such a line, it was removed there. Any other line is new.
 struct SharedAccess {
     private static let interval = Duration.milliseconds(500)
+    private static let maxInterval = Duration.seconds(10)
     /// `phi invite` locks the files for a moment, which is no problem.
     private static let toleratedFailures = 10
 
@@ -38,7 +39,7 @@ struct SharedAccess {
         guard now >= nextCheck else { return [] }
         // Large files may take only a small share of the thread's time.
         let start = MonotonicClock.now
-        defer { nextCheck = now + max(Self.interval, (MonotonicClock.now - start) * 20) }
+        defer { nextCheck = now + min(max(Self.interval, (MonotonicClock.now - start) * 20), Self.maxInterval) }
         do {
             let changes = try reconcile(with: view)
             failures = 0
@@ -72,13 +73,15 @@ struct SharedAccess {
                 changes.append(.put(.invitation(fingerprint: fingerprint, line: entry.line)))
             }
         }
+        var added: [String: String] = [:]
         for fingerprint in remote where local[fingerprint] == nil {
             if common.contains(fingerprint) || revoked.contains(fingerprint) {
                 changes.append(.remove(.invitation(fingerprint: fingerprint)))
             } else if case .invitation(_, let line)? = view.record(.invitation(fingerprint: fingerprint)) {
-                try keys.add(line: line, fingerprint: fingerprint)
+                added[fingerprint] = line
             }
         }
+        try keys.add(lines: added)
         let known = common.union(try keys.entries().map(\.fingerprint))
         let secrets = reconcileSecrets(in: keys, with: view, common: common, into: &changes)
         try folder.keep([epoch] + remote.intersection(known).union(secrets).sorted(), in: "shared")
@@ -105,23 +108,24 @@ struct SharedAccess {
                 if case .secret(_, let line)? = view.record(.secret(id: id)) { remote[id] = line }
             }
             failureOfSecrets = nil
+            func mark(_ id: String, _ line: String) -> String { "\(id) \(DurableFiles.fingerprint([line]))" }
+            var adopted: [String: String] = [:]
             for id in Set(local.keys).union(remote.keys) {
-                func mark(_ line: String) -> String { "\(id) \(DurableFiles.fingerprint([line]))" }
                 // A removed line stays in etcd as an empty one, so that an old copy of the file does not bring it back.
                 let own = local[id] ?? ""
                 let theirs = remote[id]
                 // If both sides have changed a line, a removal wins, and else the cluster does.
                 let isOwnNewer =
-                    marks[id] != nil && mark(own) != marks[id] && (theirs.map(mark) == marks[id] || own.isEmpty)
+                    marks[id] != nil && mark(id, own) != marks[id]
+                    && (theirs.map { mark(id, $0) } == marks[id] || own.isEmpty)
                 guard let theirs, own == theirs || !isOwnNewer else {
                     changes.append(.put(.secret(id: id, line: own)))
                     continue
                 }
-                do {
-                    if own != theirs { try keys.setSecret(id, to: theirs.isEmpty ? nil : theirs) }
-                    marks[id] = mark(theirs)
-                } catch { failureOfSecrets = "\(error)" }
+                if own == theirs { marks[id] = mark(id, theirs) } else { adopted[id] = theirs }
             }
+            try keys.setSecrets(adopted)
+            for (id, line) in adopted { marks[id] = mark(id, line) }
         } catch { failureOfSecrets = "\(error)" }
         return Array(marks.values)
     }
