@@ -195,7 +195,8 @@ struct ClusterJournal {
     }
 
     mutating func persist() {
-        if !unstored.isEmpty { store?.append(exchange(&unstored, with: []), with: []) }
+        if !unstored.isEmpty { store?.append(unstored, with: []) }
+        unstored = []
     }
 
     /// - Parameter isTimeUp: True once a second.

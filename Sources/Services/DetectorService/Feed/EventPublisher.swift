@@ -244,7 +244,8 @@ struct EventPublisher: ~Copyable {
         cluster?.journal.persist()
         guard !batch.events.isEmpty || !batch.changes.isEmpty else { return }
         links.limits.note(kept: log.storedBytes, by: .eventLog)
-        store?.append(exchange(&batch.packedEvents, with: []), with: batch.changes)
+        store?.append(batch.packedEvents, with: batch.changes)
+        batch.packedEvents = []
         batch.changes.removeAll(keepingCapacity: true)
         for event in batch.events { try sockets.publish(event, epoch: log.epoch) }
         batch.events.removeAll(keepingCapacity: true)

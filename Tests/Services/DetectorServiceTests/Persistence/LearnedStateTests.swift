@@ -31,10 +31,9 @@ import Testing
         fleet.run(for: .seconds(140))
 
         let dead = Set(fleet.nodes[..<3].map(\.identity))
-        // Each kill may cost the time to reconnect, and the silence since the last pass.
-        var timeLeft = ((0..<3).map(fleet.timeout).max() ?? .zero) + .seconds(1)
+        var observed = Duration.zero
         for index in 0..<3 { fleet.nodes[index].isAlive = false }
-        while timeLeft > .zero {
+        while (0..<3).contains(where: { observed < fleet.timeout(of: $0) + .seconds(1) }) {
             let timeouts = fleet.nodes.indices.map(fleet.timeout)
             fleet.kill(for: seconds(1...3))
             for index in fleet.nodes.indices where fleet.nodes[index].interval > .seconds(20) {
@@ -42,7 +41,8 @@ import Testing
             }
             let life = seconds(10...60)
             fleet.run(for: life)
-            timeLeft -= life * 7 / 8 - SelfObservation.reconnectionTime - .seconds(1)
+            // Each kill may cost the time to reconnect, and the silence since the last pass.
+            observed += life * 7 / 8 - SelfObservation.reconnectionTime - .seconds(1)
         }
         #expect(fleet.suspected == dead)
     }
