@@ -17,6 +17,8 @@ struct PingOrder: Sendable {
         let arrival: Instant?
         var receipt: PingReceipt?
         var isKept = false
+        /// Whether etcd has confirmed a transaction with it.
+        var isWritten = false
     }
 
     private static let timeToOrder = Duration.seconds(2)
@@ -29,8 +31,8 @@ struct PingOrder: Sendable {
     private var count = 0
     /// The jobs that have a ping that is not kept.
     private var fresh: Set<NodeIdentity> = []
-    /// The jobs in the last transaction.
-    private var proposed: [NodeIdentity] = []
+    /// The ids of each job's pings in the last transaction.
+    private var proposed: [NodeIdentity: [String]] = [:]
     /// For each job, the revision that may have its pings.
     private var written: [NodeIdentity: Int64] = [:]
     /// The recent pings of other detectors of which a copy may still arrive here.
@@ -110,7 +112,6 @@ struct PingOrder: Sendable {
     /// Keeps the pings that cannot wait for etcd.
     mutating func advance(takesPart: Bool, to now: Instant, into effects: inout ClusterEffects) {
         for node in fresh {
-            let isWritten = written[node] != nil
             change(node) { pings in
                 for (index, ping) in pings.enumerated() where !ping.isKept {
                     guard !takesPart || now - (ping.arrival ?? now) >= Self.timeToOrder else { break }
@@ -118,7 +119,7 @@ struct PingOrder: Sendable {
                     pings[index].isKept = true
                     pings[index].entry.isLate = true
                     effects.requests.append(.ping(pending))
-                    guard !ping.entry.isBroadcast, !isWritten else { continue }
+                    guard !ping.entry.isBroadcast, !ping.isWritten else { continue }
                     pings[index].entry.isBroadcast = true
                     effects.forwardedPings.append(pending)
                 }
@@ -186,7 +187,7 @@ struct PingOrder: Sendable {
     mutating func writes(for member: ClusterMember, within limits: WriteLimits) -> [Transaction] {
         let view = member.view
         written = written.filter { $0.value > view.revision }
-        proposed = []
+        proposed = [:]
         var parts: [Transaction] = []
         var forOlderDetectors: [SharedPing] = []
         var bytes = 0
@@ -203,7 +204,7 @@ struct PingOrder: Sendable {
             let json = OrderedPing.json(of: entries)
             bytes += json.count
             parts.append(Transaction(conditions: conditions, operations: [.put(key, json)]))
-            proposed.append(node)
+            proposed[node] = entries.map(\.id)
             forOlderDetectors += entries.filter { !$0.isBroadcast }.map { SharedPing($0.ping) }
         }
         guard !forOlderDetectors.isEmpty, !view.olderDetectors.isEmpty else { return parts }
@@ -214,7 +215,14 @@ struct PingOrder: Sendable {
         ]
     }
 
-    mutating func noteCommit(in revision: Int64) { for node in proposed { written[node] = revision } }
+    mutating func noteCommit(in revision: Int64) {
+        for (node, ids) in proposed {
+            written[node] = revision
+            change(node) { pings in
+                for index in pings.indices where ids.contains(pings[index].entry.id) { pings[index].isWritten = true }
+            }
+        }
+    }
 
     /// The keys were read anew, perhaps from an etcd that has lost revisions.
     mutating func noteNewCopy() { written = [:] }
