@@ -39,7 +39,7 @@ extension AccessControl {
 
     /// The node was heard at an endpoint that needs no key, so its former key no longer matters.
     package func noteAdmissionWithoutKey(of node: NodeIdentity) {
-        senders.book.withLock { if $0.records[node] != nil { $0.forget(node) } }
+        senders.book.withLock { if $0[node] != nil { $0.forget(node) } }
     }
 
     /// - Returns: The reason, if the node is suspected and refused.
@@ -63,7 +63,7 @@ extension AccessControl {
     }
 
     private func reasonForRefusal(of node: NodeIdentity) -> String? {
-        guard let record = senders.book.withLock({ $0.records[node] }), record.state != .down else { return nil }
+        guard let record = senders.book.withLock({ $0[node] }), record.state != .down else { return nil }
         return obstacle(for: node)
     }
 
@@ -74,7 +74,7 @@ extension AccessControl {
 
     /// Why a key is refused for a node; nil unless the node has used this very key.
     package func reasonForRefusal(of node: NodeIdentity, with peer: Peer) -> String? {
-        senders.book.withLock { $0.records[node]?.key } == rules[peer.key]?.fingerprint
+        senders.book.withLock { $0[node]?.key } == rules[peer.key]?.fingerprint
             ? reasonForRefusal(of: node) : nil
     }
 
@@ -89,7 +89,7 @@ extension AccessControl {
     package func forget(_ node: NodeIdentity) -> Bool {
         let wasKnown = senders.book.withLock { book in
             defer { book.forget(node) }
-            return book.records[node] != nil
+            return book[node] != nil
         }
         return problems.forgetRefusals { $0 == node } || wasKnown
     }
@@ -161,7 +161,7 @@ extension AccessControl {
         var alerts: [AccessAlert: String] = [:]
         var refused = Dictionary(uniqueKeysWithValues: survey.refused.map { ($0, "\($0) is refused: \($1)") })
         for (node, text) in problems.repeatedRefusals(at: now) where refused[node] == nil {
-            let state = senders.book.withLock { $0.records[node]?.state }
+            let state = senders.book.withLock { $0[node]?.state }
             // If a node that is up can still get in, the refused sender is another one.
             if state == .up ? reasonForRefusal(of: node) != nil : state != .refused { refused[node] = text }
         }

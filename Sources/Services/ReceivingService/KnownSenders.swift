@@ -22,11 +22,13 @@ package final class KnownSenders: Sendable {
     private let surveyed = Mutex((pass: Pass(revisions: []), survey: Entrance.Survey()))
 
     init(inState state: String?, logger: Logger) {
-        var stored: SenderBook.Stored?
-        do { stored = try state.map(SenderBook.Stored.read) } catch {
+        var book = SenderBook()
+        do {
+            if let state { try SenderBook.Stored.readPieces(inState: state) { book.restore($0) } }
+        } catch {
             logger.warning("the detector learns anew which key each node uses: \(error)")
         }
-        book = Mutex(SenderBook(stored))
+        self.book = Mutex(book)
         self.state = state
         self.logger = logger
     }
@@ -37,12 +39,12 @@ package final class KnownSenders: Sendable {
     package func save(at now: Instant?) {
         guard let state else { return }
         saved.withLock { pass in
-            let revision = book.withLock { $0.revision }
+            let revision = self.book.withLock { $0.revision }
             guard pass.revisions != [revision], now ?? pass.next >= pass.next else { return }
-            let stored = stored
-            var rest = Self.restPerNode * stored.nodes.count
+            let book = book.withLock { $0 }
+            var rest = Self.restPerNode * book.records.count
             do {
-                try stored.write(inState: state)
+                try book.write(inState: state)
                 pass.revisions = [revision]
             } catch {
                 logger.warning("cannot save which key each node uses: \(error)")
@@ -57,7 +59,7 @@ package final class KnownSenders: Sendable {
 
     func survey(at entrance: Entrance, version: Int, now: Instant) -> Entrance.Survey {
         surveyed.withLock { last in
-            let revisions = [book.withLock { $0.revision }, version]
+            let revisions = self.book.withLock { [$0.revision, $0.awaited.count, version] }
             guard revisions != last.pass.revisions, now >= last.pass.next else { return last.survey }
             let book = book.withLock { $0 }
             last = (

@@ -46,6 +46,6 @@ extension AccessControl {
             return []
         }
         let records = senders.book.withLock { $0.records }
-        return records.filter { $0.value.address.flatMap { InternetAddress($0) }?.isLoopback == false }.map(\.key)
+        return records.filter { $0.record.address.flatMap { InternetAddress($0) }?.isLoopback == false }.map(\.node)
     }
 }

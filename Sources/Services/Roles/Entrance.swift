@@ -36,7 +36,7 @@ package struct Entrance: Sendable {
 
     /// Nil if the node would get in as it did last time, or is not in the book.
     package func obstacle(for node: NodeIdentity, in book: SenderBook) -> Obstacle? {
-        guard let record = book.records[node] else { return nil }
+        guard let record = book[node] else { return nil }
         if let address = record.listen, listen?.includes(address) != true, !book.forwardedAddresses.contains(address) {
             let reason = "the detector no longer listens at \(address)"
             return Obstacle(

@@ -6,6 +6,8 @@ struct NodeColdState: Sendable {
     /// The same. All nodes have some of it in an outage, so it is apart from the larger `exceptions`, and is removed once it is
     /// empty.
     private var absences: [Absence] = []
+    /// The `former` of its senders. Every node has one after a restart of the detector, so it is no exception.
+    private var formerNumber: AcceptedNumber?
     /// Whether its first heartbeat announced an interval.
     var announcesInterval = false
     /// Which of the node's lives this is; 0 until it is heard.
@@ -90,9 +92,18 @@ struct NodeColdState: Sendable {
         }
     }
     var senders: SenderArbiter {
-        get { exceptions.first?.senders ?? SenderArbiter() }
-        set { if !exceptions.isEmpty || newValue != SenderArbiter() { exception.senders = newValue } }
+        get {
+            var senders = exceptions.first?.senders ?? SenderArbiter()
+            senders.former = formerNumber
+            return senders
+        }
+        set {
+            var rest = newValue
+            formerNumber = rest.former.take()
+            if !exceptions.isEmpty || rest != SenderArbiter() { exception.senders = rest }
+        }
     }
+
     var pause: Pause? {
         get { exceptions.first?.pause }
         set { if newValue != nil || !exceptions.isEmpty { exception.pause = newValue } }
