@@ -119,9 +119,7 @@ package struct AccessArchive: Codable, Sendable {
         if folder.lines(of: "shared").isEmpty, !shared.isEmpty { try folder.keep(shared, in: "shared") }
         let keys = try InvitedKeys(in: [folder.ownRoles], folder.revocations)
         let known = try folder.revocations.read().union(keys.entries().map(\.fingerprint))
-        for (fingerprint, line) in invitations.sorted(by: { $0.key < $1.key }) where !known.contains(fingerprint) {
-            try keys.add(lines: [fingerprint: line])
-        }
+        try keys.add(lines: invitations.filter { !known.contains($0.key) })
     }
 
     private static func writeMissing(_ texts: [String: String], to folder: String) throws {

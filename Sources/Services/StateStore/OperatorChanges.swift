@@ -88,8 +88,8 @@ extension Database {
         case .forgetting(let key): for table in ["learned", "pauses", "lives"] { try delete(key, from: table) }
         case .life(let life): try put(life, into: "lives")
         case .formerLife(let life):
-            let known = try readable(FormerLife.self, of: "former_life", orderedBy: "id").values.first?.life ?? 0
-            if life > known { try put(FormerLife(life: life), into: "former_life") }
+            let known = try number(in: "former_life") ?? 0
+            if life > known { try put(StoredNumber(UInt64(life)), into: "former_life") }
         }
     }
 

@@ -128,11 +128,11 @@ private struct StoreRecovery {
         let (lives, formerLives) = try file.read { database in
             (
                 try database.readable(StoredLife.self, of: "lives", orderedBy: "key"),
-                try database.readable(FormerLife.self, of: "former_life", orderedBy: "id")
+                try database.readable(StoredNumber.self, of: "former_life", orderedBy: "id")
             )
         }
         for life in lives.values { found.lives[life.key] = life }
-        found.formerLife = formerLives.values.first?.life ?? 0
+        found.formerLife = UInt32(clamping: formerLives.values.first?.value ?? 0)
         if lives.damaged + formerLives.damaged > 0 {
             // Above every readable one: a life that decreases would mislead those who fence by it.
             found.formerLife = max(found.formerLife, lives.values.map(\.life).max() ?? 0)

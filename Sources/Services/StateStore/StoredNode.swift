@@ -42,19 +42,6 @@ package struct StoredLife: Hashable, Sendable {
     }
 }
 
-/// The highest life of a node that was forgotten.
-struct FormerLife: StoredRow {
-    var life: UInt32
-
-    init(life: UInt32) { self.life = life }
-
-    var columns: [StoredValue] { [.number(1), .number(life)] }
-    init(from row: inout RowReader) throws(StoreDamage) {
-        _ = try row.integer(Int.self)
-        life = try row.integer()
-    }
-}
-
 extension StoredLife: StoredRow {
     var columns: [StoredValue] { [.key(key), .number(life), .number(restarts), .number(incarnation)] }
     init(from row: inout RowReader) throws(StoreDamage) {

@@ -65,7 +65,10 @@ struct LearnedStateWriter {
         guard schedule.takesTurn(at: now, nextDeadline: fleet.recorded.nextDeadline) else { return }
         let page = schedule.nextPage(of: fleet.detector.inspector, count: fleet.detector.nodeCount, at: receivedUntil)
         persist(page.nodes, of: Model.self)
-        if page.endsPass { persistGroups(of: fleet) }
+        if page.endsPass, !changedGroups.isEmpty {
+            let changed = exchange(&changedGroups, with: [])
+            persistGroups(of: fleet, where: changed.contains)
+        }
         guard let until = page.observedUntil else { return }
         links.publisher.put(.learned(.observed(until: links.clocks.civilTime(of: until).unixNanoseconds)))
     }
@@ -73,8 +76,7 @@ struct LearnedStateWriter {
     /// Begins where the present pass is, with the nodes that were looked at longest ago.
     mutating func persistAll<Model>(of fleet: borrowing WatchedFleet<Model>, receivedUntil: Instant) {
         let end = links.now + Self.lastPass
-        changedGroups.formUnion(fleet.detector.persistedGroups.map(\.group))
-        persistGroups(of: fleet)
+        persistGroups(of: fleet) { _ in true }
         let first = schedule.cursor ?? 0
         for slots in [first..<Int.max, 0..<first] {
             var cursor: Int? = slots.lowerBound
@@ -98,12 +100,12 @@ struct LearnedStateWriter {
         links.publisher.put(.learned(.nodes(nodes)))
     }
 
-    private mutating func persistGroups<Model>(of fleet: borrowing WatchedFleet<Model>) {
-        let changed = exchange(&changedGroups, with: [])
-        guard !changed.isEmpty else { return }
+    private mutating func persistGroups<Model>(
+        of fleet: borrowing WatchedFleet<Model>, where hasChanged: (String) -> Bool
+    ) {
         let (version, groups) = (Model.persistedVersion, fleet.detector.persistedGroups)
         // The group without a name is for nodes that have not announced theirs.
-        for (group, bytes) in groups where changed.contains(group) || group.isEmpty {
+        for (group, bytes) in groups where hasChanged(group) || group.isEmpty {
             links.publisher.put(.learned(.group(StoredGroup(group: group, model: version, state: bytes))))
         }
         // Their numbers were given to others.
