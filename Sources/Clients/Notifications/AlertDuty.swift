@@ -26,7 +26,7 @@ struct AlertDuty: Sendable {
     private struct Ended {
         let open: IncidentState
         let end: IncidentState
-        let at: Timestamp
+        let at: Instant
     }
     private static let maxEnded = 200
     /// Longer than a cluster is without a sender.
@@ -83,9 +83,9 @@ struct AlertDuty: Sendable {
         return state.incident == open.state.incident ? open : OpenIncident(state)
     }
 
-    mutating func noteEnd(_ end: IncidentState, of open: IncidentState, at time: Timestamp) {
+    mutating func noteEnd(_ end: IncidentState, of open: IncidentState, at now: Instant) {
         guard role == .standby, !isOwn(end.incident) else { return }
-        ended = ended.suffix(Self.maxEnded - 1) + [Ended(open: open, end: end, at: time)]
+        ended = ended.suffix(Self.maxEnded - 1) + [Ended(open: open, end: end, at: now)]
     }
 
     /// Takes over the alerts of the former sender.
@@ -103,8 +103,12 @@ struct AlertDuty: Sendable {
         let since = max(shared.at.unixNanoseconds.addingSaturated(Self.tolerance), time.unixNanoseconds - Self.memory)
         return exchange(&ended, with: []).flatMap { each -> [IncidentState] in
             let topic = Alert.Topic(each.end.incident)
-            if continued.contains(where: { Alert.Topic($0) == topic && $0.began < each.at }) { return [each.end] }
-            return each.at.unixNanoseconds > since && !known.contains(topic) ? [each.open, each.end] : []
+            // The clock may have been corrected since.
+            let end = time.unixNanoseconds.subtractingSaturated((now - each.at).nanoseconds)
+            if continued.contains(where: { Alert.Topic($0) == topic && $0.began.unixNanoseconds < end }) {
+                return [each.end]
+            }
+            return end > since && !known.contains(topic) ? [each.open, each.end] : []
         }
     }
 }

@@ -79,7 +79,7 @@ struct Reconciler: Sendable {
     mutating func update(_ update: IncidentUpdate, at now: Instant, time: Timestamp) {
         let changed = update.states.map(OpenIncident.init)
         for end in update.states where end.incident.ended != nil {
-            if let last = open?[end.incident.id] { duty?.noteEnd(end, of: last.state, at: time) }
+            if let last = open?[end.incident.id] { duty?.noteEnd(end, of: last.state, at: now) }
         }
         for each in changed { open?[each.state.incident.id] = each.state.incident.ended == nil ? each : nil }
         updateLedgers(with: changed, departures: update.departures, at: now, time: time)
@@ -226,10 +226,14 @@ extension Reconciler {
         let nothing = SharedAlerts(at: Timestamp(unixNanoseconds: .min), ledgers: SavedLedgers())
         var shared = (try? WireJSON.decode(SharedAlerts.self, from: inheritance)) ?? nothing
         guard former.role == .standby || shared.at > former.includedUntil else { return }
-        // An alert of its own has the same key, so the end of the inherited one would end it too.
+        // Where a receiver knows alerts by keys, an own alert about the same topic has replaced the inherited one. Other receivers
+        // have seen two incidents, and need the end of both.
         let firing = Set(ledgers.receivers.values.joined().filter { $0.end == nil }.map { Alert.Topic($0.incident) })
+        let distinct = shared.ledgers.receivers.mapValues { records in
+            records.filter { !firing.contains(Alert.Topic($0.incident)) || $0.key == nil && $0.acknowledged != nil }
+        }
+        restore(SavedLedgers(receivers: distinct, roles: shared.ledgers.roles), at: now)
         shared.ledgers = shared.ledgers.filter { !firing.contains(Alert.Topic($0)) }
-        restore(shared.ledgers, at: now)
         // The role goes round while no detector can deliver. Each new sender would otherwise call the dead man's switch.
         for key in configured { outboxes[key]?.ledger.notePendingPagesAsFailed() }
         for state in duty?.inherit(shared, open: Set(open.keys), at: now, time: time) ?? [] {

@@ -14,7 +14,8 @@ import PhiAccrual
 ///    the common ones, then overrule. But if it misses most nodes, it is more likely cut off itself, and shows no suspicion. Of jobs
 ///    it shows only reported failures, because a run that it misses may have gone to another detector.
 /// 4. A verdict from an etcd that was restored is older than the shown one, which overrules it.
-/// 5. A verdict overrules until the cluster agrees, or has had time to do so. Otherwise a dead node would seem back for a moment.
+/// 5. A verdict overrules until the cluster agrees with this detector, or has had time to do so. Otherwise a dead node would seem back
+///    for a moment. A suspicion also ends when an operator forgets the node at another detector.
 /// 6. A node on which the cluster no longer has a verdict is forgotten, unless rule 2 or 5 keeps it.
 ///
 /// Under the rules 2 and 3, the detector also shows restarts itself. `OwnRestarts` keeps the cluster from repeating those.
@@ -40,13 +41,15 @@ struct FleetTable: Sendable {
         }
     }
 
-    /// So long an own suspicion waits, to see whether most other nodes follow.
+    /// So long an own suspicion waits, to see whether most other nodes follow. Its end waits too: etcd may be back with the node.
     private static let hesitation = Duration.seconds(3)
     /// The cluster has this time, beyond a node's timeout, to agree with an own verdict.
     private static let timeToAgree = Duration.seconds(20)
 
     /// The detector loop announces only the pauses of the nodes that it watches, so the table derives those of all suspected nodes.
     var pauseRule: ClusterLink.PauseRule = { _, _, _ in nil }
+    /// False until the detector has compared its clock. The times of its own events may be wrong until then.
+    var hasClusterTime = true
     private(set) var rows: FleetRows
     /// Whether the detector is alone, and misses most nodes.
     private(set) var isCutOff = false
@@ -62,7 +65,10 @@ struct FleetTable: Sendable {
     /// The nodes that are suspected, or still have the pause of a suspicion.
     private var pausable: Set<NodeIdentity> = []
     private var restarts = OwnRestarts()
-    private var isAlone = false
+    private(set) var isAlone = false
+    private var lastCutOff = Instant(nanoseconds: .min)
+    /// When the cluster has told of new labels that this detector had not heard.
+    private var relabelled: [NodeIdentity: Instant] = [:]
     private var lastAlone = Instant(nanoseconds: .min)
     private var changes: [Change] = []
 
@@ -118,6 +124,11 @@ struct FleetTable: Sendable {
     }
 
     private mutating func apply(common event: EventMessage, at now: Instant) {
+        if let node = event.node, let own = self[own: node], own.labels != event.labels,
+            event.kind == .transition || PresentLife(event) != nil
+        {
+            relabelled[node] = now
+        }
         guard case .transition(let change) = event else {
             show(notice: event)
             guard event.amendment == .forgotten, let node = event.node, rows[node]?.levels[0].shown.verdict != .trusted
@@ -131,8 +142,15 @@ struct FleetTable: Sendable {
         guard let subject = subject(of: change) else { return }
         let ruling = Ruling(change)
         setCommon(ruling, of: subject)
-        if self[subject].shown.verdict == ruling.verdict { overruled.remove(subject) }
+        if endsOverruling(change, of: subject) { overruled.remove(subject) }
         if !overruled.contains(subject) { show(change, of: subject, at: now) }
+    }
+
+    /// Rule 5.
+    private func endsOverruling(_ common: TransitionMessage, of subject: Subject) -> Bool {
+        let shown = self[subject].shown.verdict
+        if common.to == .forgotten { return shown == .new || common.cause == nil && !shown.isUp }
+        return common.to == shown || common.to == own(subject)?.to || common.to == .trusted && shown == .learning
     }
 
     private mutating func setCommon(_ ruling: Ruling, of subject: Subject) {
@@ -161,7 +179,9 @@ struct FleetTable: Sendable {
         if isAlone || overruled.contains(subject) { candidates[subject] = now }
 
         let level = self[subject]
-        let isUnknown = knowsState && level.common.verdict == .new && [.new, .learning].contains(level.shown.verdict)
+        let isUnknown =
+            knowsState && hasClusterTime && level.common.verdict == .new
+            && [.new, .learning].contains(level.shown.verdict)
         if isUnknown, change.to == .learning || change.to == .forgotten { show(change, of: subject, at: now) }
         lostWhileLearning[subject] = self[subject].shown.verdict == .learning && !change.to.isUp ? now : nil
     }
@@ -175,10 +195,20 @@ struct FleetTable: Sendable {
         if isAlone { lastAlone = now }
         for notice in restarts.advance(isAlone: isAlone, to: now) { show(notice: notice) }
         isCutOff = isAlone && !candidates.isEmpty && missesMostNodes
+        if isCutOff { lastCutOff = now }
         for subject in candidates.keys.sorted() { consider(subject, at: now) }
         if !isAlone, knowsState { yieldToCluster(at: now, time: time) }
         for node in pausable { updatePause(of: node, at: now) }
         assert(unexplainedNodes.isEmpty)
+    }
+
+    /// Asks the detector to adopt the labels that only the others have heard. It has had some seconds to hear them too.
+    mutating func dequeueMissedLabels(at now: Instant) -> [ClusterLink.Request] {
+        let due = relabelled.filter { now - $0.value >= Self.hesitation }
+        for node in due.keys { relabelled[node] = nil }
+        return due.filter { rows[$0.key]?.labels != self[own: $0.key]?.labels }.map {
+            .adoptLabels(of: $0, unlessHeardAfter: $1)
+        }
     }
 
     private mutating func findCandidates(at now: Instant) {
@@ -196,11 +226,12 @@ struct FleetTable: Sendable {
         guard let since = candidates.removeValue(forKey: subject), let own = own(subject),
             isAlone || overruled.contains(subject)
         else { return }
-        if own.to == .suspected {
-            if own.isJob, own.cause != Evidence.Cause.failureReported.rawValue { return }
-            guard own.isJob || !isCutOff && now - since >= Self.hesitation else {
-                return candidates[subject] = since
-            }
+        if own.isJob, own.to == .suspected, own.cause != Evidence.Cause.failureReported.rawValue { return }
+        // When the network of a detector returns, its nodes connect one by one.
+        let mayBeConnecting = own.to == .suspected && now - lastCutOff < SelfObservation.reconnectionTime
+        let changesSuspicion = own.to == .suspected || self[subject].shown.verdict == .suspected
+        if !own.isJob, mayBeConnecting || changesSuspicion && now - since < Self.hesitation {
+            return candidates[subject] = since
         }
         guard var change = own.message else { return }
         change.scope = .local
@@ -230,7 +261,8 @@ struct FleetTable: Sendable {
         }
         for subject in overruled.sorted() {
             let timeout = Duration.seconds(min(max(0, own(subject)?.timeout ?? 0), 600))
-            guard now - lastAlone > Self.timeToAgree + timeout else { continue }
+            let isAgreed = own(subject)?.to == self[subject].common.verdict
+            guard isAgreed || now - lastAlone > Self.timeToAgree + timeout else { continue }
             overruled.remove(subject)
             let common = self[subject].common
             guard common.verdict != .new,

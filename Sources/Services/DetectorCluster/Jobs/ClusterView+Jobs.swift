@@ -32,8 +32,18 @@ extension ClusterView {
 
     func mark(of node: NodeIdentity) -> CheckpointMark? { Stored(records[.job(node)]).value }
 
+    /// False for a checkpoint of version 0.5, and for one from before a restore of etcd.
+    func hasCompleteCheckpoint(of node: NodeIdentity) -> Bool {
+        mark(of: node) != nil && records[.job(node)]?.revision ?? 0 > definition.revision
+    }
+
     func pings(of node: NodeIdentity, after revision: Int64) -> [OrderedPing] {
         (runs[node] ?? []).filter { $0.revision > revision }.flatMap { OrderedPing.all(in: $0.value) }
+    }
+
+    /// Whether the last ping of a job was a goodbye. The job stays in etcd until it is forgotten, because it may come back.
+    func hasLeft(_ node: NodeIdentity) -> Bool {
+        OrderedPing.all(in: runs[node]?.last?.value).last?.ping.report == .leaving
     }
 
     /// What has happened to a job since it was last forgotten; nil if nothing.
@@ -51,7 +61,7 @@ extension ClusterView {
         {
             history.node = labelled
             history.checkpoint = job
-            history.isComplete = mark != nil && written > definition.revision
+            history.isComplete = hasCompleteCheckpoint(of: node)
             firstRevision = mark?.revision ?? firstRevision
             firstTime = mark?.at ?? job.lastPing
         }

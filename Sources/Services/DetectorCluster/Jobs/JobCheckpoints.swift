@@ -14,9 +14,11 @@ struct JobCheckpoints: Sendable {
     }
 
     /// A checkpoint is as large as several pings, so it is written only after so many keys.
-    private static let usualKeys = 12
+    private static let usualKeys = 14
     /// So many keys are replaced even if a missing detector may have kept earlier pings.
     private static let maxKeys = 100
+    /// These stay beside a checkpoint, so that a detector that was away recognises its own copies of their pings.
+    private static let keysOfLastRun = 2
     /// etcd limits the operations of a transaction.
     private static let maxDeletions = 20
     /// In this time a detector writes the pings that it has kept, or is found to be missing.
@@ -26,7 +28,7 @@ struct JobCheckpoints: Sendable {
     private var due: Set<NodeIdentity> = []
     private var postponed: Set<NodeIdentity> = []
     private var amended: Set<NodeIdentity> = []
-    /// Since when each job has been gone.
+    /// When each job was forgotten.
     private var gone: [NodeIdentity: Instant] = [:]
     private var questions: [NodeIdentity: Question] = [:]
     private var answers: [NodeIdentity: SharedRecord?] = [:]
@@ -79,12 +81,17 @@ struct JobCheckpoints: Sendable {
     private func needsCheckpoint(_ node: NodeIdentity, in view: ClusterView, at now: Instant) -> Bool {
         if amended.contains(node) { return true }
         let count = view.runs[node]?.count ?? 0
+        if view.records[.job(node)] == nil { return count > 0 }
+        // A checkpoint cannot say that the job has left.
+        if view.hasLeft(node) { return count >= Self.maxKeys }
         // Older detectors read only checkpoints.
-        if view.records[.job(node)] == nil || !view.olderDetectors.isEmpty { return count > 0 }
+        if !view.olderDetectors.isEmpty {
+            return view.runs[node]?.last?.revision ?? 0 > view.mark(of: node)?.revision ?? 0
+        }
         return count >= (now < latePingsUntil ? Self.maxKeys : Self.usualKeys)
     }
 
-    /// Until then, a detector that has missed the goodbye needs to find it.
+    /// Until then, a detector that was away may still write pings of the job.
     private func mayRemove(_ node: NodeIdentity, at now: Instant) -> Bool {
         gone[node].map { now >= max($0 + Self.timeForLatePings, latePingsUntil) } ?? false
     }
@@ -97,7 +104,8 @@ struct JobCheckpoints: Sendable {
             guard var question = questions.removeValue(forKey: node) else { continue }
             let key = view.keys.record(.job(node))
             let covered = (view.runs[node] ?? []).filter { $0.revision <= question.mark.revision }
-            var operations = covered.prefix(min(Self.maxDeletions, limits.count)).map {
+            let replaced = covered.dropLast(record == nil ? 0 : Self.keysOfLastRun)
+            var operations = replaced.prefix(min(Self.maxDeletions, limits.count)).map {
                 Transaction.Operation.delete($0.key)
             }
             if let record, case .job(_, let job) = record {

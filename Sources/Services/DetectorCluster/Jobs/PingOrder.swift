@@ -225,5 +225,10 @@ struct PingOrder: Sendable {
     }
 
     /// The keys were read anew, perhaps from an etcd that has lost revisions.
-    mutating func noteNewCopy() { written = [:] }
+    mutating func noteNewCopy() {
+        written = [:]
+        for node in fresh {
+            change(node) { for index in $0.indices { $0[index].isWritten = false } }
+        }
+    }
 }

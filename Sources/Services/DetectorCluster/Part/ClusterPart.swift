@@ -88,7 +88,7 @@ struct ClusterPart: Sendable {
         advance()
         if mayWrite { order() }
         updateParticipation()
-        if now >= nextTick { tick() }
+        if now >= nextTick || standing.isAlone(at: now) != member.table.isAlone { tick() }
         passChanges()
         effects.requests += member.dequeueRequests()
         sharing.pings.advance(takesPart: participation.takesPart, to: now, into: &effects)
@@ -252,6 +252,7 @@ struct ClusterPart: Sendable {
             member.shards.count == 0 && now - participation.started > .seconds(1) && !member.table.ownNodes.isEmpty
         if isLate || status.problem != nil { member.goOnAlone(at: now) }
         clock.advance(in: member.view, as: member.name, to: now)
+        member.table.hasClusterTime = clock.isSettled
         if clock.dequeueJump() { sharing.noteJumpOfClock(to: clock.offset, in: member.view) }
         guard contact.isWatching else { return }
         member.advance(to: now)
@@ -266,6 +267,10 @@ struct ClusterPart: Sendable {
         let isAlone = standing.isAlone(at: now)
         sharing.advance(isComplete: participation.takesPart && member.view.missingMembers.isEmpty, to: now, time: time)
         member.table.advance(isAlone: isAlone, to: now, time: time)
+        // Labels that only this detector has heard go to etcd first.
+        if participation.takesPart, member.notices.pending.isEmpty {
+            member.requests += member.table.dequeueMissedLabels(at: now)
+        }
         passChanges()
         if isAlone {
             incidents.beginTracking(member.table, into: &effects)

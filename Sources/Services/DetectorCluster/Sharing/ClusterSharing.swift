@@ -79,7 +79,7 @@ struct ClusterSharing: Sendable {
             let history = view.history(of: node, kept: pings.kept(of: node), at: time)
             if let history { state.jobs.append(history) }
             checkpoints.examineSoon(node)
-            if history == nil || history?.pings.last?.ping.report == .leaving {
+            if history == nil || view.hasLeft(node) && view.nodes[node] == nil {
                 checkpoints.noteChange(of: node, isGone: true, at: now)
             }
         }
@@ -115,6 +115,8 @@ struct ClusterSharing: Sendable {
         var adopted: [SharedChange] = []
         // A history has all of these changes, so it comes last.
         var replayed: Set<NodeIdentity> = []
+        // These jobs are back after a goodbye. A detector that was away until then lacks their earlier runs.
+        var returned: Set<NodeIdentity> = []
         for (meaning, version) in changes {
             switch meaning {
             case .runs(let node) where version.value != nil:
@@ -125,6 +127,10 @@ struct ClusterSharing: Sendable {
                 }
                 if !adopted.isEmpty { requests.append(.adopt(exchange(&adopted, with: []))) }
                 requests += next.map(ClusterLink.Request.ping)
+                let verdict = member.table[own: node]?.transitions[0]?.to
+                if verdict == nil || verdict == .left, member.view.records[.job(node)] != nil { returned.insert(node) }
+            case .node(let node) where version.value == nil && member.view.hasJob(node):
+                checkpoints.noteChange(of: node, isGone: true, at: now)
             case .record(.job(let node)) where version.value != nil:
                 let mark = Stored<CheckpointMark>(version).value
                 if mark?.isAmended == true { checkpoints.noteAmendedCheckpoint(of: node) }
@@ -143,7 +149,7 @@ struct ClusterSharing: Sendable {
         }
         guard !records.needsCatchUp else { return }
         if !adopted.isEmpty { requests.append(.adopt(adopted)) }
-        for node in replayed where member.isWatched(node) {
+        for node in replayed.union(returned) where member.isWatched(node) {
             if let history = member.view.history(of: node, kept: pings.kept(of: node), at: time) {
                 requests.append(.replay(history))
             }

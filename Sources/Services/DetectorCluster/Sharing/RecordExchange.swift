@@ -73,7 +73,9 @@ struct RecordExchange: Sendable {
             let verdicts = view.nodes[node]?.record
             let hasLaterVerdict = verdicts?.revision ?? 0 > version.revision && verdicts?.value?.isForgotten != true
             let isBack = view.records[.job(node)]?.revision ?? 0 > version.revision || hasLaterVerdict
-            if !isKnown || version.revision > progress?.revision ?? 0, !isBack, !wasRestored {
+            // A job that is back gets its new life from its checkpoint, and must not keep the verdicts of the old one.
+            let isReplayed = view.hasCompleteCheckpoint(of: node)
+            if !isKnown || version.revision > progress?.revision ?? 0, !isBack || isReplayed, !wasRestored {
                 forgotten.append(record)
             }
         }

@@ -48,6 +48,8 @@ extension ClusterLink {
         case watch(Set<UInt8>)
         case expect(NodeIdentity, within: Duration)
         case expectNoLonger(NodeIdentity)
+        /// Other detectors have heard new labels of the node.
+        case adoptLabels(of: NodeIdentity, unlessHeardAfter: Instant)
         case reportSilence(NodeIdentity)
         case catchUp(SharedState)
         case adopt([SharedChange])

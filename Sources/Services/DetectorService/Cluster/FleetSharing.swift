@@ -48,6 +48,7 @@ struct Adoption {
             pending.receipt?.note(outcome)
         case .replay(let history):
             if fleet.replay(history, listeningSince: .max, at: now) { jobs.append(history.node.key) }
+        case .adoptLabels(let node, let instant): fleet.adoptLabels(of: node, unlessHeardAfter: instant, at: now)
         case .reportSilence(let node):
             let silence = fleet.silence(of: node, at: now)
             fleet.sharing?.report(.silence(node, silence))
@@ -121,7 +122,7 @@ extension WatchedFleet {
         return .job(announcement, job)
     }
 
-    /// The end of a pause may excuse a run. A job that has left or is forgotten must not come back with the next new detector.
+    /// The end of a pause may excuse a run. A job that is forgotten must not come back with the next new detector.
     mutating func noteChangedJobs(in events: [Event]) {
         guard sharing?.isCaughtUp == true else { return }
         for event in events {
@@ -130,18 +131,19 @@ extension WatchedFleet {
                 if let node = notice.node, record(ofJob: node) != nil {
                     sharing?.report(.jobChanged(node, isGone: false))
                 }
-            case .transition(let change) where change.to == .left || change.to == .forgotten:
+            case .transition(let change) where change.to == .forgotten:
                 if watches(NodeKey(of: change.node)) { sharing?.report(.jobChanged(change.node, isGone: true)) }
             default: break
             }
         }
     }
 
-    /// A node that this detector has never heard needs its labels for the pause of its rack.
-    mutating func adoptLabels(of node: NodeIdentity, at now: Instant) {
-        let key = NodeKey(of: node)
-        guard labels[node].isEmpty, let common = sharing?.nodes[node]?.labels, !common.isEmpty,
-            detector.status(of: key, at: now)?.lastArrival == nil,
+    /// Takes the labels of a node from the cluster. A node that this detector does not hear needs them for the pause of its rack.
+    mutating func adoptLabels(
+        of node: NodeIdentity, unlessHeardAfter instant: Instant = Instant(nanoseconds: .min), at now: Instant
+    ) {
+        guard let common = sharing?.nodes[node]?.labels, common != labels[node],
+            let status = detector.status(of: NodeKey(of: node), at: now), status.lastArrival ?? instant <= instant,
             let announcement = try? NodeAnnouncement(identity: node, labels: common)
         else { return }
         _ = announce(announcement, at: now)

@@ -23,6 +23,11 @@ package struct JobHistory: Hashable, Sendable {
 
     package init(of node: NodeAnnouncement) { self.node = node }
 
+    /// Whether the job has said goodbye since its last success. A detector may still have an excuse from before that goodbye.
+    fileprivate var isJustBack: Bool {
+        pings.last { [.alive, .leaving].contains($0.ping.report) }?.ping.report == .leaving
+    }
+
     fileprivate func lacksPings(of own: SharedJob) -> Bool {
         guard !isComplete else { return false }
         if let checkpoint { return own.lastPing.subtractingSaturated(checkpoint.lastPing) > 0 }
@@ -50,11 +55,13 @@ extension WatchedFleet {
             return own != nil
         }
         guard !isNews(inPing: node) || announce(node, at: now) else { return false }
-        if own?.hasExcuse(missingIn: job, listeningSince: listeningSince) == true {
+        if !history.isJustBack, own?.hasExcuse(missingIn: job, listeningSince: listeningSince) == true {
             sharing?.report(.jobChanged(node.identity, isGone: false))
             return false
         }
-        guard own?.isEquivalent(to: job) != true else { return false }
+        // The history has the runs that a pause has excused. A detector that ended the pause only now would excuse further ones.
+        updatePause(of: node.identity, at: now)
+        guard detector.inspector.sharedJob(of: node.key)?.isEquivalent(to: job) != true else { return false }
         apply(.sharedJob(job, of: node.key, at: now))
         return true
     }
@@ -65,6 +72,7 @@ extension WatchedFleet {
         let terms = detector.configuration.rules.jobs[history.node.identity]
         var job = history.checkpoint
         job?.limitTimes(to: present)
+        var hasLeft = false
         for entry in history.pings {
             let time = min(entry.time, present)
             let details = details(of: entry.ping, at: now)
@@ -72,10 +80,11 @@ extension WatchedFleet {
             switch entry.ping.report {
             case .started: job?.start(details, at: time)
             case .failed: job?.fail(details, at: time)
-            case .alive: job?.succeed(details, at: time)
-            case .leaving: job = nil
+            case .alive: job?.succeed(details, at: time, followsGoodbye: hasLeft)
+            case .leaving: job?.leave()
             }
+            hasLeft = entry.ping.report == .leaving
         }
-        return job
+        return hasLeft ? nil : job
     }
 }

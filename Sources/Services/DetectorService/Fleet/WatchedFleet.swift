@@ -21,6 +21,8 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     private var notices: [NodeNotice] = []
     /// The nodes whose new labels subscribers do not know yet.
     private var relabelled: Set<NodeIdentity> = []
+    /// The nodes that the detector may have dropped without a transition. Their labels stay for the events that are waiting.
+    private var released: [NodeIdentity] = []
     /// Offset from instants to civil time, in nanoseconds. It changes rarely, and each change is recorded, so that
     /// replays report the same times.
     private(set) var wallOffset: Int64
@@ -107,8 +109,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
     /// Stops watching a node, and leaves its pauses in the plan.
     mutating func release(_ key: NodeKey, at now: Instant) {
         // A node that was never heard is forgotten without an event, so the state store and subscribers would keep its pause.
-        if detector.pause(of: key) != nil, detector.status(of: key, at: now)?.levels[0].verdict == .new {
-            apply(.resumption(key, at: now))
+        if let status = detector.status(of: key, at: now), status.levels[0].verdict == .new {
+            if status.pause != nil { apply(.resumption(key, at: now)) }
+            if let node = status.identity { released.append(node) }
         }
         apply(.forgetting(key, at: now))
     }
@@ -151,6 +154,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     /// The events since the last call; nil if there are none.
     mutating func dequeueEvents(at now: @autoclosure () -> Instant) -> DetectorEvents? {
+        defer {
+            while let node = released.popLast() { forgetLabels(ifUnknown: node) }
+        }
         guard !events.isEmpty else { return nil }
         if sharing != nil { noteChangedJobs(in: events) }
         if !relabelled.isEmpty { omitRelabellingOfRestartedNodes(at: now()) }
@@ -169,9 +175,13 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
             events: events, labels: labels.of(events), failures: texts, wallOffset: wallOffset,
             decided: now)
         for case .transition(let transition) in events where transition.to == .forgotten {
-            if !detector.hasName(NodeKey(of: transition.node)) { labels.forget(transition.node) }
+            forgetLabels(ifUnknown: transition.node)
         }
         return batch
+    }
+
+    private mutating func forgetLabels(ifUnknown node: NodeIdentity) {
+        if !detector.hasName(NodeKey(of: node)) { labels.forget(node) }
     }
 
     mutating func followCivilTime(offset: Int64, at now: Instant) {
@@ -206,7 +216,9 @@ struct WatchedFleet<Model: ArrivalModel>: ~Copyable {
 
     /// Does nothing if the configuration expects the node.
     mutating func expectNoLonger(_ identity: NodeIdentity, at now: Instant) {
-        if !expected.contains(identity) { apply(.noExpectation(NodeKey(of: identity), at: now)) }
+        guard !expected.contains(identity) else { return }
+        apply(.noExpectation(NodeKey(of: identity), at: now))
+        released.append(identity)
     }
 
     /// Nil if the node is unknown.

@@ -99,7 +99,7 @@ import Testing
         let first = try Soak.twins.seed(short: 0)
         try await withThrowingTaskGroup(of: Void.self) { group in
             for seed in (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map({ first &+ $0 }) + [
-                33, 75, 95, 148, 149, 237, 290, 480, 543, 608,
+                33, 62, 66, 72, 75, 95, 120, 148, 253, 290, 343, 351, 371, 381, 433, 480, 543, 608, 828, 834, 852, 980,
             ] {
                 group.addTask {
                     let history = try TwinHistory(seed: seed)

@@ -22,6 +22,8 @@ final class TwinClient {
 
     var messages: [Message] = []
     private var call: Call?
+    /// The single detector gets a command when the cluster has answered. The operator cannot count on it before.
+    private var unconfirmed: ((DetectorRun, Instant) -> Void)?
     private weak var addressee: WholeDetector?
 
     /// A client that is refused, or loses its connection, turns to another detector.
@@ -57,7 +59,9 @@ final class TwinClient {
     private func follow(
         _ call: Call, of message: Message, at member: ClusteredDetector, single: WholeDetector, now: Instant
     ) {
-        switch call.stage.withLock({ $0 }) {
+        let stage = call.stage.withLock { $0 }
+        if stage != .sent { unconfirmed.take()?(single.run, now) }
+        switch stage {
         case .sent: break
         case .refused: addressee = nil
         case .answered:
@@ -66,7 +70,7 @@ final class TwinClient {
         case .synchronized:
             guard case .command(_, let perform) = message else { return }
             call.set(.sent)
-            perform(single.run, now)
+            unconfirmed = perform
             member.enqueue { member in
                 perform(member.run, member.now)
                 member.publish()

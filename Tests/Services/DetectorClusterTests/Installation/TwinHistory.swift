@@ -42,6 +42,13 @@ final class TwinHistory {
     /// Each answer that a client has lost makes it send a ping twice.
     private var hasLostAnswers = false
     private var hanging: Set<NodeIdentity> = []
+    /// By the start of an episode, the detector that has lost etcd in it, and whether a timeout was tuned in it.
+    private var withoutEtcd: [Int: String] = [:]
+    private var tunedEpisodes: Set<Int> = []
+    private var startOfEpisode = 0
+    /// By the start of an episode, the seconds in which each job was still being learned. etcd has no verdict for that time, so a
+    /// detector that was away does not know it.
+    private var learningTimes: [Int: [String: Int]] = [:]
     /// Forwarded pings, whose senders have no answer yet.
     private var inFlight: [(ping: PendingPing, until: Instant)] = []
     private(set) var story: [String] = []
@@ -107,7 +114,12 @@ final class TwinHistory {
 
     private func runEpisode() throws {
         let fault = draw(Fault.allCases)
-        let victim = draw(0..<3)
+        var victim = draw(0..<3)
+        if fault == .cutFromReceivers {
+            victim = members.firstIndex { $0?.member?.part.standing.isSender == true } ?? victim
+        }
+        startOfEpisode = second
+        if fault == .cutFromEtcd || fault == .silentWatch { withoutEtcd[second] = "d\(victim)" }
         let begin = draw(0..<35)
         let end = begin + draw(1..<(fault.maxDelay > 10 ? 90 : 35))
         let clockError = Duration.seconds(draw([-7200, -300, 20, 300, 7200]))
@@ -182,6 +194,7 @@ final class TwinHistory {
             stopped.insert(identity)
             clients[2].messages.append(.request(Ping(.leaving, of: node)))
         case 5:
+            tunedEpisodes.insert(startOfEpisode)
             let policy = try draw([Policy(parsing: "timeout=30s"), nil])
             let change: SharedChange =
                 policy.map { .put(.tuning(level: "suspect", .group("web"), $0)) }
@@ -235,6 +248,10 @@ final class TwinHistory {
             }
         }
         for detector in all { detector.run.fleet.advance(to: server.now) }
+        for job in nodes.suffix(2)
+        where single.run.detector.status(of: job.key, at: server.now)?.levels[0].verdict == .learning {
+            learningTimes[startOfEpisode, default: [:]]["\(job.identity)", default: 0] += 1
+        }
         while turn(), server.now < end { server.now = server.now + .milliseconds(50) }
         server.now = end
         for detector in all { try detector.send { try deliver($0, from: detector) } }
@@ -279,11 +296,14 @@ final class TwinHistory {
             let from = Instant(nanoseconds: 0) + .seconds(start)
             let figures = try all.map { try $0.availability(from: from, for: .seconds(Self.episode)) }
             for (member, found) in zip(all, figures).dropFirst() {
+                // A detector without etcd judges by the timeout that it has, which may be 4 s instead of 30 s.
+                let hasOldTimeout = withoutEtcd[start] == member.name && tunedEpisodes.contains(start)
                 for node in nodes.map(\.identity.description) {
+                    let tolerance = (hasOldTimeout ? 30 : Self.maxDelay) + (learningTimes[start]?[node] ?? 0)
                     let times = [found[node], figures[0][node]].map { each in
                         [each?.trusted, each?.suspected, each?.paused, each?.unknown].map { Int($0 ?? 0) }
                     }
-                    guard zip(times[0], times[1]).contains(where: { abs($0 - $1) > Self.maxDelay }) else { continue }
+                    guard zip(times[0], times[1]).contains(where: { abs($0 - $1) > tolerance }) else { continue }
                     violations.append(
                         "at \(second) s, \(member.name) has for \(node) from \(start) s: \(times[0]) instead of \(times[1])"
                     )

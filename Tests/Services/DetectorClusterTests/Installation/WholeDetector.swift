@@ -13,6 +13,7 @@ final class WholeDetector {
         var state = ClusteredDetector.State()
         var policies: PolicyTable?
         var ledgers = SavedLedgers()
+        var incidents: [UInt8]?
         var log = EventLog(epoch: 1, capacity: 1000)
         var book = AvailabilityBook(levels: WholeDetector.levels, maxAge: .seconds(86_400))
     }
@@ -61,7 +62,10 @@ final class WholeDetector {
         self.folder = folder
         self.server = server
         reconciler.origin = Notifications.Origin(scope: "site", page: nil)
-        reconciler.synchronize(open: [], at: now, time: time)
+        if let saved = folder.incidents {
+            tracker = try IncidentTracker(IncidentSettings(), restoring: saved, at: now, time: time)
+        }
+        reconciler.synchronize(open: tracker.open, closed: tracker.recentlyClosed, at: now, time: time)
         guard let member else {
             run.fleet.updateExpectations(shards: Set(0...255), at: now)
             tracker.apply(.snapshot(VerdictSnapshot(firstLevel: "suspect") { _ in AnySequence([]) }), at: now)
@@ -89,6 +93,7 @@ final class WholeDetector {
         folder.state = member?.state(isLearned: true, at: now) ?? folder.state
         folder.policies = run.detector.policies
         folder.ledgers = reconciler.saved
+        folder.incidents = tracker.saved(at: now, time: time)
         folder.log = journal?.log ?? folder.log
         return folder
     }

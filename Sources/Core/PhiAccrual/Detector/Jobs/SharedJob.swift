@@ -34,8 +34,13 @@ package struct SharedJob: Hashable, Sendable {
     package mutating func start(_ details: PingDetails, at time: Int64) { job.start(details, at: time) }
     package mutating func fail(_ details: PingDetails, at time: Int64) { job.fail(details, at: time) }
 
-    package mutating func succeed(_ details: PingDetails, at time: Int64) {
-        _ = job.succeed(details, at: time, isDisturbed: false)
+    package mutating func succeed(_ details: PingDetails, at time: Int64, followsGoodbye: Bool) {
+        _ = job.succeed(details, at: time, isDisturbed: followsGoodbye)
+        isSuspected = false
+    }
+
+    package mutating func leave() {
+        job.leave()
         isSuspected = false
     }
 
@@ -102,9 +107,11 @@ extension SharedJob: BinaryCodable {
 }
 
 extension Inspector {
-    /// Nil unless the node is a job that has sent a ping, and has not said goodbye.
+    /// Nil unless the node is a job that has sent a ping, and whose last ping was no goodbye.
     package func sharedJob(of key: NodeKey) -> SharedJob? {
-        guard let slot = nodes.slot(of: key), nodes[slot].isJob, nodes[slot].state.phase != .left else { return nil }
-        return nodes.coldStates[slot].job.flatMap { SharedJob($0, isSuspected: nodes[slot].state.isSuspectedAnywhere) }
+        guard let slot = nodes.slot(of: key), nodes[slot].isJob, let job = nodes.coldStates[slot].job,
+            nodes[slot].state.phase != .left || job.hasFailed
+        else { return nil }
+        return SharedJob(job, isSuspected: nodes[slot].state.isSuspectedAnywhere)
     }
 }
