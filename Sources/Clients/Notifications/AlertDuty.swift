@@ -41,6 +41,8 @@ struct AlertDuty: Sendable {
     var includedUntil = Timestamp(unixNanoseconds: .min)
     /// The incidents whose alerts the cluster's sender may not know.
     private var own: Set<String>
+    /// The incidents for which it has paged while it was alone. The sender may have ended their alerts before that.
+    private var pagedAlone: Set<String> = []
     /// By this detector's id of an incident, the id that receivers know.
     private var aliases: [String: String] = [:]
     private var unclaimed: [Alert.Topic: (id: String, until: Instant)] = [:]
@@ -50,18 +52,24 @@ struct AlertDuty: Sendable {
     /// - Parameter restored: The incidents in the ledgers of its state folder.
     init(restored: Set<String>) { own = restored }
 
-    func isOwn(_ incident: Incident) -> Bool { incident.isAboutOneDetector || own.contains(incident.id) }
+    func isOwn(_ incident: Incident) -> Bool {
+        incident.isAboutOneDetector || own.contains(incident.id) || pagedAlone.contains(incident.id)
+    }
     func knownID(of id: String) -> String { aliases[id] ?? id }
 
     mutating func change(to role: SendingRole) {
         self.role = role
-        if role == .sender { own = [] }
+        if role == .sender {
+            own = []
+            pagedAlone = []
+        }
         if role == .standby { unclaimed = [:] }
     }
 
     /// Keeps the memory bounded.
     mutating func forget(allBut ids: Set<String>) {
         own.formIntersection(ids)
+        pagedAlone.formIntersection(ids)
         aliases = aliases.filter { ids.contains($0.value) }
     }
 
@@ -76,11 +84,18 @@ struct AlertDuty: Sendable {
         if role == .standby, !isOwn(state.incident) { return nil }
         if case .alone(let name) = role, state.incident.ended == nil {
             if !alerted.contains(state.incident.id) { own.insert(state.incident.id) }
-            if isOwn(state.incident), state.incident.kind != .blind {
+            if own.contains(state.incident.id), state.incident.kind != .blind {
                 state.incident.summary += " (reported by \(name) alone, without its cluster)"
             }
         }
         return state.incident == open.state.incident ? open : OpenIncident(state)
+    }
+
+    mutating func note(sending messages: [Message]) {
+        guard case .alone = role else { return }
+        for message in messages where message.phase == .firing && !message.isRepeat {
+            pagedAlone.insert(message.incident.id)
+        }
     }
 
     mutating func noteEnd(_ end: IncidentState, of open: IncidentState, at now: Instant) {

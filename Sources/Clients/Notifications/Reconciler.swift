@@ -155,7 +155,9 @@ struct Reconciler: Sendable {
         {
             return .wait(until: now + .seconds(1))
         }
-        return outboxes[key]?.next(from: origin, at: now)
+        let turn = outboxes[key]?.next(from: origin, at: now)
+        if case .send(let delivery) = turn { duty?.note(sending: delivery.messages) }
+        return turn
     }
 
     /// Whether incidents reach no one, so that the dead man's switch must not be called. There are two such cases:

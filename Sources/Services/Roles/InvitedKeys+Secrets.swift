@@ -29,17 +29,15 @@ extension InvitedKeys {
         var invalid = Set(changes.keys)
         var failure: (any Error)?
         for role in Role.allCases where role.hasHashes {
-            var wanted = changes.filter { id, line in
-                id.hasPrefix("\(role.rawValue)/")
-                    && (line.isEmpty || !line.contains(where: \.isNewline) && Self.id(of: line, as: role) == id)
-            }
+            var wanted = changes.filter { Self.isValid($0.value, for: $0.key, as: role) }
             invalid.subtract(wanted.keys)
             for folder in folders where !wanted.isEmpty {
                 var present: [String?] = []
                 do {
                     try edit(role, in: folder) { lines in
                         present = lines.map { Self.id(of: $0, as: role) }
-                        lines = zip(lines, present).filter { wanted[$0.1 ?? ""] == nil }.map(\.0)
+                        let unchanged = zip(lines, present).filter { _, id in id.flatMap { wanted[$0] } == nil }
+                        lines = unchanged.map { line, _ in line }
                         if folder == folders.last { lines += wanted.values.filter { !$0.isEmpty }.sorted() }
                     }
                 } catch {
@@ -59,5 +57,10 @@ extension InvitedKeys {
         (try? RoleFile(parsing: line, as: role).lines.first).map {
             "\(role.rawValue)/\(fingerprint(of: $0.credential))"
         }
+    }
+
+    private static func isValid(_ line: String, for id: String, as role: Role) -> Bool {
+        guard id.hasPrefix("\(role.rawValue)/"), !line.contains(where: \.isNewline) else { return false }
+        return line.isEmpty || Self.id(of: line, as: role) == id
     }
 }

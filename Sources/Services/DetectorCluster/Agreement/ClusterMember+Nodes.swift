@@ -296,7 +296,8 @@ extension ClusterMember {
                 isOver || motion.authors.contains(name), motion.verdict != before,
                 // The detector that received the goodbye may have lost its vote. The goodbye of a job reaches all detectors.
                 before != .left || motion.verdict != .suspected || record.life != ballot.record?.life
-                    || motion.votes.agreeing.contains(where: \.outweighsGoodbye) || view.hasJob(node),
+                    || motion.votes.agreeing.contains(where: \.outweighsGoodbye)
+                    || view.hasJob(node) && local?.transitions[0]?.isJob == true,
                 // A detector that has not reached a later level yet has no news of the node.
                 level == 0 || before == .new || motion.verdict != .trusted || record[0] == .trusted
             else { continue }

@@ -184,6 +184,15 @@ struct ClusterMember: Sendable {
         return known
     }
 
+    /// A restore of etcd brings back the labels of its snapshot. Those that this detector has heard are newer.
+    mutating func repeatLabels(lostIn events: [ClusterEvent]) {
+        let updated = Set(events.filter { $0.revision ?? 0 > view.definition.revision }.compactMap(\.message.node))
+        for row in table.rows.all where row.isShown && !updated.contains(row.identity) {
+            guard let own = row.own, own.isHeard, own.labels != row.labels else { continue }
+            notices.append(NodeNotice(.relabelled, row.identity, labels: own.labels))
+        }
+    }
+
     /// Without etcd, a detector keeps its shards. If it has none yet, it watches all.
     mutating func goOnAlone(at now: Instant) {
         if shards.all == nil { changeShards { $0.own(Set(UInt8.min ... .max), at: now) } }

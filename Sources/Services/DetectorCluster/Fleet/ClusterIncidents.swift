@@ -13,6 +13,10 @@ struct ClusterIncidents: Sendable {
     /// What the tracker needs beside its first snapshot, about nodes that may have no verdict any more.
     private var amendments: [EventMessage] = []
     private var labels: [NodeIdentity: [String: String]] = [:]
+    /// How nodes have left or were forgotten while the detector did not run. Its restored incidents may still have them.
+    private var departures: [NodeIdentity: EventMessage] = [:]
+    /// The nodes that were paused in its earlier run, until it has caught up.
+    var restoredPauses: [NodeIdentity] = []
 
     init(level: String?) { self.level = level }
 
@@ -27,7 +31,7 @@ struct ClusterIncidents: Sendable {
         guard !exchange(&isTracking, with: true) else { return }
         effects.incidents += [
             .snapshot(table.verdicts), .labels(exchange(&labels, with: [:])),
-            .missedEvents(exchange(&amendments, with: [])),
+            .missedEvents(exchange(&amendments, with: []) + exchange(&departures, with: [:]).values),
         ]
     }
 
@@ -47,6 +51,28 @@ struct ClusterIncidents: Sendable {
             }
         }
         if !logged.isEmpty { effects.journal.append(.events(logged)) }
+    }
+
+    /// These events are from a time in which the detector did not run.
+    mutating func pass(past events: [EventMessage], into effects: inout ClusterEffects) {
+        for event in events {
+            effects.journal.append(.past(event))
+            if event.closedIncident != nil { effects.incidents.append(.missedEvents([event])) }
+            guard case .transition(let change) = event, let node = event.node, !isTracking,
+                change.to == .left || change.to == .forgotten && change.cause == nil
+            else { continue }
+            if departures.count < IncidentTracker.maxDroppedNodes { departures[node] = event }
+        }
+    }
+
+    /// The detector loop tells only of the nodes that it still watches.
+    mutating func endOutdatedPauses(
+        _ table: FleetTable, at now: Instant, time: Timestamp, into effects: inout ClusterEffects
+    ) {
+        for node in exchange(&restoredPauses, with: []) {
+            guard let row = table.rows[node], table.pauseRule(node, row.labels, now) == nil else { continue }
+            pass([.pause(NodeNotice(.resumed, node))], time: time, into: &effects)
+        }
     }
 
     private mutating func keep(_ event: EventMessage) {

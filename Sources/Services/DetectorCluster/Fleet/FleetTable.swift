@@ -49,7 +49,7 @@ struct FleetTable: Sendable {
     /// The detector loop announces only the pauses of the nodes that it watches, so the table derives those of all suspected nodes.
     var pauseRule: ClusterLink.PauseRule = { _, _, _ in nil }
     /// False until the detector has compared its clock. The times of its own events may be wrong until then.
-    var hasClusterTime = true
+    private var hasClusterTime = true
     private(set) var rows: FleetRows
     /// Whether the detector is alone, and misses most nodes.
     private(set) var isCutOff = false
@@ -67,6 +67,7 @@ struct FleetTable: Sendable {
     private var restarts = OwnRestarts()
     private(set) var isAlone = false
     private var lastCutOff = Instant(nanoseconds: .min)
+    private var lastRestore = Instant(nanoseconds: .min)
     /// When the cluster has told of new labels that this detector had not heard.
     private var relabelled: [NodeIdentity: Instant] = [:]
     private var lastAlone = Instant(nanoseconds: .min)
@@ -101,6 +102,7 @@ struct FleetTable: Sendable {
     mutating func receive(state: [EventMessage], restoredUpTo: UInt64 = 0, at now: Instant, time: Timestamp) {
         if knowsState { lastAlone = now }
         knowsState = true
+        if restoredUpTo > 0 { lastRestore = now }
         for subject in subjects(where: { $0.common.verdict != .new }) { self[subject].isUnconfirmed = true }
         for event in state {
             guard let event = restarts.reconcile(common: event) else { continue }
@@ -142,7 +144,7 @@ struct FleetTable: Sendable {
         guard let subject = subject(of: change) else { return }
         let ruling = Ruling(change)
         setCommon(ruling, of: subject)
-        if endsOverruling(change, of: subject) { overruled.remove(subject) }
+        if endsOverruling(change, of: subject) || isAgreed(subject, at: now) { overruled.remove(subject) }
         if !overruled.contains(subject) { show(change, of: subject, at: now) }
     }
 
@@ -150,7 +152,12 @@ struct FleetTable: Sendable {
     private func endsOverruling(_ common: TransitionMessage, of subject: Subject) -> Bool {
         let shown = self[subject].shown.verdict
         if common.to == .forgotten { return shown == .new || common.cause == nil && !shown.isUp }
-        return common.to == shown || common.to == own(subject)?.to || common.to == .trusted && shown == .learning
+        return common.to == shown || common.to == .trusted && shown == .learning
+    }
+
+    /// After a restore, an old common verdict may equal the own one by chance, until the detectors have voted again.
+    private func isAgreed(_ subject: Subject, at now: Instant) -> Bool {
+        own(subject)?.to == self[subject].common.verdict && now - lastRestore > Self.timeToAgree
     }
 
     private mutating func setCommon(_ ruling: Ruling, of subject: Subject) {
@@ -162,6 +169,11 @@ struct FleetTable: Sendable {
     subscript(own node: NodeIdentity) -> LocalNode? {
         get { rows[node]?.own }
         set { if newValue != nil || rows[node] != nil { rows.change(node) { $0.own = newValue } } }
+    }
+
+    /// Whether this notice of the detector is about a pause that the table announces itself.
+    func announces(_ notice: EventMessage) -> Bool {
+        notice.isAboutPause && notice.node.flatMap { rows[$0]?.pausedUntil } != nil
     }
 
     var ownNodes: [NodeIdentity] { rows.all.compactMap { $0.own == nil ? nil : $0.identity } }
@@ -177,7 +189,6 @@ struct FleetTable: Sendable {
         self[subject].isOwnLater = true
         if change.to == .forgotten { restarts.forget(subject.node) }
         if isAlone || overruled.contains(subject) { candidates[subject] = now }
-
         let level = self[subject]
         let isUnknown =
             knowsState && hasClusterTime && level.common.verdict == .new
@@ -187,6 +198,16 @@ struct FleetTable: Sendable {
     }
 
     // MARK: Time
+
+    /// Rule 2 waits for the time of the cluster.
+    mutating func note(hasClusterTime: Bool, at now: Instant, time: Timestamp) {
+        guard !exchange(&self.hasClusterTime, with: hasClusterTime), hasClusterTime else { return }
+        for subject in subjects(where: { $0.common.verdict == .new && $0.shown.verdict == .new }) {
+            guard own(subject)?.to == .learning, var change = own(subject)?.message else { continue }
+            change.place.at = time
+            show(change, of: subject, at: now)
+        }
+    }
 
     /// Call it about once a second.
     mutating func advance(isAlone: Bool, to now: Instant, time: Timestamp) {
@@ -216,7 +237,7 @@ struct FleetTable: Sendable {
             let level = self[subject]
             guard let own = own(subject)?.to, own != level.shown.verdict else { continue }
             if level.isOwnLater || level.common.verdict == .new || own == .suspected && level.shown.verdict != .left {
-                candidates[subject] = now
+                candidates[subject] = own == .suspected ? now : now - Self.hesitation
             }
         }
     }
@@ -261,8 +282,7 @@ struct FleetTable: Sendable {
         }
         for subject in overruled.sorted() {
             let timeout = Duration.seconds(min(max(0, own(subject)?.timeout ?? 0), 600))
-            let isAgreed = own(subject)?.to == self[subject].common.verdict
-            guard isAgreed || now - lastAlone > Self.timeToAgree + timeout else { continue }
+            guard isAgreed(subject, at: now) || now - lastAlone > Self.timeToAgree + timeout else { continue }
             overruled.remove(subject)
             let common = self[subject].common
             guard common.verdict != .new,
@@ -306,6 +326,9 @@ struct FleetTable: Sendable {
             pausable.remove(node)
             return
         }
+        // The return of a node may end its pause, which must not page for the old suspicion.
+        let first = Subject(node: node, level: 0)
+        if candidates[first] != nil, own(first)?.to.isUp == true { return }
         let pause = pauseRule(node, row.labels, now)
         guard pause?.until != row.pausedUntil else { return }
         rows.change(node) { $0.pausedUntil = pause?.until }

@@ -104,24 +104,24 @@ struct JobCheckpoints: Sendable {
             guard var question = questions.removeValue(forKey: node) else { continue }
             let key = view.keys.record(.job(node))
             let covered = (view.runs[node] ?? []).filter { $0.revision <= question.mark.revision }
-            let replaced = covered.dropLast(record == nil ? 0 : Self.keysOfLastRun)
-            var operations = replaced.prefix(min(Self.maxDeletions, limits.count)).map {
-                Transaction.Operation.delete($0.key)
-            }
+            var checkpoint: [UInt8]?
             if let record, case .job(_, let job) = record {
                 gone[node] = nil
                 question.mark.at = question.mark.at ?? job.lastPing
                 let json = question.mark.adding(to: record.json)
                 bytes += json.count
-                if json.count > limits.bytes { amended.remove(node) }
-                operations.append(json.count > limits.bytes ? .delete(key) : .put(key, json))
+                if json.count > limits.bytes { amended.remove(node) } else { checkpoint = json }
             } else {
                 amended.remove(node)
                 // Otherwise only this detector lacks the job, for example because it is full.
                 guard view.records[.job(node)] == nil || mayRemove(node, at: now) || covered.count >= Self.maxKeys
                 else { continue }
-                operations.append(.delete(key))
             }
+            let replaced = covered.dropLast(checkpoint == nil ? 0 : Self.keysOfLastRun)
+            var operations = replaced.prefix(min(Self.maxDeletions, limits.count)).map {
+                Transaction.Operation.delete($0.key)
+            }
+            operations.append(checkpoint.map { .put(key, $0) } ?? .delete(key))
             parts.append(Transaction(conditions: question.conditions, operations: operations))
         }
         return parts

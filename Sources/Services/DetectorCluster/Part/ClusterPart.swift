@@ -120,9 +120,13 @@ struct ClusterPart: Sendable {
         passChanges()
         switch report {
         case .published(let events):
-            let notices = events.filter { !$0.isPassedOnByCluster && $0.kind != .incident }
+            let notices = events.filter {
+                !$0.isPassedOnByCluster && $0.kind != .incident && !member.table.announces($0)
+            }
             if !notices.isEmpty { effects.incidents.append(.events(notices)) }
+        case .paused(let nodes): incidents.restoredPauses = nodes
         case .caughtUp:
+            incidents.endOutdatedPauses(member.table, at: now, time: time, into: &effects)
             effects.journal.append(
                 .listening(since: member.registration.since.map(Timestamp.init(unixNanoseconds:)) ?? time))
         case .settings(let settings): incidents.change(settings, member.table, into: &effects)
@@ -140,7 +144,7 @@ struct ClusterPart: Sendable {
     private mutating func receive(_ news: EtcdNews) {
         switch news {
         case .missed(let events, let position):
-            if member.table.knowsState { receive(common: events) } else { receive(past: events) }
+            if member.table.knowsState { receive(common: events) } else { incidents.pass(past: events, into: &effects) }
             memory.position = position
         case .joined(let copy, let lease, let leaseTime, let limits):
             if let copy { receive(copy, lease: lease) }
@@ -203,27 +207,23 @@ struct ClusterPart: Sendable {
         participation.status.id = memory.id
         rememberAlerts()
 
+        let isNewEpoch = memory.position?.epoch ?? view.epoch != view.epoch
         let known = memory.position?.epoch == view.epoch ? memory.position?.revision ?? 0 : 0
         memory.position = FeedPosition(epoch: view.epoch, revision: view.revision)
         guard isFirst || !copy.isContinuous else { return }
         if isFirst, !copy.isContinuous {
             effects.journal.append(.incompletePast)
-            receive(past: copy.events.filter { $0.revision ?? 0 > known }.map(\.message))
+            incidents.pass(past: copy.events.filter { $0.revision ?? 0 > known }.map(\.message), into: &effects)
         }
         if isFirst { effects.incidents.append(.incidentsOfOthers(copy.incidents, time)) }
         let state = copy.events.presentState(withAmendments: true).map(\.message)
         for event in state { member.notices.note(common: event, at: nil) }
         let restoredUpTo = isRestored ? ClusterEvent.lastSequence(of: view.definition.revision) : 0
         member.table.receive(state: state, restoredUpTo: restoredUpTo, at: now, time: time)
+        if isNewEpoch { member.repeatLabels(lostIn: copy.events) }
         passChanges()
         incidents.beginTracking(member.table, into: &effects)
         if isFirst { effects.journal.append(.stateComplete(fleet)) }
-    }
-
-    /// These are from a time in which the detector did not run.
-    private mutating func receive(past events: [EventMessage]) {
-        effects.journal += events.map(JournalInput.past)
-        effects.incidents += events.filter { $0.closedIncident != nil }.map { .missedEvents([$0]) }
     }
 
     private mutating func receive(common events: [EventMessage]) {
@@ -252,7 +252,7 @@ struct ClusterPart: Sendable {
             member.shards.count == 0 && now - participation.started > .seconds(1) && !member.table.ownNodes.isEmpty
         if isLate || status.problem != nil { member.goOnAlone(at: now) }
         clock.advance(in: member.view, as: member.name, to: now)
-        member.table.hasClusterTime = clock.isSettled
+        member.table.note(hasClusterTime: clock.isSettled, at: now, time: time)
         if clock.dequeueJump() { sharing.noteJumpOfClock(to: clock.offset, in: member.view) }
         guard contact.isWatching else { return }
         member.advance(to: now)

@@ -141,7 +141,11 @@ struct ClusterSharing: Sendable {
                     checkpoints.noteChange(of: node, isGone: true, at: now)
                 }
             case .olderPings(let detector) where member.view.olderDetectors.contains(detector):
-                requests += SharedPing.pings(in: version.value ?? []).map { .ping(PendingPing($0)) }
+                for ping in SharedPing.pings(in: version.value ?? []) {
+                    requests.append(.ping(PendingPing(ping)))
+                    // The history lacks this goodbye, and would bring the job back.
+                    if ping.report == .leaving { checkpoints.noteChange(of: ping.node.identity, isGone: true, at: now) }
+                }
             case .detector(let detector) where member.view.olderDetectors.contains(detector):
                 for node in member.view.runs.keys { checkpoints.examineSoon(node) }
             default: break

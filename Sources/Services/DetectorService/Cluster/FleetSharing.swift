@@ -9,7 +9,7 @@ struct FleetSharing {
     fileprivate var reports: [ClusterLink.Report] = []
     fileprivate var changes: [SharedChange] = []
     /// The revision of the plan of pauses that was reported last.
-    fileprivate var pauseRevision = 0
+    fileprivate var pauseRevision: Int?
     private let snapshot: @Sendable () -> ShownFleet
 
     init(snapshot: @escaping @Sendable () -> ShownFleet) { self.snapshot = snapshot }
@@ -122,7 +122,7 @@ extension WatchedFleet {
         return .job(announcement, job)
     }
 
-    /// The end of a pause may excuse a run. A job that is forgotten must not come back with the next new detector.
+    /// The end of a pause may excuse a run. A job that is forgotten, or now sends heartbeats, must not come back with a new detector.
     mutating func noteChangedJobs(in events: [Event]) {
         guard sharing?.isCaughtUp == true else { return }
         for event in events {
@@ -131,7 +131,7 @@ extension WatchedFleet {
                 if let node = notice.node, record(ofJob: node) != nil {
                     sharing?.report(.jobChanged(node, isGone: false))
                 }
-            case .transition(let change) where change.to == .forgotten:
+            case .transition(let change) where change.to == .forgotten || change.from == .left && !change.isJob:
                 if watches(NodeKey(of: change.node)) { sharing?.report(.jobChanged(change.node, isGone: true)) }
             default: break
             }

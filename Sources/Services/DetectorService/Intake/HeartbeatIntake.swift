@@ -73,6 +73,9 @@ struct HeartbeatIntake: ~Copyable {
         try? sockets.receiveOnly(shards)
     }
 
+    /// The node has got labels from elsewhere, so its next announcement is news even if it equals the last one.
+    mutating func readNextAnnouncement(of key: NodeKey) { announcements.forget(key) }
+
     /// Drops what it keeps of a node that the detector has forgotten.
     mutating func forget(_ key: NodeKey) {
         announcements.forget(key)

@@ -234,6 +234,7 @@ struct RequestHandler {
             intake.receiveOnly(shards)
             longRequests.append(BulkChange(action: .release(keeping: shards), selection: NodeSelection(), sink: nil))
         }
+        if case .adoptLabels(let node, _) = request { intake.readNextAnnouncement(of: NodeKey(of: node)) }
         if adoption.hasChangedPauses { longRequests.followPauses() }
         intake.noteChanges(ofJobs: adoption.jobs)
         for (level, scope, policy) in adoption.tunings {

@@ -79,6 +79,49 @@ import Testing
                 && history.story.contains { $0.contains("\(successor) sends") && $0.contains("web/n3") })
     }
 
+    @Test func `pass the role round only once if etcd has no room for the alerts`() throws {
+        let history = try TwinHistory(seed: 1)
+        try history.wait(45)
+        let members = history.members.compactMap { $0?.member }
+        let sender = try #require(members.first { $0.part.member.isSender })
+        let other = try #require(members.first { $0 !== sender })
+        var failing = sender.receivers
+        failing[0].failure = "no route"
+        func handovers() -> [Bool] {
+            var role = SenderRole()
+            return [0, 100].map { start in
+                for (detector, second) in [(other, 0), (sender, 1), (sender, 90)] {
+                    role.advance(
+                        detector.part.member, receivers: failing, isBehind: false,
+                        to: sender.now + .seconds(start + second))
+                }
+                return role.isSteppingBack
+            }
+        }
+        #expect(handovers() == [true, true])
+        sender.report(.alerts(Array(repeating: 32, count: 2 << 20)))
+        try history.wait(5)
+        #expect(handovers() == [true, false])
+    }
+
+    @Test func `keep the labels that a restored etcd has lost`() throws {
+        let history = try TwinHistory(seed: 1)
+        try history.wait(45)
+        let snapshot = history.server.data
+        let node = try NodeAnnouncement(identity: history.nodes[3].identity, labels: ["rack": "new"])
+        history.nodes[3] = node
+        try history.wait(5)
+        history.stop(3)
+        history.server.stop()
+        history.server.data = snapshot
+        history.server.start()
+        try history.wait(60)
+        for member in history.members.compactMap({ $0?.member }) {
+            #expect(member.part.fleet[node.identity]?.labels == node.labels)
+            #expect(member.run.fleet.labels[node.identity] == node.labels)
+        }
+    }
+
     @Test func `follow a step of the clock once most of them have it`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(20)
@@ -99,7 +142,9 @@ import Testing
         let first = try Soak.twins.seed(short: 0)
         try await withThrowingTaskGroup(of: Void.self) { group in
             for seed in (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map({ first &+ $0 }) + [
-                33, 62, 66, 72, 75, 95, 120, 148, 253, 290, 343, 351, 371, 381, 433, 480, 543, 608, 828, 834, 852, 980,
+                33, 62, 66, 72, 75, 80, 95, 120, 148, 253, 290, 343, 351, 371, 381, 433, 480, 543, 551, 556, 608, 828,
+                834, 852,
+                980,
             ] {
                 group.addTask {
                     let history = try TwinHistory(seed: seed)

@@ -26,11 +26,11 @@ final class TwinHistory {
     private static let episode = 150
 
     private var random: SplitMix64
-    private let server: EtcdServer
+    let server: EtcdServer
     private let single: WholeDetector
     var members: [WholeDetector?] = []
     private var sides: [Side]
-    private(set) var nodes: [NodeAnnouncement]
+    var nodes: [NodeAnnouncement]
     var sendsOnlyToFirst: Set<NodeIdentity> = []
     private var incarnations = [UInt32](repeating: 1, count: 12)
     /// One for each job, and the operator.

@@ -65,6 +65,10 @@ final class WholeDetector {
         if let saved = folder.incidents {
             tracker = try IncidentTracker(IncidentSettings(), restoring: saved, at: now, time: time)
         }
+        let pauses = folder.state.run.pauses.mapValues {
+            Incident.Pause(until: Timestamp(virtual: $0.until), reason: $0.reason)
+        }
+        tracker.apply(.pauses(pauses, time), at: now)
         reconciler.synchronize(open: tracker.open, closed: tracker.recentlyClosed, at: now, time: time)
         guard let member else {
             run.fleet.updateExpectations(shards: Set(0...255), at: now)
