@@ -46,6 +46,8 @@ final class TwinHistory {
     private var withoutEtcd: [Int: String] = [:]
     private var tunedEpisodes: Set<Int> = []
     private var startOfEpisode = 0
+    /// The ids of the incidents that a detector has reported alone, and has then lost with its disk. A chat gets no end for them.
+    private var lostIncidents: Set<String> = []
     /// By the start of an episode, the seconds in which each job was still being learned. etcd has no verdict for that time, so a
     /// detector that was away does not know it.
     private var learningTimes: [Int: [String: Int]] = [:]
@@ -129,6 +131,7 @@ final class TwinHistory {
             if tick == begin {
                 story.append("\(second): d\(victim) is \(fault) for \(end - begin) s (clock \(clockError))")
                 if fault == .killed || fault == .startedWithWrongClock { folder = members[victim]?.kill() ?? folder }
+                if fault == .emptied || fault == .restored { noteLossOfDisk(of: victim) }
                 if [.killed, .emptied, .restored, .startedWithWrongClock].contains(fault) {
                     members[victim] = nil
                     if clients.contains(where: { !$0.messages.isEmpty }) { hasLostAnswers = true }
@@ -147,6 +150,15 @@ final class TwinHistory {
         }
         judge(maxDelay: fault.maxDelay)
         try judgeAvailability()
+    }
+
+    private func noteLossOfDisk(of victim: Int) {
+        guard let detector = members[victim], let inheritance = detector.member?.part.standing.inheritance else {
+            return
+        }
+        let shared = String(decoding: inheritance, as: UTF8.self)
+        let own = detector.kill().ledgers.receivers.values.joined().map(\.incident.id)
+        lostIncidents.formUnion(own.filter { !shared.contains($0) })
     }
 
     private func give(_ detector: WholeDetector?, _ fault: Fault?, clockError: Duration) {
@@ -283,6 +295,8 @@ final class TwinHistory {
             )
             for node in message.incident.nodes where message.phase == .firing {
                 guard message.step == .opened || !sides[side].receivers[1].covers(node) else { continue }
+                // A pause may end before the cluster's sender has heard of it. Its alert has then stayed open.
+                if side == 0, message.isReopened, sides[1].receivers[1].covers(node) { continue }
                 sides[side].pages[node, default: []].append(second)
             }
         }
@@ -325,7 +339,8 @@ final class TwinHistory {
         }
         for (wanted, found) in zip(sides[0].receivers, sides[1].receivers) {
             expect(
-                Set(found.alerts.values.flatMap(\.nodes)), Set(wanted.alerts.values.flatMap(\.nodes)),
+                Set(found.alerts.filter { !lostIncidents.contains($0.key) }.values.flatMap(\.nodes)),
+                Set(wanted.alerts.values.flatMap(\.nodes)),
                 "alerts at \(found.receiver.kind)")
             expect(found.alerts.values.count { $0.kind == .blind }, 0, "alerts about the cluster")
         }
