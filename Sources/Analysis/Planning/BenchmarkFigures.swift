@@ -27,7 +27,7 @@ package enum BenchmarkFigures {
 
     /// libzmq's buffers. They reach this size after 512 messages.
     package static let bytesPerConnection = 56_400.0
-    /// At the peak of `tools/bench --start`, while the fleet starts.
+    /// The peak of `tools/bench --start`, with a margin for a busy machine, on which more events wait.
     package static let bytesPerNode = 4_000.0
     /// The program, and the heartbeats that it keeps for `phi tune --what-if`.
     package static let bytesPerDetector = 30_000_000.0
