@@ -1,4 +1,5 @@
 import Foundation
+import HeartbeatProtocol
 import PhiAccrual
 import Testing
 
@@ -13,7 +14,8 @@ import Testing
         for number in 0..<count {
             let json = #"{"key":"k\#(number % 3)","keyName":"two\nlines","state":"up"}"#
             let node = try NodeIdentity(group: "web", name: "n\(number)")
-            book.noteAdmission(of: node, try WireJSON.decode(SenderBook.Record.self, from: json.utf8), isWatched: true)
+            book.noteAdmission(
+                of: node, try JSONDecoder().decode(SenderBook.Record.self, from: Data(json.utf8)), isWatched: true)
             if number == 7 { book.note(.down, of: node) }
         }
         try book.write(inState: folder.path)
