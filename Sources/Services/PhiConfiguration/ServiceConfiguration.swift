@@ -111,7 +111,7 @@ package struct ServiceConfiguration: Hashable, Sendable {
         package var nodeMetrics = 1000
         package init() {}
 
-        /// What a watched node and its events take with two levels, in bytes: the limit that `tools/soak weight` checks.
+        /// What a watched node and its events take with two levels, in bytes: about what `tools/soak weight` measures.
         package static let bytesPerNode = 2300
 
         var warnings: [String] {

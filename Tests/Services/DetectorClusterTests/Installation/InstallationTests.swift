@@ -142,7 +142,8 @@ import Testing
         let first = try Soak.twins.seed(short: 0)
         try await withThrowingTaskGroup(of: Void.self) { group in
             for seed in (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map({ first &+ $0 }) + [
-                33, 62, 66, 72, 75, 80, 95, 120, 148, 253, 290, 343, 351, 371, 381, 433, 480, 543, 551, 556, 608, 828,
+                33, 62, 66, 72, 75, 80, 95, 120, 148, 149, 237, 253, 290, 343, 351, 371, 381, 433, 480, 543, 551, 556,
+                608, 828,
                 834, 852,
                 980,
             ] {
