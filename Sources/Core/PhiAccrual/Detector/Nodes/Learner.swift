@@ -77,6 +77,10 @@ struct Learner: Sendable {
             // A reported failure has a sequence number of its own.
             if step == 1, !node.isPaused, clocks[slot].wasHeld || isShared { nodes.noteSharedSilence(arrival, slot) }
             nodes.models[slot].skip(arrival)
+            // A node that was restored without its statistics has a model that has never seen a first heartbeat.
+            if expected == nil, Self.statedInterval(heartbeat, slot, in: nodes) > 0 {
+                beginLife(heartbeat, slot, in: &nodes)
+            }
         } else {
             nodes.observe(arrival, slot, expected: expected)
             learned = arrival
@@ -87,9 +91,7 @@ struct Learner: Sendable {
 
     /// A sender's first heartbeat. The time between a goodbye, or another sender, and this one is no gap.
     func begin<Model>(_ heartbeat: Heartbeat, _ slot: Int, in nodes: inout NodeTable<Model>) {
-        let interval = heartbeat.announcedInterval > 0 ? heartbeat.announcedInterval : nodes.rules(slot).interval ?? 0
-        nodes.coldStates[slot].announcesInterval = interval > 0
-        nodes.models[slot].beginLife(interval: interval)
+        beginLife(heartbeat, slot, in: &nodes)
         noteAnnouncement(heartbeat.announcedInterval, slot, in: &nodes)
         updateLevels(slot, in: &nodes, after: nil)
         nodes[slot].missing = 0
@@ -97,9 +99,23 @@ struct Learner: Sendable {
         let required = WatchedNode.requiredConfirmations
         nodes[slot].confirmations = min(nodes[slot].confirmations, required)
         // A start is no progress: a node that dies before its second heartbeat, again and again, must not become trusted.
-        if interval == 0, nodes.models[slot].samples == 0, nodes[slot].confirmations < required {
+        if !nodes.coldStates[slot].announcesInterval, nodes.models[slot].samples == 0,
+            nodes[slot].confirmations < required
+        {
             nodes[slot].confirmations = 0
         }
+    }
+
+    private func beginLife<Model>(_ heartbeat: Heartbeat, _ slot: Int, in nodes: inout NodeTable<Model>) {
+        let interval = Self.statedInterval(heartbeat, slot, in: nodes)
+        nodes.coldStates[slot].announcesInterval = interval > 0
+        nodes.models[slot].beginLife(interval: interval)
+    }
+
+    /// The interval that the node announces, or else the configured one, in nanoseconds; 0 if there is none.
+    private static func statedInterval<Model>(_ heartbeat: Heartbeat, _ slot: Int, in nodes: NodeTable<Model>) -> Int64
+    {
+        heartbeat.announcedInterval > 0 ? heartbeat.announcedInterval : nodes.rules(slot).interval ?? 0
     }
 
     /// The node's next heartbeat is due one interval after its newest one, however late that was.
