@@ -23,9 +23,11 @@ package struct JobHistory: Hashable, Sendable {
 
     package init(of node: NodeAnnouncement) { self.node = node }
 
-    /// Whether the job has said goodbye since its last success. A detector may still have an excuse from before that goodbye.
-    fileprivate var isJustBack: Bool {
-        pings.last { [.alive, .leaving].contains($0.ping.report) }?.ping.report == .leaving
+    /// Whether the job has said goodbye since its last success, and since the last downtime. A detector may still have an excuse
+    /// from before that goodbye, which no longer counts.
+    fileprivate func isJustBack(listeningSince: Int64) -> Bool {
+        guard let last = pings.last(where: { [.alive, .leaving].contains($0.ping.report) }) else { return false }
+        return last.ping.report == .leaving && last.time > listeningSince
     }
 
     fileprivate func lacksPings(of own: SharedJob) -> Bool {
@@ -55,7 +57,9 @@ extension WatchedFleet {
             return own != nil
         }
         guard !isNews(inPing: node) || announce(node, at: now) else { return false }
-        if !history.isJustBack, own?.hasExcuse(missingIn: job, listeningSince: listeningSince) == true {
+        if !history.isJustBack(listeningSince: listeningSince),
+            own?.hasExcuse(missingIn: job, listeningSince: listeningSince) == true
+        {
             sharing?.report(.jobChanged(node.identity, isGone: false))
             return false
         }
