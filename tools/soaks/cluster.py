@@ -254,6 +254,8 @@ def isolation(run: Run) -> None:
     """the sender is cut off from all, and pages only for itself"""
     site = Site(run)
     site.prepare()
+    # The sender then knows its nodes well enough to hold their suspicions.
+    site.everywhere("the habits of the nodes", lambda number: max(node["samples"] for node in site.ask(number, "nodes")["nodes"]) > 40)
     site.network.cut([site.hosts[site.sender()]])
     site.death("n2", "the sender is cut off")
     until("the alert about the member", lambda: site.messages("members"), seconds=120)

@@ -69,6 +69,8 @@ struct BlindSpots: Sendable {
     private var spots: [Subject: Spot] = [:]
     private var timers = Timers<Subject>()
     var after: Duration
+    /// The groups that the observer's cluster holds, where nil stands for all groups. The list is nil outside a cluster.
+    var holdsOfCluster: [String?]?
 
     init(after: Duration) { self.after = after }
 
@@ -149,7 +151,9 @@ struct BlindSpots: Sendable {
             delay: isRefusal ? .seconds(60) : IncidentTiming.grace)
     }
 
+    /// A hold that only this detector has hides no failure, because the others still decide.
     private mutating func beginHold(of group: String?, at now: Instant) {
+        if let holdsOfCluster, !holdsOfCluster.contains(where: { $0 == nil || group == nil || $0 == group }) { return }
         let nodes = group.map { "Many nodes of group \($0)" } ?? "Many nodes"
         set(.hold(group: group), "\(nodes) fell silent at once, and their suspicions are held", at: now)
     }

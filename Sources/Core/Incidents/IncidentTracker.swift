@@ -29,6 +29,8 @@ package struct IncidentTracker: Sendable {
         /// snapshot, which would give one incident for nodes that have failed at different times.
         case incidentsOfOthers([UInt8], Timestamp)
         case beacon(Beacon)
+        /// The groups whose suspicions most detectors of the cluster hold; nil stands for all groups.
+        case holdsOfCluster([String?])
         /// Why the observer cannot judge, as a sentence; nil if it can again.
         case blindness(Blindness, String?)
         case settings(IncidentSettings)
@@ -219,6 +221,7 @@ package struct IncidentTracker: Sendable {
         case .learningNodes(let counts): troubles.shortages.note(unseenNodes: counts)
         case .incidentsOfOthers(let bytes, let time): adopt(bytes, at: Moment(now: now, time: time))
         case .beacon(let beacon): blindSpots.apply(beacon, at: now)
+        case .holdsOfCluster(let groups): blindSpots.holdsOfCluster = groups
         case .blindness(let cause, let sentence): blindSpots.set(cause, sentence, at: now)
         case .settings(let settings):
             self.settings = settings
@@ -323,7 +326,7 @@ package struct IncidentTracker: Sendable {
         else { return }
         switch event {
         case .transition(let transition) where transition.to == .left: troubles.forget(node, .left, at: now)
-        case .transition(let transition) where transition.to == .forgotten && transition.cause == nil:
+        case .transition(let transition) where transition.isForgottenByOperator:
             troubles.forget(node, at: now)
         case .notice(let notice) where notice.code == NodeNotice.forgottenCode: troubles.forget(node, at: now)
         default: break

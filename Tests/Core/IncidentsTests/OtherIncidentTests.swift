@@ -139,6 +139,18 @@ import Testing
             watch.messages.map { "\($0.at.notation) \($0.incident.kind)" } == ["140 blind", "410 domain", "420 blind"])
     }
 
+    @Test(arguments: [([], false), (["db"], false), (["web"], true), ([nil], true)] as [([String?], Bool)])
+    mutating func `reports a hold only if its cluster has it too`(groups: [String?], isReported: Bool) {
+        watch.apply(.holdsOfCluster([]))
+        hold("begins", at: 0)
+        watch.apply(.holdsOfCluster(groups))
+        var beacon = Beacon(epoch: 1, sequence: 1, levels: [:])
+        beacon.holds = ["web"]
+        watch.apply(.beacon(beacon))
+        watch.run(to: 99)
+        #expect(watch.tracker.open.map(\.subject) == (isReported ? ["hold/web"] : []))
+    }
+
     @Test mutating func `reports a lost store at once, and an overload later, until the next start`() {
         watch.notice("overloaded", at: 0)
         watch.notice("state-store-lost", at: 1) { $0.explanation = "Persistence disabled: the disk is full." }

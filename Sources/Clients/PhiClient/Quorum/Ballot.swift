@@ -57,7 +57,7 @@ struct Ballot: Sendable {
     var isWatched: Bool { verdict?.to ?? .forgotten != .forgotten }
 
     /// Whether the quorum has published that an operator forgot the node.
-    var isForgottenByOperator: Bool { verdict?.to == .forgotten && verdict?.cause == nil }
+    var isForgottenByOperator: Bool { verdict?.isForgottenByOperator == true }
 
     /// Whether nothing is lost without it.
     var isOver: Bool {

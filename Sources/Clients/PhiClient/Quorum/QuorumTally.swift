@@ -62,8 +62,7 @@ struct QuorumTally: Sendable {
                 Subject(node: node, level: transition.level),
                 Ballot.Opinion(transition: transition, countsFrom: timeout(after: transition))
             )
-            let isForgottenByOperator = transition.to == .forgotten && transition.cause == nil
-            let isNews = isForgottenByOperator && ballots[subject]?.isForgottenByOperator != true
+            let isNews = transition.isForgottenByOperator && ballots[subject]?.isForgottenByOperator != true
             if isNews, subject.level == levels?.names.first, !isWatched(node) {
                 pass(NoticeMessage(NodeNotice(.forgotten, node, labels: transition.labels), at: transition.place))
             }

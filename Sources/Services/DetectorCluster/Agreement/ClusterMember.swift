@@ -76,7 +76,7 @@ struct ClusterMember: Sendable {
                 receive(event, at: nil)
                 table.note(own: event, at: now)
             }
-        case .pauses(let rule): table.pauseRule = rule
+        case .pauses(let rule): table.pauses.rule = rule
         case .paused(let nodes): for node in nodes where isWatched(node) { pauses.insert(node, at: now) }
         case .silence(let node, let silence): note(silence, of: node)
         default: break

@@ -46,7 +46,7 @@ struct ClusterIncidents: Sendable {
             case .event(let event):
                 logged.append(event)
                 if !isTracking { keep(event) }
-                // The tracker follows the holds of this detector, which its beacons confirm.
+                // The tracker follows the holds of this detector, as far as `blindness` confirms them.
                 if isTracking, event.kind != .hold { effects.incidents.append(.events([event])) }
             }
         }
@@ -59,7 +59,7 @@ struct ClusterIncidents: Sendable {
             effects.journal.append(.past(event))
             if event.closedIncident != nil { effects.incidents.append(.missedEvents([event])) }
             guard case .transition(let change) = event, let node = event.node, !isTracking,
-                change.to == .left || change.to == .forgotten && change.cause == nil
+                change.to == .left || change.isForgottenByOperator
             else { continue }
             if departures.count < IncidentTracker.maxDroppedNodes { departures[node] = event }
         }
@@ -70,7 +70,7 @@ struct ClusterIncidents: Sendable {
         _ table: FleetTable, at now: Instant, time: Timestamp, into effects: inout ClusterEffects
     ) {
         for node in exchange(&restoredPauses, with: []) {
-            guard let row = table.rows[node], table.pauseRule(node, row.labels, now) == nil else { continue }
+            guard let row = table.rows[node], table.pauses.rule(node, row.labels, now) == nil else { continue }
             pass([.pause(NodeNotice(.resumed, node))], time: time, into: &effects)
         }
     }
@@ -90,7 +90,7 @@ struct ClusterIncidents: Sendable {
             : "and reports dead nodes by its own verdicts"
         let alone =
             "\(member.name) takes no part in the cluster \(status.name), \(consequence): \(status.problem ?? "it cannot catch up with etcd")"
-        guard status.scope == .cluster else { return [.blindness(.alone, isAlone ? alone : nil)] }
+        guard status.scope == .cluster else { return [.blindness(.alone, isAlone ? alone : nil), .holdsOfCluster([])] }
         let names = member.view.missingMembers
         let missing = names.first.map {
             "The cluster \(status.name) lacks \(names.joined(separator: ", ")): start or replace it, "
@@ -106,6 +106,7 @@ struct ClusterIncidents: Sendable {
         return [
             .blindness(.alone, isAlone ? alone : nil), .blindness(.missingMember, missing),
             .blindness(.undecided, unheard ?? tie),
+            .holdsOfCluster(member.view.holds.keys.map { $0 == .all ? nil : $0.description }),
         ]
     }
 }

@@ -11,8 +11,9 @@ import PhiAccrual
 /// 1. Usually it is the common verdict.
 /// 2. The cluster does not vote on a node that is still being learned. Such a node is shown as `learning`.
 /// 3. A detector that has not been able to use etcd for 5 s is *alone*. Its suspicions, and its other verdicts that are later than
-///    the common ones, then overrule. But if it misses most nodes, it is more likely cut off itself, and shows no suspicion. Of jobs
-///    it shows only reported failures, because a run that it misses may have gone to another detector.
+///    the common ones, then overrule. It waits 3 s before it begins or ends a suspicion. If it misses most nodes, it is more likely
+///    cut off itself, and shows no suspicion until they have been back for 5 s. Of the suspicions of jobs, it shows only reported
+///    failures, because a run that it misses may have gone to another detector.
 /// 4. A verdict from an etcd that was restored is older than the shown one, which overrules it.
 /// 5. A verdict overrules until the cluster agrees with this detector, or has had time to do so. Otherwise a dead node would seem back
 ///    for a moment. A suspicion also ends when an operator forgets the node at another detector.
@@ -46,9 +47,8 @@ struct FleetTable: Sendable {
     /// The cluster has this time, beyond a node's timeout, to agree with an own verdict.
     private static let timeToAgree = Duration.seconds(20)
 
-    /// The detector loop announces only the pauses of the nodes that it watches, so the table derives those of all suspected nodes.
-    var pauseRule: ClusterLink.PauseRule = { _, _, _ in nil }
-    /// False until the detector has compared its clock. The times of its own events may be wrong until then.
+    var pauses = SuspicionPauses()
+    /// False while the detector has yet to compare its clock. The times of its own events may be wrong until then.
     private var hasClusterTime = true
     private(set) var rows: FleetRows
     /// Whether the detector is alone, and misses most nodes.
@@ -62,14 +62,11 @@ struct FleetTable: Sendable {
     private var overruled: Set<Subject> = []
     /// The nodes that this detector has lost while it was learning them, and since when. The others may never have heard them.
     private var lostWhileLearning: [Subject: Instant] = [:]
-    /// The nodes that are suspected, or still have the pause of a suspicion.
-    private var pausable: Set<NodeIdentity> = []
     private var restarts = OwnRestarts()
     private(set) var isAlone = false
     private var lastCutOff = Instant(nanoseconds: .min)
     private var lastRestore = Instant(nanoseconds: .min)
-    /// When the cluster has told of new labels that this detector had not heard.
-    private var relabelled: [NodeIdentity: Instant] = [:]
+    private var missedLabels = MissedLabels()
     private var lastAlone = Instant(nanoseconds: .min)
     private var changes: [Change] = []
 
@@ -126,11 +123,7 @@ struct FleetTable: Sendable {
     }
 
     private mutating func apply(common event: EventMessage, at now: Instant) {
-        if let node = event.node, let own = self[own: node], own.labels != event.labels,
-            event.kind == .transition || PresentLife(event) != nil
-        {
-            relabelled[node] = now
-        }
+        missedLabels.note(common: event, in: rows, at: now)
         guard case .transition(let change) = event else {
             show(notice: event)
             guard event.amendment == .forgotten, let node = event.node, rows[node]?.levels[0].shown.verdict != .trusted
@@ -151,7 +144,7 @@ struct FleetTable: Sendable {
     /// Rule 5.
     private func endsOverruling(_ common: TransitionMessage, of subject: Subject) -> Bool {
         let shown = self[subject].shown.verdict
-        if common.to == .forgotten { return shown == .new || common.cause == nil && !shown.isUp }
+        if common.to == .forgotten { return shown == .new || common.isForgottenByOperator && !shown.isUp }
         return common.to == shown || common.to == .trusted && shown == .learning
     }
 
@@ -219,17 +212,12 @@ struct FleetTable: Sendable {
         if isCutOff { lastCutOff = now }
         for subject in candidates.keys.sorted() { consider(subject, at: now) }
         if !isAlone, knowsState { yieldToCluster(at: now, time: time) }
-        for node in pausable { updatePause(of: node, at: now) }
+        for node in pauses.nodes { updatePause(of: node, at: now) }
         assert(unexplainedNodes.isEmpty)
     }
 
-    /// Asks the detector to adopt the labels that only the others have heard. It has had some seconds to hear them too.
     mutating func dequeueMissedLabels(at now: Instant) -> [ClusterLink.Request] {
-        let due = relabelled.filter { now - $0.value >= Self.hesitation }
-        for node in due.keys { relabelled[node] = nil }
-        return due.filter { rows[$0.key]?.labels != self[own: $0.key]?.labels }.map {
-            .adoptLabels(of: $0, unlessHeardAfter: $1)
-        }
+        missedLabels.dequeueRequests(for: rows, at: now)
     }
 
     private mutating func findCandidates(at now: Instant) {
@@ -248,16 +236,22 @@ struct FleetTable: Sendable {
             isAlone || overruled.contains(subject)
         else { return }
         if own.isJob, own.to == .suspected, own.cause != Evidence.Cause.failureReported.rawValue { return }
-        // When the network of a detector returns, its nodes connect one by one.
-        let mayBeConnecting = own.to == .suspected && now - lastCutOff < SelfObservation.reconnectionTime
-        let changesSuspicion = own.to == .suspected || self[subject].shown.verdict == .suspected
-        if !own.isJob, mayBeConnecting || changesSuspicion && now - since < Self.hesitation {
-            return candidates[subject] = since
+        if hesitates(toShow: own, of: subject, since: since, at: now) {
+            candidates[subject] = since
+            return
         }
         guard var change = own.message else { return }
         change.scope = .local
         show(change, of: subject, at: now)
         if self[subject].common.verdict == change.to { overruled.remove(subject) } else { overruled.insert(subject) }
+    }
+
+    private func hesitates(toShow own: OwnTransition, of subject: Subject, since: Instant, at now: Instant) -> Bool {
+        if own.isJob { return false }
+        // When the network of a detector returns, its nodes connect one by one.
+        if own.to == .suspected, now - lastCutOff < SelfObservation.reconnectionTime { return true }
+        let changesSuspicion = own.to == .suspected || self[subject].shown.verdict == .suspected
+        return changesSuspicion && now - since < Self.hesitation
     }
 
     /// Nodes that are known to be down do not count.
@@ -306,7 +300,7 @@ struct FleetTable: Sendable {
         rows.change(subject.node) { $0.show(change, atLevel: subject.level) }
         changes.append(.event(.transition(change)))
         guard subject.level == 0, change.to == .suspected else { return }
-        pausable.insert(subject.node)
+        pauses.noteSuspicion(of: subject.node)
         updatePause(of: subject.node, at: now)
     }
 
@@ -322,17 +316,10 @@ struct FleetTable: Sendable {
     }
 
     private mutating func updatePause(of node: NodeIdentity, at now: Instant) {
-        guard let row = rows[node], row.levels[0].shown.verdict == .suspected || row.pausedUntil != nil else {
-            pausable.remove(node)
-            return
-        }
         // The return of a node may end its pause, which must not page for the old suspicion.
         let first = Subject(node: node, level: 0)
         if candidates[first] != nil, own(first)?.to.isUp == true { return }
-        let pause = pauseRule(node, row.labels, now)
-        guard pause?.until != row.pausedUntil else { return }
-        rows.change(node) { $0.pausedUntil = pause?.until }
-        changes.append(.pause(NodeNotice(pause.map { .paused($0.until - now, reason: $0.reason) } ?? .resumed, node)))
+        if let notice = pauses.update(node, in: &rows, at: now) { changes.append(.pause(notice)) }
     }
 
     // MARK: Rows

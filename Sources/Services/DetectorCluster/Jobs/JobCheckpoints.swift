@@ -82,13 +82,15 @@ struct JobCheckpoints: Sendable {
         if amended.contains(node) { return true }
         let count = view.runs[node]?.count ?? 0
         if view.records[.job(node)] == nil { return count > 0 }
-        // A checkpoint cannot say that the job has left.
-        if view.hasLeft(node) { return count >= Self.maxKeys }
-        // Older detectors read only checkpoints.
-        if !view.olderDetectors.isEmpty {
-            return view.runs[node]?.last?.revision ?? 0 > view.mark(of: node)?.revision ?? 0
+        let isDue: Bool
+        if view.olderDetectors.isEmpty {
+            isDue = count >= (now < latePingsUntil ? Self.maxKeys : Self.usualKeys)
+        } else {
+            // Older detectors read only checkpoints.
+            isDue = view.runs[node]?.last?.revision ?? 0 > view.mark(of: node)?.revision ?? 0
         }
-        return count >= (now < latePingsUntil ? Self.maxKeys : Self.usualKeys)
+        // A checkpoint cannot say that the job has left.
+        return isDue && (count >= Self.maxKeys || !view.hasLeft(node))
     }
 
     /// Until then, a detector that was away may still write pings of the job.

@@ -45,6 +45,29 @@ import Testing
             "\(history.eventsInEtcd(ofNodesIn: "jobs/n10").joined(separator: "\n"))")
     }
 
+    @Test(arguments: [false, true]) func `excuse a run that may have ended while all were down`(followsGoodbye: Bool)
+        throws
+    {
+        let history = try TwinHistory(seed: 1)
+        let job = try NodeAnnouncement(identity: NodeIdentity(group: "jobs", name: "backup"), labels: [:])
+        func send(_ report: Ping.Report, after seconds: Int) throws {
+            try history.wait(seconds)
+            var ping = Ping(report, of: job, interval: .seconds(30), reason: nil)
+            ping.options = try JobOptions(texts: ["grace": "8s"])
+            history.members[0]?.member?.receive(ping)
+        }
+        try send(.alive, after: 20)
+        try send(.alive, after: 30)
+        if followsGoodbye { try send(.leaving, after: 1) }
+        try send(.started, after: 29)
+        try history.wait(2)
+        try history.cutPower(for: 120)
+        try history.wait(25)
+        for member in history.members { #expect(member?.states["jobs/backup"] != .suspected) }
+        try history.wait(90)
+        for member in history.members { #expect(member?.states["jobs/backup"] == .suspected) }
+    }
+
     @Test func `name a node that only one hears, and do not blame it when that one stops`() throws {
         let history = try TwinHistory(seed: 1)
         history.sendsOnlyToFirst = [history.nodes[3].identity]
@@ -61,6 +84,17 @@ import Testing
         _ = try history.replace(0)
         try history.wait(90)
         #expect(history.members[1]?.nodesInIncidents == [["web/n3"]])
+    }
+
+    @Test(arguments: [false, true]) func `do not page for the hold of one that is cut off`(losesEtcd: Bool) throws {
+        let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
+        try history.wait(60)
+        let sender = try #require(history.members.compactMap { $0?.member }.first { $0.part.standing.isSender })
+        sender.isCutFromNodes = true
+        sender.etcd.isCut = losesEtcd
+        try history.wait(90)
+        #expect(!sender.run.holds.isEmpty)
+        #expect(history.story.filter { $0.contains("fell silent at once") } == [])
     }
 
     @Test func `let another one send what the sender cannot deliver`() throws {
@@ -141,12 +175,12 @@ import Testing
     @Test(Soak.twins.trait) func `alert and answer like one that never fails`() async throws {
         let first = try Soak.twins.seed(short: 0)
         try await withThrowingTaskGroup(of: Void.self) { group in
-            for seed in (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map({ first &+ $0 }) + [
+            let drawn = (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map { first &+ $0 }
+            let onceFailed: [UInt64] = [
                 33, 62, 66, 72, 75, 80, 95, 120, 148, 149, 237, 253, 290, 343, 351, 371, 381, 433, 480, 543, 551, 556,
-                608, 828,
-                834, 852,
-                980,
-            ] {
+                608, 828, 834, 852, 980,
+            ]
+            for seed in drawn + onceFailed {
                 group.addTask {
                     let history = try TwinHistory(seed: seed)
                     try history.run()

@@ -28,6 +28,7 @@ final class TwinHistory {
     private var random: SplitMix64
     let server: EtcdServer
     private let single: WholeDetector
+    private let hold: HoldRule?
     var members: [WholeDetector?] = []
     private var sides: [Side]
     var nodes: [NodeAnnouncement]
@@ -56,7 +57,8 @@ final class TwinHistory {
     private(set) var story: [String] = []
     private(set) var violations: [String] = []
 
-    init(seed: UInt64) throws {
+    init(seed: UInt64, hold: HoldRule? = nil) throws {
+        self.hold = hold
         random = SplitMix64(seed: seed)
         server = EtcdServer(minLease: .seconds(1), seed: seed)
         nodes = try (0..<12).map {
@@ -66,7 +68,8 @@ final class TwinHistory {
         let sides = [Side(), Side()]
         self.sides = sides
         single = try WholeDetector(
-            "single", replicas: nil, folder: .init(), receivers: sides[0].receivers.map(\.receiver), server: server)
+            "single", replicas: nil, folder: .init(), receivers: sides[0].receivers.map(\.receiver), server: server,
+            hold: hold)
         members = try (0..<3).map { try start($0, in: .init()) }
     }
 
@@ -75,7 +78,7 @@ final class TwinHistory {
     {
         try WholeDetector(
             "d\(index)", replicas: 3, folder: folder, receivers: sides[1].receivers.map(\.receiver), server: server,
-            clockError: clockError)
+            hold: hold, clockError: clockError)
     }
 
     private var all: [WholeDetector] { [single] + members.compactMap(\.self) }
@@ -112,6 +115,13 @@ final class TwinHistory {
         let new = try start(index, in: .init())
         members[index] = new
         return new
+    }
+
+    func cutPower(for seconds: Int) throws {
+        let folders = members.compactMap { $0?.kill() }
+        members = members.map { _ in nil }
+        try wait(seconds)
+        members = try folders.enumerated().map { try start($0, in: $1) }
     }
 
     private func runEpisode() throws {

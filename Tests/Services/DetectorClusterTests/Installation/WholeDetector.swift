@@ -41,13 +41,14 @@ final class WholeDetector {
     /// - Parameter replicas: Nil outside a cluster.
     init(
         _ name: String, replicas: Int?, folder: Folder, receivers: [Receiver], server: EtcdServer,
-        clockError: Duration = .zero
+        hold: HoldRule?, clockError: Duration = .zero
     ) throws {
         let levels = try zip(Self.levels, ["timeout=4s", "timeout=1h"]).map {
             try Level(name: $0, policy: Policy(parsing: $1))
         }
         var configuration = Detector<AdaptiveModel>.Configuration(levels: levels, model: .init(), seed: 1)
         configuration.wallOffset = Timestamp(virtual: Instant(nanoseconds: 0)).unixNanoseconds
+        configuration.rules.all.hold = hold
         configuration.policies = folder.policies ?? configuration.policies
         member = try replicas.map {
             try ClusteredDetector(

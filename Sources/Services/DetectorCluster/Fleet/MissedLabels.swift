@@ -1,0 +1,26 @@
+import DetectorService
+import HeartbeatProtocol
+import PhiAccrual
+
+/// Finds the nodes whose new labels only the other detectors have heard. Pure.
+struct MissedLabels: Sendable {
+    /// This detector has so long to hear them too.
+    private static let timeToHear = Duration.seconds(3)
+
+    /// When the cluster has told of labels that this detector did not have.
+    private var nodes: [NodeIdentity: Instant] = [:]
+
+    mutating func note(common event: EventMessage, in rows: FleetRows, at now: Instant) {
+        guard let node = event.node, let own = rows[node]?.own, own.labels != event.labels else { return }
+        if event.kind == .transition || PresentLife(event) != nil { nodes[node] = now }
+    }
+
+    /// The requests with which the detector adopts them.
+    mutating func dequeueRequests(for rows: FleetRows, at now: Instant) -> [ClusterLink.Request] {
+        let due = nodes.filter { now - $0.value >= Self.timeToHear }
+        for node in due.keys { nodes[node] = nil }
+        return due.filter { rows[$0.key]?.labels != rows[$0.key]?.own?.labels }.map {
+            .adoptLabels(of: $0, unlessHeardAfter: $1)
+        }
+    }
+}
