@@ -47,7 +47,7 @@ struct Adoption {
             let outcome = fleet.watches(pending.ping.node.key) ? admit(pending.ping, &fleet) : .accepted
             pending.receipt?.note(outcome)
         case .replay(let history):
-            if fleet.replay(history, listeningSince: .max, at: now) { jobs.append(history.node.key) }
+            if fleet.replay(history, listeningSince: nil, at: now) { jobs.append(history.node.key) }
         case .adoptLabels(let node, let instant): fleet.adoptLabels(of: node, unlessHeardAfter: instant, at: now)
         case .reportSilence(let node):
             let silence = fleet.silence(of: node, at: now)

@@ -25,9 +25,9 @@ package struct JobHistory: Hashable, Sendable {
 
     /// Whether the job has said goodbye since its last success, and since the last downtime. A detector may still have an excuse
     /// from before that goodbye, which no longer counts.
-    fileprivate func isJustBack(listeningSince: Int64) -> Bool {
+    fileprivate func isJustBack(listeningSince: Int64?) -> Bool {
         guard let last = pings.last(where: { [.alive, .leaving].contains($0.ping.report) }) else { return false }
-        return last.ping.report == .leaving && last.time > listeningSince
+        return last.ping.report == .leaving && last.time > listeningSince ?? .min
     }
 
     fileprivate func lacksPings(of own: SharedJob) -> Bool {
@@ -40,9 +40,9 @@ package struct JobHistory: Hashable, Sendable {
 extension WatchedFleet {
     /// Makes a job what its history says. Past pings cause no events: only the result does.
     ///
-    /// - Parameter listeningSince: Since when some detector has always listened, in Unix nanoseconds.
+    /// - Parameter listeningSince: Since when some detector has always listened, in Unix nanoseconds; nil unless this one catches up.
     /// - Returns: Whether the job has changed.
-    mutating func replay(_ history: JobHistory, listeningSince: Int64, at now: Instant) -> Bool {
+    mutating func replay(_ history: JobHistory, listeningSince: Int64?, at now: Instant) -> Bool {
         let node = history.node
         guard watches(node.key) else { return false }
         let own = detector.inspector.sharedJob(of: node.key)
@@ -58,7 +58,7 @@ extension WatchedFleet {
         }
         guard !isNews(inPing: node) || announce(node, at: now) else { return false }
         if !history.isJustBack(listeningSince: listeningSince),
-            own?.hasExcuse(missingIn: job, listeningSince: listeningSince) == true
+            own?.hasExcuse(missingIn: job, listeningSince: listeningSince ?? .max) == true
         {
             sharing?.report(.jobChanged(node.identity, isGone: false))
             return false
