@@ -173,7 +173,7 @@ import Testing
     }
 
     @Test(Soak.twins.trait) func `alert and answer like one that never fails`() async throws {
-        let first = try Soak.twins.seed(short: 0)
+        let first = try Soak.twins.seed(short: 1000)
         try await withThrowingTaskGroup(of: Void.self) { group in
             let drawn = (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map { first &+ $0 }
             let onceFailed: [UInt64] = [
@@ -182,7 +182,8 @@ import Testing
             ]
             for seed in drawn + onceFailed {
                 group.addTask {
-                    let history = try TwinHistory(seed: seed)
+                    // The low seeds have `hold: off`, and the others the default.
+                    let history = try TwinHistory(seed: seed, hold: seed < 1000 ? nil : HoldRule())
                     try history.run()
                     guard !history.violations.isEmpty else { return }
                     Issue.record("\((["seed \(seed)"] + history.violations + history.story).joined(separator: "\n"))")

@@ -87,10 +87,13 @@ struct SilentFleet<Model: ArrivalModel> {
     /// The sampler for a candidate whose time is up.
     func sampler(for slot: Int, at due: Int64) -> SilenceSampler {
         let node = nodes[slot]
+        var expectedAt = node.lastArrival.addingSaturated(nodes.models[slot].expectedGap ?? 0)
+        // A run may hang before the next one is due. No node could be heard after an instant that is still to come.
+        if node.isJob, expectedAt > due { expectedAt = node.lastArrival }
         // After a period in which the detector received nothing, every node is overdue.
         return SilenceSampler(
             lastHeard: node.arrivedAt < disturbedUntil ? .min : node.lastArrival,
-            expectedAt: node.lastArrival.addingSaturated(nodes.models[slot].expectedGap ?? 0),
+            expectedAt: expectedAt,
             lateness: nodes.models[slot].latenessOfLast, now: due, group: node.group, wasHeld: clocks[slot].wasHeld)
     }
 
