@@ -69,7 +69,7 @@ struct BlindSpots: Sendable {
     private var spots: [Subject: Spot] = [:]
     private var timers = Timers<Subject>()
     var after: Duration
-    /// The groups that the observer's cluster holds, where nil stands for all groups. The list is nil outside a cluster.
+    /// The groups that the observer's cluster holds. A nil element stands for all groups. Without a list, each hold is reported.
     var holdsOfCluster: [String?]?
 
     init(after: Duration) { self.after = after }
@@ -151,7 +151,7 @@ struct BlindSpots: Sendable {
             delay: isRefusal ? .seconds(60) : IncidentTiming.grace)
     }
 
-    /// A hold that only this detector has hides no failure, because the others still decide.
+    /// A hold that the cluster does not confirm most likely means that this detector is cut off.
     private mutating func beginHold(of group: String?, at now: Instant) {
         if let holdsOfCluster, !holdsOfCluster.contains(where: { $0 == nil || group == nil || $0 == group }) { return }
         let nodes = group.map { "Many nodes of group \($0)" } ?? "Many nodes"

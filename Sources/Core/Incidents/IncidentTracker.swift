@@ -29,7 +29,7 @@ package struct IncidentTracker: Sendable {
         /// snapshot, which would give one incident for nodes that have failed at different times.
         case incidentsOfOthers([UInt8], Timestamp)
         case beacon(Beacon)
-        /// The groups whose suspicions most detectors of the cluster hold; nil stands for all groups.
+        /// The groups whose suspicions the cluster holds; nil stands for all groups.
         case holdsOfCluster([String?])
         /// Why the observer cannot judge, as a sentence; nil if it can again.
         case blindness(Blindness, String?)

@@ -46,7 +46,7 @@ struct ClusterIncidents: Sendable {
             case .event(let event):
                 logged.append(event)
                 if !isTracking { keep(event) }
-                // The tracker follows the holds of this detector, as far as `blindness` confirms them.
+                // The tracker gets this detector's holds from its beacons, and reports those that the cluster has too.
                 if isTracking, event.kind != .hold { effects.incidents.append(.events([event])) }
             }
         }

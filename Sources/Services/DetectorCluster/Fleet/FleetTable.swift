@@ -176,8 +176,9 @@ struct FleetTable: Sendable {
         guard case .transition(let change) = event, let subject = subject(of: change) else {
             let isBeingLearned = event.node.flatMap { rows[$0]?.levels[0].shown.verdict } == .learning
             let isShown = isAlone ? event.isPassedOnByCluster : isBeingLearned && PresentLife(event) != nil
-            if isShown { show(notice: event) }
-            return restarts.note(own: event, isShown: isShown, at: now)
+            let notice = OwnRestarts.withoutHeldTime(event)
+            if isShown { show(notice: notice) }
+            return restarts.note(own: notice, isShown: isShown, at: now)
         }
         self[subject].isOwnLater = true
         if change.to == .forgotten { restarts.forget(subject.node) }

@@ -4,7 +4,7 @@ import PhiAccrual
 
 /// Finds the nodes whose new labels only the other detectors have heard. Pure.
 struct MissedLabels: Sendable {
-    /// This detector has so long to hear them too.
+    /// How long this detector waits to hear the labels itself.
     private static let timeToHear = Duration.seconds(3)
 
     /// When the cluster has told of labels that this detector did not have.
@@ -15,7 +15,7 @@ struct MissedLabels: Sendable {
         if event.kind == .transition || PresentLife(event) != nil { nodes[node] = now }
     }
 
-    /// The requests with which the detector adopts them.
+    /// The requests with which the detector adopts the labels that it has missed.
     mutating func dequeueRequests(for rows: FleetRows, at now: Instant) -> [ClusterLink.Request] {
         let due = nodes.filter { now - $0.value >= Self.timeToHear }
         for node in due.keys { nodes[node] = nil }

@@ -40,7 +40,7 @@ package struct JobHistory: Hashable, Sendable {
 extension WatchedFleet {
     /// Makes a job what its history says. Past pings cause no events: only the result does.
     ///
-    /// - Parameter listeningSince: Since when some detector has always listened, in Unix nanoseconds; nil unless this one catches up.
+    /// - Parameter listeningSince: Since when some detector has always listened, in Unix nanoseconds; nil except while this detector catches up with etcd.
     /// - Returns: Whether the job has changed.
     mutating func replay(_ history: JobHistory, listeningSince: Int64?, at now: Instant) -> Bool {
         let node = history.node

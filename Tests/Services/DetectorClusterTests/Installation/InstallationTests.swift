@@ -97,6 +97,14 @@ import Testing
         #expect(history.story.filter { $0.contains("fell silent at once") } == [])
     }
 
+    @Test func `page for a long hold that all have`() throws {
+        let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
+        try history.wait(60)
+        for member in history.members { member?.member?.isCutFromNodes = true }
+        try history.wait(90)
+        #expect(history.story.contains { $0.contains("fell silent at once") })
+    }
+
     @Test func `let another one send what the sender cannot deliver`() throws {
         let history = try TwinHistory(seed: 1)
         try history.wait(45)
@@ -178,7 +186,7 @@ import Testing
             let drawn = (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map { first &+ $0 }
             let onceFailed: [UInt64] = [
                 33, 62, 66, 72, 75, 80, 95, 120, 148, 149, 237, 253, 290, 343, 351, 371, 381, 433, 480, 543, 551, 556,
-                608, 828, 834, 852, 980,
+                608, 828, 834, 852, 980, 1071, 1262, 1362,
             ]
             for seed in drawn + onceFailed {
                 group.addTask {

@@ -19,6 +19,7 @@ final class TwinHistory {
         let receivers = [ModelReceiver(.pagerduty), ModelReceiver(.webhook)]
         /// In this episode, when each node was paged.
         var pages: [String: [Int]] = [:]
+        var briefPages: Set<String> = []
     }
     /// Seconds by which the figures of availability may differ.
     private static let maxDelay = 10
@@ -303,6 +304,10 @@ final class TwinHistory {
             story.append(
                 "\(second):   \(detector.name) sends \(message.phase) \(message.incident.id.suffix(4)): \(message.incident.summary.prefix(70))"
             )
+            // An alert that is silenced after a second may be over before the cluster has had to send it.
+            for node in message.incident.nodes where side == 0 && message.phase == .silenced {
+                if sides[0].pages[node] == [second - 1] { sides[0].briefPages.insert(node) }
+            }
             for node in message.incident.nodes where message.phase == .firing {
                 guard message.step == .opened || !sides[side].receivers[1].covers(node) else { continue }
                 // A pause may end before the cluster's sender has heard of it. Its alert has then stayed open.
@@ -320,10 +325,11 @@ final class TwinHistory {
             let from = Instant(nanoseconds: 0) + .seconds(start)
             let figures = try all.map { try $0.availability(from: from, for: .seconds(Self.episode)) }
             for (member, found) in zip(all, figures).dropFirst() {
-                // A detector without etcd judges by the timeout that it has, which may be 4 s instead of 30 s.
-                let hasOldTimeout = withoutEtcd[start] == member.name && tunedEpisodes.contains(start)
                 for node in nodes.map(\.identity.description) {
-                    let tolerance = (hasOldTimeout ? 30 : Self.maxDelay) + (learningTimes[start]?[node] ?? 0)
+                    // A detector without etcd misses the pings that go to the others, and a timeout that is tuned to 30 s.
+                    let lacksNews =
+                        withoutEtcd[start] == member.name && (node.hasPrefix("jobs/") || tunedEpisodes.contains(start))
+                    let tolerance = (lacksNews ? 30 : Self.maxDelay) + (learningTimes[start]?[node] ?? 0)
                     let times = [found[node], figures[0][node]].map { each in
                         [each?.trusted, each?.suspected, each?.paused, each?.unknown].map { Int($0 ?? 0) }
                     }
@@ -369,8 +375,10 @@ final class TwinHistory {
         let notices = all.map { exchange(&$0.failureNotices, with: 0) }
         expect(notices.dropFirst().sorted()[1], notices[0], "notices of failed runs")
         let (wanted, found) = (exchange(&sides[0].pages, with: [:]), exchange(&sides[1].pages, with: [:]))
+        let brief = exchange(&sides[0].briefPages, with: [])
         for (node, times) in wanted {
-            expect(found[node]?.first ?? .max <= times[0] + maxDelay, true, "\(node) is paged in time")
+            guard let due = times.dropFirst(brief.contains(node) ? 1 : 0).first else { continue }
+            expect(found[node]?.first ?? .max <= due + maxDelay, true, "\(node) is paged in time")
         }
         for (node, times) in found {
             expect(times.count <= (wanted[node]?.count ?? 0) + 1, true, "at most one repeated page for \(node)")

@@ -112,7 +112,8 @@ final class WholeDetector {
     /// The labels of a node, and how the last runs of a job have ended.
     func details(of node: NodeAnnouncement) -> String {
         let labels = member?.part.fleet[node.identity]?.labels ?? run.fleet.labels[node.identity]
-        guard states[node.identity.description] != .left else { return "left" }
+        guard let state = states[node.identity.description] else { return "not shown" }
+        guard state != .left else { return "left" }
         let runs = run.detector.inspector.job(of: node.key, at: now)?.runs.suffix(6) ?? []
         return "\(labels) \(runs.map { "\($0.pings) \($0.status) \($0.reason)" })"
     }
@@ -176,6 +177,9 @@ final class WholeDetector {
             tracker.apply(.events(events), at: now)
             count(events)
         }
+        var beacon = Beacon(epoch: 1, sequence: 0, levels: [:])
+        beacon.holds = run.holds.map { $0 ?? "all" }
+        tracker.apply(.beacon(beacon), at: now)
         let update = tracker.advance(to: now, time: time)
         if !update.isEmpty, tracker.hasSnapshot {
             let place = EventPosition(epoch: 0, sequence: 0, previous: 0, at: time)
