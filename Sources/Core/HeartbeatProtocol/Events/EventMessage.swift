@@ -265,9 +265,6 @@ extension TransitionMessage {
         (group, self.node, self.level) = (node.group, node.name, level)
     }
 
-    /// Whether `phi forget` has removed the node. If a detector drops a node by itself, it names a cause.
-    package var isForgottenByOperator: Bool { to == .forgotten && cause == nil }
-
     /// Adds why the last probe of the node failed.
     package mutating func quote(failure: String) {
         self.failure = failure

@@ -44,6 +44,11 @@ extension Verdict {
     package var isUp: Bool { self == .learning || self == .trusted }
 }
 
+extension TransitionMessage {
+    /// Whether `phi forget` has removed the node. If a detector drops a node by itself, it names a cause.
+    package var isForgottenByOperator: Bool { to == .forgotten && cause == nil }
+}
+
 extension NoticeMessage {
     /// The notice that was missed between two versions of a living node's state; nil if they have the same life and labels.
     package init?(from known: TransitionMessage, to present: TransitionMessage, at time: Timestamp) {
