@@ -188,7 +188,8 @@ import Testing
                 33, 62, 66, 72, 75, 80, 95, 120, 148, 149, 237, 253, 290, 343, 351, 371, 381, 433, 480, 543, 551, 556,
                 608, 828, 834, 852, 980, 1071, 1262, 1362,
             ]
-            for seed in drawn + onceFailed {
+            let withoutHolds: [UInt64] = Array(0..<24)
+            for seed in drawn + withoutHolds + onceFailed {
                 group.addTask {
                     // The low seeds have `hold: off`, and the others the default.
                     let history = try TwinHistory(seed: seed, hold: seed < 1000 ? nil : HoldRule())

@@ -88,7 +88,8 @@ struct SilentFleet<Model: ArrivalModel> {
     func sampler(for slot: Int, at due: Int64) -> SilenceSampler {
         let node = nodes[slot]
         var expectedAt = node.lastArrival.addingSaturated(nodes.models[slot].expectedGap ?? 0)
-        // A run may hang before the next one is due. No node could be heard after an instant that is still to come.
+        // A hung run may time out before the next run is due. No other node can have been heard since that future instant, so
+        // the sample counts the nodes that were heard since the last ping instead.
         if node.isJob, expectedAt > due { expectedAt = node.lastArrival }
         // After a period in which the detector received nothing, every node is overdue.
         return SilenceSampler(
