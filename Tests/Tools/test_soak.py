@@ -18,9 +18,9 @@ def script_seeds(script, *options):
 def soak(*arguments):
     """The output of a copy of tools/soak. The tools that it calls only print their arguments."""
     with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
-        for name in ("tools/soak", "Tests/TestSupport/Soak.swift"):
-            Path(folder, name).parent.mkdir(parents=True)
-            shutil.copy(ROOT / name, Path(folder, name))
+        Path(folder, "tools").mkdir()
+        shutil.copy(ROOT / "tools/soak", Path(folder, "tools"))
+        Path(folder, "Tests").symlink_to(ROOT / "Tests")
         for name in ("test", "setup", "swift", "fuzz", "verdicts"):
             Path(folder, "tools", name).write_text('#!/bin/sh\necho "$@"\n')
             Path(folder, "tools", name).chmod(0o755)
@@ -46,3 +46,10 @@ class Soaks(unittest.TestCase):
     def test_soaks_print_while_they_run(self):
         for name in ("packages", "fuzz", "kills"):
             self.assertIn("--no-parallel", soak(name, "--short"))
+
+    def test_each_soak_selects_its_tests(self):
+        names = {line.split()[0] for line in soak("--list").splitlines()}
+        for name in names - {"machine", "packages", "fuzz"}:
+            self.assertRegex(soak(name, "--short"), r"--filter \w+\.swift")
+        self.assertIn("InstallationTests.swift", soak("twins"))
+        self.assertIn("ColdStartTests.swift", soak("cold-start", "--short"))
