@@ -138,7 +138,8 @@ struct EventWriter {
     mutating func hold(_ scope: GroupName, begins: Bool, holding: Int, of detectors: Int) -> [UInt8] {
         let phase: HoldChange.Phase = begins ? .begins : .released
         var notice = NoticeMessage(code: phase.rawValue, about: nil, at: nextPlace())
-        (notice.kind, notice.group) = (.hold, scope == .all ? nil : scope.description)
+        notice.kind = .hold
+        notice.group = scope.heldGroup
         notice.numbers = ["holding": Double(holding), "detectors": Double(detectors)]
         let subject = notice.group.map { "group \($0)" } ?? "all groups"
         notice.explanation =

@@ -87,6 +87,8 @@ struct GroupName: Hashable, Sendable, Codable, CustomStringConvertible {
 
     init(_ name: String) { bytes = Array(name.utf8) }
     var description: String { String(decoding: bytes, as: UTF8.self) }
+    /// The scope of a hold as events name it; nil stands for all nodes.
+    var heldGroup: String? { self == .all ? nil : description }
 
     init(from decoder: any Decoder) throws { self.init(try String(from: decoder)) }
     func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }

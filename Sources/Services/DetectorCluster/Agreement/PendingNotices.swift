@@ -21,9 +21,6 @@ struct PendingNotices: Sendable {
 
     /// - Parameter now: Nil if the event is a part of the state, and may be old.
     mutating func note(common event: EventMessage, at now: Instant?) {
-        if case .transition(let change) = event, let reason = change.failure, let node = event.node, now != nil {
-            return dropFirstFailure(of: node, ifFor: reason)
-        }
         guard let change = event.amendment, let node = event.node else { return }
         let essence = NodeNotice(change, node, labels: event.labels).essence
         if let index = pending.firstIndex(where: { $0.node == node && $0.essence == essence }) {
@@ -34,7 +31,11 @@ struct PendingNotices: Sendable {
     }
 
     /// A detector that already suspected a job has a notice for the failure that the others report in their suspicion.
-    private mutating func dropFirstFailure(of node: NodeIdentity, ifFor reason: String) {
+    /// If its own suspicion reports that failure too, a notice with the same reason is about a later run, and stays.
+    mutating func dropFailure(quotedIn event: EventMessage, own table: FleetTable) {
+        guard case .transition(let change) = event, let reason = change.failure, let node = event.node,
+            table[own: node]?.transitions[0]?.message?.failure != reason
+        else { return }
         guard let index = pending.firstIndex(where: { $0.node == node && $0.change != .relabelled }) else { return }
         if case .runFailed(reason, _) = pending[index].change { pending.remove(at: index) }
     }

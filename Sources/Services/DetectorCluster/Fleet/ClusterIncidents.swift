@@ -85,7 +85,7 @@ struct ClusterIncidents: Sendable {
     /// What keeps the cluster, or this detector, from judging.
     static func blindness(of member: ClusterMember, _ status: ClusterStatus, isAlone: Bool) -> [IncidentTracker.Input] {
         let consequence =
-            member.table.isCutOff
+            member.table.isolation.isCutOff
             ? "and misses most nodes, so it may be cut off itself, and reports none of them"
             : "and reports dead nodes by its own verdicts"
         let alone =
@@ -106,7 +106,7 @@ struct ClusterIncidents: Sendable {
         return [
             .blindness(.alone, isAlone ? alone : nil), .blindness(.missingMember, missing),
             .blindness(.undecided, unheard ?? tie),
-            .holdsOfCluster(member.view.holds.keys.map { $0 == .all ? nil : $0.description }),
+            .holdsOfCluster(member.view.holds.keys.map(\.heldGroup)),
         ]
     }
 }

@@ -11,8 +11,8 @@ import PhiAccrual
 /// 1. Usually it is the common verdict.
 /// 2. The cluster does not vote on a node that is still being learned. Such a node is shown as `learning`.
 /// 3. A detector that has not been able to use etcd for 5 s is *alone*. Its suspicions, and its other verdicts that are later than
-///    the common ones, then overrule. It waits 3 s before it begins or ends a suspicion. If it misses most nodes, it is more likely
-///    cut off itself, and shows no suspicion until they have been back for 5 s. Of the suspicions of jobs, it shows only reported
+///    the common ones, then overrule. It waits 3 s before it begins or ends a suspicion. If it suspects or holds most nodes, it is more
+///    likely cut off itself, and shows no suspicion until they have been back for 5 s. Of the suspicions of jobs, it shows only reported
 ///    failures, because a run that it misses may have gone to another detector.
 /// 4. A verdict from an etcd that was restored is older than the shown one, which overrules it.
 /// 5. A verdict overrules until the cluster agrees with this detector, or has had time to do so. Otherwise a dead node would seem back
@@ -51,8 +51,7 @@ struct FleetTable: Sendable {
     /// False while the detector has yet to compare its clock. The times of its own events may be wrong until then.
     private var hasClusterTime = true
     private(set) var rows: FleetRows
-    /// Whether the detector is alone, and misses most nodes.
-    private(set) var isCutOff = false
+    private(set) var isolation = Isolation()
     /// False until the cluster's state was read.
     private(set) var knowsState = false
 
@@ -63,8 +62,6 @@ struct FleetTable: Sendable {
     /// The nodes that this detector has lost while it was learning them, and since when. The others may never have heard them.
     private var lostWhileLearning: [Subject: Instant] = [:]
     private var restarts = OwnRestarts()
-    private(set) var isAlone = false
-    private var lastCutOff = Instant(nanoseconds: .min)
     private var lastRestore = Instant(nanoseconds: .min)
     private var missedLabels = MissedLabels()
     private var lastAlone = Instant(nanoseconds: .min)
@@ -74,6 +71,8 @@ struct FleetTable: Sendable {
         self.levels = levels
         rows = FleetRows(levels: levels.count)
     }
+
+    var isAlone: Bool { isolation.isAlone }
 
     mutating func dequeueChanges() -> [Change] { exchange(&changes, with: []) }
 
@@ -176,7 +175,7 @@ struct FleetTable: Sendable {
         guard case .transition(let change) = event, let subject = subject(of: change) else {
             let isBeingLearned = event.node.flatMap { rows[$0]?.levels[0].shown.verdict } == .learning
             let isShown = isAlone ? event.isPassedOnByCluster : isBeingLearned && PresentLife(event) != nil
-            let notice = OwnRestarts.withoutHeldTime(event)
+            let notice = isolation.withoutUnobservedTime(event, at: now)
             if isShown { show(notice: notice) }
             return restarts.note(own: notice, isShown: isShown, at: now)
         }
@@ -204,13 +203,14 @@ struct FleetTable: Sendable {
     }
 
     /// Call it about once a second.
-    mutating func advance(isAlone: Bool, to now: Instant, time: Timestamp) {
-        if isAlone, !self.isAlone { findCandidates(at: now) }
-        self.isAlone = isAlone
+    /// - Parameters:
+    ///   - aloneSince: When the detector last knew the verdicts of its cluster; nil unless it is alone.
+    ///   - holds: The groups whose suspicions the detector holds.
+    mutating func advance(aloneSince: Timestamp?, holds: [GroupName], to now: Instant, time: Timestamp) {
+        if aloneSince != nil, !isAlone { findCandidates(at: now) }
+        isolation.advance(aloneSince: aloneSince, holds: holds, hasNews: !candidates.isEmpty, in: rows, to: now)
         if isAlone { lastAlone = now }
         for notice in restarts.advance(isAlone: isAlone, to: now) { show(notice: notice) }
-        isCutOff = isAlone && !candidates.isEmpty && missesMostNodes
-        if isCutOff { lastCutOff = now }
         for subject in candidates.keys.sorted() { consider(subject, at: now) }
         if !isAlone, knowsState { yieldToCluster(at: now, time: time) }
         for node in pauses.nodes { updatePause(of: node, at: now) }
@@ -243,27 +243,16 @@ struct FleetTable: Sendable {
         }
         guard var change = own.message else { return }
         change.scope = .local
+        if self[subject].common.verdict != .new { isolation.limitToTimeAlone(&change) }
         show(change, of: subject, at: now)
         if self[subject].common.verdict == change.to { overruled.remove(subject) } else { overruled.insert(subject) }
     }
 
     private func hesitates(toShow own: OwnTransition, of subject: Subject, since: Instant, at now: Instant) -> Bool {
         if own.isJob { return false }
-        // When the network of a detector returns, its nodes connect one by one.
-        if own.to == .suspected, now - lastCutOff < SelfObservation.reconnectionTime { return true }
+        if own.to == .suspected, isolation.awaitsNodes(at: now) { return true }
         let changesSuspicion = own.to == .suspected || self[subject].shown.verdict == .suspected
         return changesSuspicion && now - since < Self.hesitation
-    }
-
-    /// Nodes that are known to be down do not count.
-    private var missesMostNodes: Bool {
-        let verdicts = rows.all.compactMap { row -> Verdict? in
-            guard let own = row.own?.transitions[0], !own.isJob, row.levels[0].shown.verdict != .suspected else {
-                return nil
-            }
-            return own.to
-        }
-        return verdicts.count { $0 == .suspected } > max(1, verdicts.count(where: \.isUp))
     }
 
     /// Ends the exceptions of the rules 2 and 5.

@@ -17,13 +17,6 @@ struct OwnRestarts: Sendable {
 
     private var restarts: [NodeIdentity: Restart] = [:]
 
-    /// A restart after a hold makes the held time an outage. But this detector may have been the only one that missed the node.
-    static func withoutHeldTime(_ event: EventMessage) -> EventMessage {
-        guard case .notice(var notice) = event else { return event }
-        notice.numbers["held_seconds"] = nil
-        return .notice(notice)
-    }
-
     /// Ignores events that are no restarts.
     mutating func note(own event: EventMessage, isShown: Bool, at now: Instant) {
         guard let node = event.node, let life = PresentLife(event), life.incarnation != nil else { return }

@@ -234,6 +234,7 @@ struct ClusterPart: Sendable {
                 effects.journal.append(.events([event]))
             } else if !event.isForOtherHistories {
                 member.notices.note(common: event, at: now)
+                member.notices.dropFailure(quotedIn: event, own: member.table)
                 member.table.receive(common: event, at: now)
             }
         }
@@ -266,7 +267,8 @@ struct ClusterPart: Sendable {
         nextTick = now + .seconds(1)
         let isAlone = standing.isAlone(at: now)
         sharing.advance(isComplete: participation.takesPart && member.view.missingMembers.isEmpty, to: now, time: time)
-        member.table.advance(isAlone: isAlone, to: now, time: time)
+        let aloneSince = isAlone ? clock.time(of: standing.currentAt) : nil
+        member.table.advance(aloneSince: aloneSince, holds: member.registration.holds, to: now, time: time)
         // Labels that only this detector has heard go to etcd first.
         if participation.takesPart, member.notices.pending.isEmpty {
             member.requests += member.table.dequeueMissedLabels(at: now)

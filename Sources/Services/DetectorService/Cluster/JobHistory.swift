@@ -23,11 +23,21 @@ package struct JobHistory: Hashable, Sendable {
 
     package init(of node: NodeAnnouncement) { self.node = node }
 
-    /// Whether the job has said goodbye since its last success, and since the last downtime. A detector may still have an excuse
-    /// from before that goodbye, which no longer counts.
-    fileprivate func isJustBack(listeningSince: Int64?) -> Bool {
-        guard let last = pings.last(where: { [.alive, .leaving].contains($0.ping.report) }) else { return false }
-        return last.ping.report == .leaving && last.time > listeningSince ?? .min
+    /// When the job said goodbye, if it has not succeeded since.
+    private var lastGoodbye: Int64? {
+        let last = pings.last { [.alive, .leaving].contains($0.ping.report) }
+        return last?.ping.report == .leaving ? last?.time : nil
+    }
+
+    /// Whether a detector's own copy of the job excuses a run that the result of this history still awaits.
+    /// A goodbye ends the excuses from before it.
+    fileprivate func lacksExcuse(of own: SharedJob, in result: SharedJob, listeningSince: Int64?) -> Bool {
+        guard let listeningSince else {
+            // The detector has caught up, so each downtime that it still counts was one of the whole cluster.
+            return lastGoodbye == nil && own.hasExcuse(missingIn: result, listeningSince: .max)
+        }
+        if let lastGoodbye, lastGoodbye > listeningSince { return false }
+        return own.hasExcuse(missingIn: result, listeningSince: listeningSince)
     }
 
     fileprivate func lacksPings(of own: SharedJob) -> Bool {
@@ -40,7 +50,8 @@ package struct JobHistory: Hashable, Sendable {
 extension WatchedFleet {
     /// Makes a job what its history says. Past pings cause no events: only the result does.
     ///
-    /// - Parameter listeningSince: Since when some detector has always listened, in Unix nanoseconds; nil except while this detector catches up with etcd.
+    /// - Parameter listeningSince: Since when some detector has always listened, in Unix nanoseconds. It is nil once this detector
+    ///   has caught up with etcd.
     /// - Returns: Whether the job has changed.
     mutating func replay(_ history: JobHistory, listeningSince: Int64?, at now: Instant) -> Bool {
         let node = history.node
@@ -57,9 +68,7 @@ extension WatchedFleet {
             return own != nil
         }
         guard !isNews(inPing: node) || announce(node, at: now) else { return false }
-        if !history.isJustBack(listeningSince: listeningSince),
-            own?.hasExcuse(missingIn: job, listeningSince: listeningSince ?? .max) == true
-        {
+        if let own, history.lacksExcuse(of: own, in: job, listeningSince: listeningSince) {
             sharing?.report(.jobChanged(node.identity, isGone: false))
             return false
         }

@@ -100,9 +100,22 @@ import Testing
     @Test func `page for a long hold that all have`() throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
         try history.wait(60)
-        for member in history.members { member?.member?.isCutFromNodes = true }
+        for node in history.nodes.indices { history.stop(node) }
         try history.wait(90)
-        #expect(history.story.contains { $0.contains("fell silent at once") })
+        let messages = history.story.filter { $0.contains("fell silent at once") }
+        let ofSingle = messages.count { $0.contains("single sends") }
+        #expect(ofSingle > 0 && messages.count == 2 * ofSingle, "\(messages)")
+    }
+
+    @Test func `say that they miss most nodes if they hold them without etcd`() throws {
+        let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
+        try history.wait(60)
+        for member in history.members { member?.member?.etcd.isCut = true }
+        for node in history.nodes.indices { history.stop(node) }
+        try history.wait(60)
+        for member in history.members {
+            #expect(member?.problems.contains { $0.text.contains("misses most nodes") } == true)
+        }
     }
 
     @Test func `let another one send what the sender cannot deliver`() throws {
@@ -186,7 +199,7 @@ import Testing
             let drawn = (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map { first &+ $0 }
             let onceFailed: [UInt64] = [
                 33, 62, 66, 72, 75, 80, 95, 120, 148, 149, 237, 253, 290, 343, 351, 371, 381, 433, 480, 543, 551, 556,
-                608, 828, 834, 852, 980, 1071, 1262, 1362,
+                608, 828, 834, 852, 980, 1071, 1262, 1362, 1385, 1480, 1594, 1599, 1924,
             ]
             let withoutHolds: [UInt64] = Array(0..<24)
             for seed in drawn + withoutHolds + onceFailed {

@@ -21,8 +21,6 @@ final class TwinHistory {
         var pages: [String: [Int]] = [:]
         var briefPages: Set<String> = []
     }
-    /// Seconds by which the figures of availability may differ.
-    private static let maxDelay = 10
     private static let warmUp = 45
     private static let episode = 150
 
@@ -44,15 +42,10 @@ final class TwinHistory {
     /// Each answer that a client has lost makes it send a ping twice.
     private var hasLostAnswers = false
     private var hanging: Set<NodeIdentity> = []
-    /// By the start of an episode, the detector that has lost etcd in it, and whether a timeout was tuned in it.
-    private var withoutEtcd: [Int: String] = [:]
-    private var tunedEpisodes: Set<Int> = []
+    private var allowances = TwinAllowances()
     private var startOfEpisode = 0
     /// The ids of the incidents that a detector has reported alone, and has then lost with its disk. A chat gets no end for them.
     private var lostIncidents: Set<String> = []
-    /// By the start of an episode, the seconds in which each job was still being learned. etcd has no verdict for that time, so a
-    /// detector that was away does not know it.
-    private var learningTimes: [Int: [String: Int]] = [:]
     /// Forwarded pings, whose senders have no answer yet.
     private var inFlight: [(ping: PendingPing, until: Instant)] = []
     private(set) var story: [String] = []
@@ -132,9 +125,11 @@ final class TwinHistory {
             victim = members.firstIndex { $0?.member?.part.standing.isSender == true } ?? victim
         }
         startOfEpisode = second
-        if fault == .cutFromEtcd || fault == .silentWatch { withoutEtcd[second] = "d\(victim)" }
         let begin = draw(0..<35)
         let end = begin + draw(1..<(fault.maxDelay > 10 ? 90 : 35))
+        if fault == .cutFromEtcd || fault == .silentWatch {
+            allowances.withoutEtcd[second] = ("d\(victim)", end - begin)
+        }
         let clockError = Duration.seconds(draw([-7200, -300, 20, 300, 7200]))
         var folder = fault == .restored && !backups.isEmpty ? backups[victim] : WholeDetector.Folder()
         backups = members.compactMap { $0?.backup }
@@ -144,6 +139,7 @@ final class TwinHistory {
                 if fault == .killed || fault == .startedWithWrongClock { folder = members[victim]?.kill() ?? folder }
                 if fault == .emptied || fault == .restored { noteLossOfDisk(of: victim) }
                 if [.killed, .emptied, .restored, .startedWithWrongClock].contains(fault) {
+                    allowances.tiedNodes[startOfEpisode] = Set(allowances.unknownToOne.map(\.description))
                     members[victim] = nil
                     if clients.contains(where: { !$0.messages.isEmpty }) { hasLostAnswers = true }
                 }
@@ -153,10 +149,12 @@ final class TwinHistory {
                 give(members[victim], fault, clockError: clockError)
             } else if tick == end {
                 if end - begin > 12, members[victim]?.member?.clockError == clockError { judgeClock(of: victim) }
+                if fault == .emptied { allowances.unknownToOne.formUnion(stopped.filter { $0.group == "web" }) }
                 members[victim] = try members[victim] ?? start(victim, in: folder)
                 give(members[victim], nil, clockError: .zero)
             }
             if tick == 15 { try act() }
+            allowances.unknownToOne.formIntersection(stopped)
             try step()
         }
         judge(maxDelay: fault.maxDelay)
@@ -217,8 +215,8 @@ final class TwinHistory {
             stopped.insert(identity)
             clients[2].messages.append(.request(Ping(.leaving, of: node)))
         case 5:
-            tunedEpisodes.insert(startOfEpisode)
-            let policy = try draw([Policy(parsing: "timeout=30s"), nil])
+            allowances.tunedEpisodes.insert(startOfEpisode)
+            let policy = try draw([Policy(parsing: "timeout=\(TwinAllowances.longTimeout)s"), nil])
             let change: SharedChange =
                 policy.map { .put(.tuning(level: "suspect", .group("web"), $0)) }
                 ?? .remove(.tuning(level: "suspect", .group("web")))
@@ -273,7 +271,7 @@ final class TwinHistory {
         for detector in all { detector.run.fleet.advance(to: server.now) }
         for job in nodes.suffix(2)
         where single.run.detector.status(of: job.key, at: server.now)?.levels[0].verdict == .learning {
-            learningTimes[startOfEpisode, default: [:]]["\(job.identity)", default: 0] += 1
+            allowances.learningTimes[startOfEpisode, default: [:]]["\(job.identity)", default: 0] += 1
         }
         while turn(), server.now < end { server.now = server.now + .milliseconds(50) }
         server.now = end
@@ -326,10 +324,7 @@ final class TwinHistory {
             let figures = try all.map { try $0.availability(from: from, for: .seconds(Self.episode)) }
             for (member, found) in zip(all, figures).dropFirst() {
                 for node in nodes.map(\.identity.description) {
-                    // A detector without etcd misses the pings that go to the others, and a timeout that is tuned to 30 s.
-                    let lacksNews =
-                        withoutEtcd[start] == member.name && (node.hasPrefix("jobs/") || tunedEpisodes.contains(start))
-                    let tolerance = (lacksNews ? 30 : Self.maxDelay) + (learningTimes[start]?[node] ?? 0)
+                    let tolerance = allowances.secondsOfHistory(of: node, at: member.name, inEpisode: start)
                     let times = [found[node], figures[0][node]].map { each in
                         [each?.trusted, each?.suspected, each?.paused, each?.unknown].map { Int($0 ?? 0) }
                     }
@@ -378,7 +373,8 @@ final class TwinHistory {
         let brief = exchange(&sides[0].briefPages, with: [])
         for (node, times) in wanted {
             guard let due = times.dropFirst(brief.contains(node) ? 1 : 0).first else { continue }
-            expect(found[node]?.first ?? .max <= due + maxDelay, true, "\(node) is paged in time")
+            let latest = due + maxDelay + allowances.timeToBreakTie(on: node, inEpisode: startOfEpisode)
+            expect(found[node]?.first ?? .max <= latest, true, "\(node) is paged in time")
         }
         for (node, times) in found {
             expect(times.count <= (wanted[node]?.count ?? 0) + 1, true, "at most one repeated page for \(node)")

@@ -1,0 +1,37 @@
+import PhiAccrual
+
+/// What three detectors with faults cannot know as soon as a single one without, and by how many seconds they may therefore differ.
+///
+/// An episode is known by the second in which it starts.
+struct TwinAllowances {
+    /// The timeout in seconds that an operator may tune.
+    static let longTimeout = 30
+    /// Seconds by which the figures of availability may always differ.
+    private static let usualDifference = 10
+
+    /// By episode, the detector that has lost etcd in it, and for how long.
+    var withoutEtcd: [Int: (name: String, seconds: Int)] = [:]
+    var tunedEpisodes: Set<Int> = []
+    /// By episode, the seconds in which each job was still being learned. etcd has no verdict for that time, so a detector that was
+    /// away does not know it.
+    var learningTimes: [Int: [String: Int]] = [:]
+    /// The nodes that have been silent since a detector lost its disk. That detector has no vote on them.
+    var unknownToOne: Set<NodeIdentity> = []
+    /// By episode, the nodes that were unknown to one detector when a detector was restarted.
+    var tiedNodes: [Int: Set<String>] = [:]
+
+    /// A restarted detector trusts a node for one more timeout. If only one other detector knows the node, the votes are even for so long.
+    func timeToBreakTie(on node: String, inEpisode episode: Int) -> Int {
+        tiedNodes[episode]?.contains(node) == true && !tunedEpisodes.isEmpty ? Self.longTimeout : 0
+    }
+
+    func secondsOfHistory(of node: String, at detector: String, inEpisode episode: Int) -> Int {
+        var seconds = Self.usualDifference
+        // A detector without etcd misses the pings that go to the others, and a timeout that is tuned.
+        if let away = withoutEtcd[episode], away.name == detector {
+            if tunedEpisodes.contains(episode) { seconds = Self.longTimeout }
+            if node.hasPrefix("jobs/") { seconds = max(Self.longTimeout, away.seconds) }
+        }
+        return seconds + (learningTimes[episode]?[node] ?? 0) + timeToBreakTie(on: node, inEpisode: episode)
+    }
+}
