@@ -5,7 +5,7 @@ extension StateStore {
     /// Opens the state store in a folder, or creates one.
     ///
     /// Damaged files are moved aside. If events that subscribers saw may be missing, a new log begins; learned state,
-    /// tuned policies, and pauses are kept. `StoreContents.warnings` reports both.
+    /// labels, tuned policies, and pauses are kept. `StoreContents.warnings` reports both.
     ///
     /// - Parameters:
     ///   - path: A folder that no other service uses; created if it does not exist.
@@ -52,7 +52,7 @@ private struct StoreRecovery {
         journal = try EventJournal(folder.journal, in: folder.path)
         let isJournalWhole: Bool
         (lastRecord, isJournalWhole) = try file.catchUp(with: journal, keeping: history)
-        let (last, log) = try file.read { (try $0.logHeader(), try EventTable($0).contents()) }
+        let (last, events) = try file.read { (try $0.logHeader(), try EventTable($0).contents()) }
 
         var incompleteReason = last?.incompleteReason(boot: boot, isComplete: isComplete)
         switch folder.lastRecord {
@@ -63,7 +63,7 @@ private struct StoreRecovery {
             incompleteReason = "the number of the old log's last record cannot be read, so its end may be missing"
         case .unknown, .number: break
         }
-        if log == nil || !isJournalWhole { incompleteReason = "some stored events cannot be read" }
+        if !events.isWhole || !isJournalWhole { incompleteReason = "some stored events cannot be read" }
         if last == nil, isComplete { incompleteReason = "the state store has no old log" }
         if last != nil, OriginFile(in: folder.path).isCopy {
             incompleteReason = "the state directory was restored or copied, so subscribers may have seen later events"
@@ -83,7 +83,13 @@ private struct StoreRecovery {
             try database.put(header, into: "meta")
         }
         try journal.removeAll()
-        if !isNew, let log { (found.log, found.lastEvents, eventsBeforeLog) = log }
+        if isNew {
+            found.lastEventsOfFormerLog = events.state
+        } else {
+            found.log = events.log
+            found.lastEvents = events.state
+            eventsBeforeLog = events.olderCount
+        }
         found.observedUntil = try file.read { try $0.number(in: "observed") }.map { Int64(clamping: $0) }
         try restoreOperatorChanges()
     }

@@ -10,6 +10,8 @@ package struct StoreContents: Sendable {
     package internal(set) var log: [PackedEvent] = []
     /// The last event of each topic since the log began, in order, without those of forgotten nodes.
     package internal(set) var lastEvents: [PackedEvent] = []
+    /// If a new log has begun, the readable `lastEvents` of the one before. Only they have the labels of nodes that announce nothing.
+    package internal(set) var lastEventsOfFormerLog: [PackedEvent] = []
     package internal(set) var tunings: [Tuning] = []
     package internal(set) var pauses: [StoredPause] = []
     package internal(set) var selectionPauses: [StoredSelectionPause] = []
@@ -32,6 +34,11 @@ package struct StoreContents: Sendable {
 extension StoreContents {
     /// Gives the last transitions of living nodes their present life and labels. The store keeps those transitions as they were published.
     package mutating func updateStateWithPresentLives() {
+        Self.update(&lastEvents, with: lives)
+        Self.update(&lastEventsOfFormerLog, with: lives)
+    }
+
+    private static func update(_ lastEvents: inout [PackedEvent], with lives: [NodeKey: StoredLife]) {
         // By the topics of the nodes' notices.
         var laterLabels: [FeedTopic: [String: String]] = [:]
         var packer = EventPacker()

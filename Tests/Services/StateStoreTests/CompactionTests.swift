@@ -42,8 +42,8 @@ import Testing
             scratch = copy
             try #require(restart.found.state == state.values.sorted { $0.sequence < $1.sequence })
             try #require(restart.found.events == published.suffix(capacity))
-            let stored = try #require(try EventTable(Database(path: scratch.database)).contents())
-            try #require(stored.olderCount < 2 * state.count + capacity + 300)
+            let stored = try EventTable(Database(path: scratch.database)).contents()
+            try #require(stored.isWhole && stored.olderCount < 2 * state.count + capacity + 300)
         }
     }
 }

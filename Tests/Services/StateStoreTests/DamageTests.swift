@@ -68,6 +68,14 @@ import Testing
         #expect(try scratch.open(at: 5000).found.epoch == 5000)
     }
 
+    @Test(arguments: ["-last", "9223372036854775807"])
+    func `whose last block has a wrong key starts a new log`(key: String) throws {
+        let scratch = try prepared()
+        try scratch.execute("UPDATE event_blocks SET last = \(key) WHERE last = 300")
+        let found = try scratch.open(at: 5000).found
+        #expect(found.epoch == 5000 && found.lastEventsOfFormerLog.count == 40)
+    }
+
     @Test(arguments: cases(1...60 as ClosedRange<UInt64>, quicklyOneIn: 4))
     func `never yields data that was not written`(seed: UInt64) throws {
         let scratch = try prepared()

@@ -63,7 +63,8 @@ struct RecoveredState {
     /// The last event of a level that no longer exists may have labels that were replaced since.
     func labels(of configuration: ServiceConfiguration) -> NodeLabels {
         let levels = configuration.levels.map(\.name)
-        return NodeLabels(in: (kept?.found.lastEvents ?? []).lazy.map(\.unpacked)) { $0.map(levels.contains) ?? false }
+        let events = kept.map { $0.found.lastEventsOfFormerLog + $0.found.lastEvents } ?? []
+        return NodeLabels(in: events.lazy.map(\.unpacked)) { $0.map(levels.contains) ?? false }
     }
 
     /// The first notices: the end of each hold that was open when the earlier run ended.

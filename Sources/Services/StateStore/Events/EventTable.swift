@@ -14,6 +14,17 @@ struct EventTable {
         let events: [PackedEvent]?
     }
 
+    /// What can be read of the table.
+    struct Contents {
+        var log: [PackedEvent] = []
+        /// The last event of each topic, in order.
+        var state: [PackedEvent] = []
+        /// The number of stored events before the log.
+        var olderCount = 0
+        /// False if a block is damaged, or the log has gaps.
+        var isWhole = false
+    }
+
     static let eventsPerBlock = 256
     /// Stands for a start of the log that cannot be read. No event has this sequence.
     static let damagedStart: UInt64 = 0
@@ -89,24 +100,25 @@ struct EventTable {
         return events
     }
 
-    /// Nil if a block is damaged, or the log has gaps. `olderCount` is the number of stored events before the log.
-    func contents() throws -> (log: [PackedEvent], state: [PackedEvent], olderCount: Int)? {
+    func contents() throws -> Contents {
         let first = try firstSequence()
-        var log: [PackedEvent] = []
+        var contents = Contents()
         var state = LastEvents<PackedEvent>()
-        var olderCount = 0
-        var isReadable = true
+        var readableBlocks = 0
         try forEachBlock { block in
-            guard let events = block.events else { return isReadable = false }
+            guard let events = block.events else { return }
+            readableBlocks += 1
             for event in events {
                 state.apply(event, keeping: event)
-                if event.sequence < first { olderCount += 1 } else { log.append(event) }
+                if event.sequence < first { contents.olderCount += 1 } else { contents.log.append(event) }
             }
         }
-        guard isReadable, first == 1 || !log.isEmpty, zip(log, first...).allSatisfy({ $0.sequence == $1 }) else {
-            return nil
-        }
-        return (log, state.values.sorted { $0.sequence < $1.sequence }, olderCount)
+        contents.state = state.values.sorted { $0.sequence < $1.sequence }
+        // A block with a damaged key may be outside of the range that was read.
+        let blocks = try database.integer(of: "SELECT count(*) FROM event_blocks") ?? 0
+        let hasGaps = zip(contents.log, first...).contains { $0.sequence != $1 }
+        contents.isWhole = readableBlocks == blocks && !hasGaps && (first == 1 || !contents.log.isEmpty)
+        return contents
     }
 }
 
