@@ -50,7 +50,8 @@ def rate(run: Run) -> None:
     delay = max(each["received"] - datetime.fromisoformat(each["at"]).timestamp() for each in missed)
     false = [each for each in events if each["to"] == "suspected" and each["group"] != "missed"]
     print(f"  new names {names:.0f}/s, of which {refused} were refused; suspicions arrived at most {delay * 1000:.0f} ms late; {len(false)} false ones")
-    run.expect(run.short or statistics.median(ratios) >= 0.7 and not false and delay < 0.5, "a ratio of 0.7, and verdicts that are right and in time")
+    # Unlike /livez, each ping waits for a write to the state store.
+    run.expect(run.short or statistics.median(ratios) >= 0.4 and not false and delay < 0.5, "a ratio of 0.4, and verdicts that are right and in time")
 
 
 def midnight(run: Run) -> None:

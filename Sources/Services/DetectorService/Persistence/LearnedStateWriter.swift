@@ -6,7 +6,7 @@ import StateStore
 struct LearnedStateWriter {
     private var schedule: LearnedStateSchedule
     private let links: ServiceLinks
-    /// How often each job was persisted since an instant of the last second, or since its verdict has changed.
+    /// How often each job was due to be persisted since an instant of the last second, or since its verdict has changed.
     private var persistedJobs: (counts: [NodeKey: Int], since: Instant)
     /// The jobs that have sent a ping to this run of the service.
     private var jobs: Set<NodeKey> = []
@@ -42,7 +42,10 @@ struct LearnedStateWriter {
         for key in jobs.dropFirst(Self.jobsAtOnce) { schedule.note(key) }
     }
 
-    /// Persists jobs at once, each a few times a second at most: the next ping may be a month away.
+    /// Persists jobs at once, because the next ping may be a month away.
+    ///
+    /// A client that waits for its answer cannot send faster than the store writes. Other pings can, so their job is written at once
+    /// only a few times a second, and then with the next page.
     /// - Parameter receipts: They are held until that is done, and until the events so far are persisted.
     mutating func persist<Model>(
         pinged: [NodeKey], of fleet: inout WatchedFleet<Model>, holding receipts: [PingReceipt]
@@ -50,10 +53,16 @@ struct LearnedStateWriter {
         let now = links.now
         if now - persistedJobs.since >= .seconds(1) { persistedJobs = ([:], now) }
         jobs.formUnion(pinged.filter { fleet.detector.knows($0) })
-        let keys = Set(pinged).filter { persistedJobs.counts[$0, default: 0] < Self.maxWritesOfJobPerSecond }
-        guard !keys.isEmpty else { return }
-        for key in keys { persistedJobs.counts[key, default: 0] += 1 }
-        persist(schedule.persist(Array(keys), of: fleet.detector.inspector, at: now), of: Model.self)
+        var keys: [NodeKey] = []
+        for key in Set(pinged) {
+            persistedJobs.counts[key, default: 0] += 1
+            if receipts.isEmpty, persistedJobs.counts[key, default: 0] > Self.maxWritesOfJobPerSecond {
+                schedule.note(key)
+            } else {
+                keys.append(key)
+            }
+        }
+        persist(schedule.persist(keys, of: fleet.detector.inspector, at: now), of: Model.self)
         guard !receipts.isEmpty else { return }
         links.publisher.put(.learned(.holding(receipts)))
         links.publisher.put(.reading { _ in withExtendedLifetime(receipts) {} })

@@ -10,7 +10,11 @@ extension SystemTests {
         }
 
         @Test func `include a restore, and a folder that is copied back`() async throws {
-            try await TestBed.run("receivers/chores", parts: ["later_alerts", "copies"])
+            try await TestBed.run("receivers/chores", parts: ["later_alerts", "copies", "labels_in_new_log"])
+        }
+
+        @Test func `lose no answered ping to a kill`() async throws {
+            try await TestBed.run("receivers/chores", parts: ["quick_pings"])
         }
 
         @Test func `lose nothing to a program that locks the database`() async throws {

@@ -176,6 +176,34 @@ def copies(run):
     site.program.line("restored or copied")
 
 
+def labels_in_new_log(run):
+    """jobs and dead nodes announce nothing, and keep their labels when a new event log begins"""
+    site = Site(run)
+    site.up("db/a", labels=b'{"team":"db"}')
+    site.end("db/a", labels=b'{"team":"db"}')
+    assert get(site.address, "/beat/jobs/backup?every=1d&label=team=db")[0] == 200
+    until("both nodes", lambda: set(states(site)) == {"db/a", "jobs/backup"} and states(site)["db/a"] == "suspected")
+    stop(site)  # This saves the new nodes.
+    site.start()
+    site.phi("backup", "whole")
+    stop(site)
+    assert attempt(run, "restore", "whole", "--state=state")[0] == 0
+    site.start()
+    assert [node.get("labels") for node in site.get("nodes")["nodes"]] == [{"team": "db"}] * 2
+    assert [event["labels"] for event in site.get("log")["events"] if event.get("node") == "backup"] == [{"team": "db"}] * 2
+
+
+def quick_pings(run):
+    """each ping that has got its answer survives a kill, however many a job sends in a second"""
+    site = Site(run)
+    for step in ("/start", ""):
+        for number in range(6):
+            assert get(site.address, f"/beat/jobs/backup{step}?every=1d&rid={number}")[0] == 200
+    site.kill()
+    site.start()
+    assert site.phi("explain", "jobs/backup", "--json").count('"succeeded"') == 6
+
+
 def outage(run, begin, end):
     receiver = Receiver(run)
     site = Site(run, "incidents: {after: 0s}", receiver.notify, name="disk/state")
@@ -234,4 +262,4 @@ def full_disk(run):
     outage(run, lambda: subprocess.run(["cp", "/dev/zero", disk / "ballast"], capture_output=True, check=False), lambda: os.remove(disk / "ballast"))
 
 
-Run(__doc__).main(example, later_alerts, copies, locked, locked_at_start, full_disk)
+Run(__doc__).main(example, later_alerts, copies, labels_in_new_log, quick_pings, locked, locked_at_start, full_disk)
