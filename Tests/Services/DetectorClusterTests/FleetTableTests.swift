@@ -1,4 +1,5 @@
 import HeartbeatProtocol
+import Incidents
 import PhiAccrual
 import Testing
 
@@ -79,11 +80,16 @@ extension EventMessage {
     }
 
     @discardableResult
-    private mutating func decide(_ verdict: Verdict, on name: String, at second: Int) throws -> EventMessage {
+    private mutating func decide(_ verdict: Verdict, on name: String, at second: Int, held: Double? = nil) throws
+        -> EventMessage
+    {
         let node = try NodeIdentity(writtenAs: name)
         var change = TransitionMessage(about: node, level: "suspect")
         change.to = verdict
         change.place.at = Timestamp(virtual: instant(second))
+        change.hold = held.map {
+            .init(began: Timestamp(virtual: instant(second - Int($0))), reason: "group-silent", heldSeconds: $0)
+        }
         var local = LocalNode(levels: 1)
         var packer = OwnTransition.Packer()
         local.apply(change, level: 0, packer: &packer, at: instant(second))
@@ -108,11 +114,14 @@ extension EventMessage {
         #expect(table.isolation.isCutOff == !isReported)
     }
 
-    @Test(arguments: [(50, 100), (104, 104)])
-    mutating func `dates no suspicion before it lost etcd`(suspected: Int, shown: Int) throws {
-        try decide(.suspected, on: "small/n0", at: suspected)
+    @Test(
+        arguments: [(50, nil, 100), (50, 30, 100), (104, nil, 104), (104, 3, 101), (104, 30, 100)]
+            as [(Int, Double?, Int)])
+    mutating func `dates no outage before it lost etcd`(suspected: Int, held: Double?, start: Int) throws {
+        try decide(.suspected, on: "small/n0", at: suspected, held: held)
         stayAlone(holding: [])
-        #expect(table.dequeueEvents().map(\.place.at) == [Timestamp(virtual: instant(shown))])
+        let shown = table.dequeueEvents().compactMap(\.transition).compactMap { NodeVerdict($0) }
+        #expect(shown.map(\.since) == [Timestamp(virtual: instant(start))])
     }
 
     @Test(arguments: [("small", true), ("large", false)])

@@ -266,6 +266,14 @@ extension ClusterMember {
         return operations + (isPresent ? [.delete(keys.presence(node))] : [])
     }
 
+    /// The time of a hold counts as a part of the outage. But if the cluster had no hold, this detector may have been cut off.
+    private func withoutOwnHold(_ evidence: TransitionMessage) -> TransitionMessage {
+        guard let hold = evidence.hold, view.holds.isEmpty, table.lastCommonHold < hold.began else { return evidence }
+        var evidence = evidence
+        evidence.hold = nil
+        return evidence
+    }
+
     /// The record after the verdicts that this detector can explain, and their events.
     private func verdicts(
         on node: NodeIdentity, _ ballot: ClusterBallot, isOver: Bool, _ events: inout EventWriter
@@ -301,7 +309,7 @@ extension ClusterMember {
                 // A detector that has not reached a later level yet has no news of the node.
                 level == 0 || before == .new || motion.verdict != .trusted || record[0] == .trusted
             else { continue }
-            let evidence = local?.transitions[level]?.message
+            let evidence = local?.transitions[level]?.message.map(withoutOwnHold)
             record.verdicts[level] = motion.verdict
             record.timeouts[level] = evidence?.threshold.seconds ?? record.timeouts[level]
             let event = events.transition(

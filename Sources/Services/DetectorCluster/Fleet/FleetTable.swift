@@ -10,10 +10,11 @@ import PhiAccrual
 ///
 /// 1. Usually it is the common verdict.
 /// 2. The cluster does not vote on a node that is still being learned. Such a node is shown as `learning`.
-/// 3. A detector that has not been able to use etcd for 5 s is *alone*. Its suspicions, and its other verdicts that are later than
-///    the common ones, then overrule. It waits 3 s before it begins or ends a suspicion. If it suspects or holds most nodes, it is more
-///    likely cut off itself, and shows no suspicion until they have been back for 5 s. Of the suspicions of jobs, it shows only reported
-///    failures, because a run that it misses may have gone to another detector.
+/// 3. A detector is *alone* if etcd has failed it for 5 s, or has not answered for 30 s. Its suspicions, and its other verdicts that are
+///    later than the common ones, then overrule, but not for the time before. It waits 3 s before it begins or ends a suspicion.
+///    If most nodes are suspected, or are in a group that fell silent at once, the detector is more likely cut off itself (`Isolation`).
+///    It then shows no suspicion until they have been back for 5 s. Of the suspicions of jobs, it shows only reported failures, because
+///    a run that it misses may have gone to another detector.
 /// 4. A verdict from an etcd that was restored is older than the shown one, which overrules it.
 /// 5. A verdict overrules until the cluster agrees with this detector, or has had time to do so. Otherwise a dead node would seem back
 ///    for a moment. A suspicion also ends when an operator forgets the node at another detector.
@@ -54,6 +55,8 @@ struct FleetTable: Sendable {
     private(set) var isolation = Isolation()
     /// False until the cluster's state was read.
     private(set) var knowsState = false
+    /// When a hold of the cluster last began or ended.
+    private(set) var lastCommonHold = Timestamp(unixNanoseconds: .min)
 
     private let levels: [String]
     /// The own verdicts that may have to overrule, and since when.
@@ -123,6 +126,7 @@ struct FleetTable: Sendable {
 
     private mutating func apply(common event: EventMessage, at now: Instant) {
         missedLabels.note(common: event, in: rows, at: now)
+        if event.kind == .hold { lastCommonHold = event.place.at }
         guard case .transition(let change) = event else {
             show(notice: event)
             guard event.amendment == .forgotten, let node = event.node, rows[node]?.levels[0].shown.verdict != .trusted

@@ -35,9 +35,13 @@ struct Isolation: Sendable {
 
     /// An own verdict must not rewrite the time for which the cluster had a verdict.
     func limitToTimeAlone(_ change: inout TransitionMessage) {
-        guard let aloneSince, change.place.at < aloneSince else { return }
-        change.place.at = aloneSince
-        change.hold = nil
+        guard let aloneSince else { return }
+        change.place.at = max(change.place.at, aloneSince)
+        // The time of a hold counts as a part of the outage.
+        guard var hold = change.hold else { return }
+        let timeAlone = change.place.at.unixNanoseconds.subtractingSaturated(aloneSince.unixNanoseconds)
+        hold.heldSeconds = min(hold.heldSeconds, timeAlone.seconds)
+        change.hold = hold
     }
 
     /// A node of a held group counts as missed. Nodes that are known to be down do not count at all.

@@ -107,6 +107,17 @@ import Testing
         #expect(ofSingle > 0 && messages.count == 2 * ofSingle, "\(messages)")
     }
 
+    @Test func `count the time of a hold that all have had as an outage`() throws {
+        let history = try TwinHistory(seed: 1, hold: HoldRule())
+        try history.wait(60)
+        for node in 0..<10 { history.stop(node) }
+        try history.wait(60)
+        for member in history.members {
+            let times = try member?.availability(from: Instant(nanoseconds: 0), for: .seconds(120))
+            #expect(times?["web/n0"]?.suspected ?? 0 > 50)
+        }
+    }
+
     @Test func `say that they miss most nodes if they hold them without etcd`() throws {
         let history = try TwinHistory(seed: 1, hold: HoldRule(maxDuration: .seconds(120)))
         try history.wait(60)
@@ -199,7 +210,7 @@ import Testing
             let drawn = (0..<(Soak.isFull ? 1000 : 24) as Range<UInt64>).map { first &+ $0 }
             let onceFailed: [UInt64] = [
                 33, 62, 66, 72, 75, 80, 95, 120, 148, 149, 237, 253, 290, 343, 351, 371, 381, 433, 480, 543, 551, 556,
-                608, 828, 834, 852, 980, 1071, 1262, 1362, 1385, 1480, 1594, 1599, 1924,
+                608, 828, 834, 852, 980, 1071, 1114, 1262, 1362, 1385, 1480, 1594, 1599, 1924,
             ]
             let withoutHolds: [UInt64] = Array(0..<24)
             for seed in drawn + withoutHolds + onceFailed {
