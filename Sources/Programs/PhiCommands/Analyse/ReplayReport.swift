@@ -131,7 +131,7 @@ struct ReplayReport: Encodable {
         let read =
             "Phi replayed \(counted(quality.samples, "heartbeat")) of \(counted(quality.nodes, "node")) over \(findings.seconds.formattedDuration)."
         let crash = quality.medianTimeout.map {
-            "The mean timeout\(quality.nodes > 1 ? " of the median node" : "") was \($0.formattedDuration), so a silent crash would take about that long to find."
+            "The mean timeout\(quality.nodes > 1 ? " of the median node" : "") was \($0.formattedDuration), so Phi would suspect a crashed node about that long after its last heartbeat."
         }
         let sentences = [
             read, suspicions, namesOfDead(restarted: false), namesOfDead(restarted: true), worstNodes, limitOfAlerts,

@@ -14,7 +14,7 @@ struct ForgetCommand: ParsableCommand {
             Examples:
             phi forget edge/edge-1
             phi forget 'edge/old-*'
-            phi forget --group pods --state down
+            phi forget --group pods --state suspected
             """)
 
     @OptionGroup var nodes: NodeOptions
