@@ -1,9 +1,9 @@
-import HeartbeatProtocol
 import Incidents
 import PhiAccrual
 import Testing
 
 @testable import DetectorCluster
+@testable import HeartbeatProtocol
 
 private func instant(_ number: Int) -> Instant { Instant(nanoseconds: 0) + .seconds(number) }
 
@@ -87,8 +87,9 @@ extension EventMessage {
         var change = TransitionMessage(about: node, level: "suspect")
         change.to = verdict
         change.place.at = Timestamp(virtual: instant(second))
-        change.hold = held.map {
-            .init(began: Timestamp(virtual: instant(second - Int($0))), reason: "group-silent", heldSeconds: $0)
+        if let held {
+            change.hold = TransitionMessage.Hold()
+            change.hold?.heldSeconds = held
         }
         var local = LocalNode(levels: 1)
         var packer = OwnTransition.Packer()

@@ -201,7 +201,8 @@ def quick_pings(run):
             assert get(site.address, f"/beat/jobs/backup{step}?every=1d&rid={number}")[0] == 200
     site.kill()
     site.start()
-    assert site.phi("explain", "jobs/backup", "--json").count('"succeeded"') == 6
+    runs = json.loads(site.phi("explain", "jobs/backup", "--json"))["job"]["runs"]
+    assert [each["status"] for each in runs] == ["succeeded"] * 6
 
 
 def outage(run, begin, end):
