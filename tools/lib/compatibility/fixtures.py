@@ -14,7 +14,7 @@ from pathlib import Path
 
 from harness import Failure, free_port, until
 
-from . import layouts, stored_alerts, stored_jobs
+from . import layouts
 from .build import ROOT, Build
 from .peers import FAILURE, INTERVAL, LONG, Node, StagedDetector, teach
 from .receivers import Receivers
@@ -22,6 +22,7 @@ from .scenes import invitations
 from .scenes.of_many import Etcd, busy_cluster
 from .scenes.of_sharing import share
 from .stage import Process, Stage
+from .upgrades import stored_alerts, stored_jobs
 from .web import ping
 
 FIXTURES = ROOT / "Tests/Fixtures"

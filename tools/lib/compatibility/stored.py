@@ -9,7 +9,6 @@ from typing import Any
 
 from harness import free_port, until
 
-from . import stored_alerts, stored_jobs
 from .facts import Facts
 from .fixtures import AGENT, LEVELS, YEAR, unpack, unpack_state, unpacked
 from .peers import Node, StagedDetector, teach
@@ -18,6 +17,7 @@ from .scenes import invitations
 from .scenes.of_many import Etcd, member
 from .scenes.of_sharing import alerting_member
 from .stage import Stage
+from .upgrades import stored_alerts, stored_jobs
 
 NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")
 EVENT_FIELDS = ("kind", "group", "node", "level", "from", "to", "at")

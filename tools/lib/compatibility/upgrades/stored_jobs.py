@@ -9,9 +9,9 @@ from typing import Any
 
 from harness import until
 
-from .peers import StagedDetector
-from .stage import Stage
-from .web import ping
+from ..peers import StagedDetector
+from ..stage import Stage
+from ..web import ping
 
 SETTINGS = {
     "retention": "100000d",

@@ -5,9 +5,9 @@ from collections.abc import Callable
 
 from harness import Program, until
 
-from .peers import FAILURE, GOODBYE, LONG, Node, StagedDetector, teach
-from .receivers import KINDS, Receivers, Request
-from .stage import Stage
+from ..peers import FAILURE, GOODBYE, LONG, Node, StagedDetector, teach
+from ..receivers import KINDS, Receivers, Request
+from ..stage import Stage
 
 RACK = b'{"rack":"2"}'
 SUBJECTS = ["api", "lab/lone", "rack=2"]
