@@ -16,7 +16,7 @@ from harness import Detector, Failure, until
 from . import shapes
 from .stage import PATIENCE, Stage
 
-GOODBYE, LONG, FAILURE = 1, 2, 4
+GOODBYE, LONG, FAILURE, REASON = 1, 2, 4, 8
 INTERVAL = 0.05  # s
 NUMBERS = itertools.count()
 
@@ -95,6 +95,12 @@ class Node:
             frame += struct.pack("<H", len(labels)) + labels
         for socket in self.sockets:
             socket.send(frame)
+
+    def leave(self, back_within: int) -> None:
+        """Says goodbye, and announces a return within so many seconds."""
+        reason = {"reason": "it restarts", "back_within": str(back_within)}
+        self.send(LONG | REASON, step=0, labels=json.dumps(reason).encode())
+        self.send(LONG | GOODBYE)
 
 
 def teach(detector: StagedDetector, samples: int, *nodes: Node) -> None:

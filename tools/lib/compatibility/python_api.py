@@ -1,5 +1,6 @@
 """The public names of the Python package, with the parameters of its functions and the members of its classes."""
 import importlib
+import importlib.util
 import inspect
 import json
 import subprocess
@@ -60,6 +61,8 @@ def describe(folder: str) -> dict[str, str]:
     for name in package.__all__:
         value = getattr(package, name)
         facts.update(of_class(name, value) if inspect.isclass(value) else of_function(name, value))
+    if importlib.util.find_spec(f"{PACKAGE}.testing"):
+        facts.update(of_class("testing.Detector", importlib.import_module(f"{PACKAGE}.testing").Detector))
     return facts
 
 

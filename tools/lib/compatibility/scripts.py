@@ -13,6 +13,7 @@ from .facts import Facts
 from .scenes import (
     of_detector,
     of_files,
+    of_fleets,
     of_incidents,
     of_jobs,
     of_many,
@@ -25,11 +26,13 @@ Result = TypeVar("Result")
 Script = Callable[[Stage], None]
 # With the first release that can run them. The slowest come first.
 SCENES: dict[Script, str] = {
+    of_operators.access: "0.6.0",
     of_operators.suggestions: "0.5.0", of_operators.invitations: "0.5.0", of_operators.filters: "0.5.0", of_sharing.sharing: "0.5.0",
     of_files.comparisons: "0.1.0", of_detector.holds: "0.1.0", of_detector.requests: "0.1.0", of_many.cluster: "0.2.0",
     of_detector.web: "0.2.0", of_detector.events: "0.1.0", of_files.analyses: "0.1.0", of_many.quorum: "0.2.0",
     of_many.gossip: "0.2.0", of_files.variables: "0.1.0", of_files.synthetic: "0.1.0",
     of_incidents.incidents: "0.3.0", of_incidents.messages: "0.3.0", of_jobs.jobs: "0.4.0", of_operators.statuses: "0.5.0",
+    of_jobs.runs: "0.6.0", of_fleets.groups: "0.6.0", of_fleets.members: "0.6.0", of_fleets.selections: "0.6.0",
 }
 # The parts that need an optimised program. They run only if they are named.
 SLOW = (of_files.synthetic.__name__,)

@@ -3,13 +3,15 @@ import base64
 import hashlib
 import json
 
-from harness import Failure, free_port
+from harness import Failure, free_port, until
 
 from ..peers import StagedDetector
 from ..stage import PATIENCE, Stage
 
 PREFIX = "phi1_"
 CHECKSUM_SIZE = 4  # bytes
+ROLES = "state/keys/roles"
+PING_SECRET = "3Jx0m1uGQv6c8ZtYw2bKpA"
 # The arguments of `phi invite` for each kind of invitation.
 KINDS = {"node": "web/one 'jobs/*'", "subscriber": "--subscriber", "operator": "--operator --name laptop --expires 36500d"}
 
@@ -29,6 +31,12 @@ def listed(stage: Stage) -> list[list[str]]:
     """The name and the key of each invitation."""
     rows = stage.run("invite --list --state state").splitlines()[1:]
     return sorted(row.split()[:2] for row in rows)
+
+
+def users(stage: Stage) -> list[list[str]]:
+    """The name and the address of each node that has used an invitation, with the key of that invitation."""
+    rows = json.loads(stage.run("invite --list --json --state state"))["invitations"]
+    return sorted([node["node"], node["address"], row["key"]] for row in rows for node in row["nodes"])
 
 
 def encoded(lines: list[str]) -> str:
@@ -52,6 +60,16 @@ def home(stage: Stage, kind: str) -> dict[str, str]:
     return {"XDG_CONFIG_HOME": str(stage.folder / "homes" / kind), "PHI_INVITATION": ""}
 
 
+def move_homes(stage: Stage) -> str:
+    """Gives the tokens of a fixture a new address, because the stored one may be in use. Returns that address."""
+    address = free_address()
+    for file in stage.folder.glob("homes/*/phi/invitation"):
+        text = file.read_text()
+        token = text.split()[-1]
+        file.write_text(text.replace(token, with_address(token, address)))
+    return address
+
+
 def join_all(stage: Stage) -> dict[str, str]:
     """One user joins with each kind of invitation. Returns their tokens."""
     tokens = {kind: invite(stage, arguments) for kind, arguments in KINDS.items()}
@@ -72,3 +90,23 @@ def rights(detector: StagedDetector) -> dict[str, object]:
         pause = stage.attempt(f"pause web/one --for 1h --timeout {PATIENCE}s", **home(stage, kind))
         found[f"exit status of a pause by the {kind}"] = pause.returncode
     return found
+
+
+def add_secrets(stage: Stage) -> None:
+    """Adds the token in `reader.token`, and a ping secret for the group `site`, to the role files in the state folder."""
+    for name, arguments in (("tokens", "--token reader"), ("pings", f"--ping site --secret {PING_SECRET}")):
+        line = stage.run(f"keygen {arguments}")
+        with (stage.folder / ROLES / name).open("a") as file:
+            file.write(line)
+
+
+def rights_of_secrets(detector: StagedDetector) -> dict[str, object]:
+    """Waits until the secrets of `add_secrets` work. The requests seem to come through a proxy, so that they need a secret."""
+    def status(path: str, **headers: str) -> int:
+        with detector.http(path, Via="1.1 proxy", **headers) as response:
+            return response.status
+
+    token = (detector.stage.folder / "reader.token").read_text().strip()
+    until("the token to work", lambda: status("/api/v1/status", Authorization=f"Bearer {token}") == 200)
+    until("the ping secret to work", lambda: status(f"/ping/{PING_SECRET}/router") == 200)
+    return {"status without the token": status("/api/v1/status"), "status with another ping secret": status(f"/ping/{PING_SECRET[::-1]}/router")}

@@ -10,7 +10,17 @@ from typing import Any
 from harness import until
 
 from ..build import ENVIRONMENT, Build
-from ..peers import FAILURE, GOODBYE, LONG, Feed, Node, StagedDetector, see_event, teach
+from ..peers import (
+    FAILURE,
+    GOODBYE,
+    LONG,
+    REASON,
+    Feed,
+    Node,
+    StagedDetector,
+    see_event,
+    teach,
+)
 from ..stage import Stage
 from ..web import see_metrics, see_route, see_stream
 
@@ -105,6 +115,8 @@ def requests(stage: Stage) -> None:
         stage.see_command("backup", f"phi.backup {detector.asking}")
         copy = {"from": detector.ask("backup")["from"], "cursor": 0}
         until("a part of the backup", lambda: "size" in detector.see("backup", **copy))
+    if stage.build.since("0.6.0"):
+        stage.see("request what-if with a warning", {"warnings": detector.ask("what-if", policy="phi=12", group="lab")["warnings"]})
     changes(stage, detector)
 
 
@@ -162,7 +174,7 @@ def events(stage: Stage) -> None:
         up.send()
         feed.see(code="restarted")
         if stage.build.since("0.3.0"):
-            up.send(LONG | 8, step=0, labels=b'{"reason":"status 503"}')  # for the field 'failure'
+            up.send(LONG | REASON, step=0, labels=b'{"reason":"status 503"}')  # for the field 'failure'
         up.send(LONG | FAILURE)
         feed.see(node="up", cause="failure-reported")
         detector.program.send_signal(signal.SIGSTOP)

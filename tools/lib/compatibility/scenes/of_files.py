@@ -36,6 +36,13 @@ def analyses(stage: Stage) -> None:
         report = json.loads(stage.run("replay --suggest --json stalls.csv"))
         stage.see("phi replay --suggest --json", {key: report[key] for key in ("suggestions", "suggestion_notes")})
         stage.see_command("replay", "stalls.csv --policy after=25s --group train --node 'n*'", "replay with a setting")
+    if stage.build.since("0.6.0"):
+        # The node lab/dead sends only for the first 100 s.
+        rows = [f"lab/{node},{number},{number * 10**9}\n" for number in range(400) for node in ("up", "dead") if node == "up" or number < 100]
+        (stage.folder / "death.csv").write_text("node,seq,arrival_ns\n" + "".join(rows))
+        report = json.loads(stage.run("replay --json death.csv --policy phi=12,within=20s"))
+        stage.see("phi replay with a death --json", {key: report[key] for key in ("deaths", "warnings")})
+        stage.facts["phi replay --deadlines -", "columns"] = stage.run("replay death.csv --deadlines -").splitlines()[0]
 
 
 def comparisons(stage: Stage) -> None:

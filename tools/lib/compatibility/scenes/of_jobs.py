@@ -1,4 +1,10 @@
-"""The script that makes a detector show its jobs, under the rules of `of_detector.py`."""
+"""The scripts that make a detector show its jobs, under the rules of `of_detector.py`."""
+import json
+import signal
+import time
+
+from harness import until
+
 from ..peers import StagedDetector, see_event
 from ..stage import Stage
 from ..web import ping, see_route
@@ -6,6 +12,8 @@ from ..web import ping, see_route
 OPTIONS = "schedule=0+3+*+*+*&tz=Europe/Berlin&grace=1h&max_duration=2h&label=team=storage"
 GROUP_SECRET = "fqOOd6-F4MMNuCEnzTU01w"
 NODE_SECRET = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
+# It exceeds the 200 bytes of a reason, so that events have it in a key of its own.
+LONG_OUTPUT = "".join(f"cannot copy file {number}\n" for number in range(15))
 
 
 def jobs(stage: Stage) -> None:
@@ -41,3 +49,40 @@ def jobs(stage: Stage) -> None:
         detector.start()
         ping(detector, "/beat/jobs/hourly")
         see_event(stage, detector.logged(code="run-succeeded"))
+
+
+def runs(stage: Stage) -> None:
+    """The output of a failed run, a limit that is corrected, a zone from CRON_TZ, and a run that a downtime hides."""
+    def configure(max_duration: str) -> None:
+        settings = {"incidents": {"after": "0s"}, "nodes": {"jobs/slow": {"every": "1d", "max_duration": max_duration}}}
+        (stage.folder / "phi.yaml").write_text(json.dumps(settings))
+
+    configure("1s")
+    detector = StagedDetector(stage, "detect --config phi.yaml --state state", serves=True)
+    ping(detector, "/beat/jobs/failing?every=1d")
+    ping(detector, "/beat/jobs/failing/3", LONG_OUTPUT)
+    see_event(stage, detector.logged(node="failing", cause="failure-reported"), "event with output")
+    ping(detector, "/beat/jobs/failing/4", LONG_OUTPUT)
+    see_event(stage, detector.logged(code="run-failed"), "event with output")
+    incidents = until("an incident", lambda: detector.ask("incidents")["open"])
+    stage.see("incident with output", {"outputs": incidents[0]["outputs"]})
+
+    ping(detector, "/beat/jobs/slow")
+    ping(detector, "/beat/jobs/slow/start")
+    detector.logged(node="slow", cause="run-timeout")
+    configure("1h")
+    detector.program.send_signal(signal.SIGHUP)
+    see_event(stage, detector.logged(node="slow", cause="reconfigured"), "reconfigured job's event")
+
+    stage.run(f"beat --once --to {detector.heartbeats} --group jobs --node zoned --schedule @daily", CRON_TZ="Asia/Tokyo")
+    detector.logged(node="zoned")
+    stage.facts["phi beat --once", "zone from CRON_TZ"] = detector.ask("explain", node="jobs/zoned")["job"]["timezone"]
+
+    ping(detector, "/beat/jobs/hidden?every=5s&grace=1h")
+    detector.program.stop()
+    time.sleep(6)  # the next run is due during the downtime
+    detector.start()
+    start = until("an unknown run", lambda: detector.ask("explain", node="jobs/hidden")["job"].get("unknown_run"))
+    stage.see("job after a downtime", {"unknown_run": start})
+    for node in detector.ask("nodes", nodes="failing,zoned,hidden")["nodes"]:
+        stage.facts["request nodes", f"result of {node['node']}"] = node["runs"]["result"]

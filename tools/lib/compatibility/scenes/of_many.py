@@ -23,7 +23,7 @@ class Etcd:
             raise Failure("etcd is not installed: run 'tools/setup --all-tests'")
         self.url, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
         self.options = f"--cluster shop --etcd {self.url}"
-        stage.launch([
+        self.program = stage.launch([
             program, "--data-dir=etcd", f"--listen-client-urls={self.url}", f"--advertise-client-urls={self.url}",
             f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}"])
         self.values()
@@ -38,8 +38,12 @@ class Etcd:
         return until("etcd", attempt)
 
     def fill(self, values: dict[str, str]) -> None:
+        """The record of a job names the revision up to which it includes the pings. The later pings must get higher revisions again."""
         for key, value in values.items():
-            self.call("kv/put", key=key, value=value)
+            included = json.loads(value).get("revision", 0) if key.startswith("/phi/shop/jobs/") else 0
+            revision = int(self.call("kv/put", key=key, value=value)["header"]["revision"])
+            for _ in range(revision, included):
+                self.call("kv/put", key="/filler", value="")
 
     def values(self, lasting: bool = False) -> dict[str, str]:
         """By key, in the order in which they were written. `lasting` leaves out those that end with a lease."""

@@ -9,7 +9,15 @@ from harness import until
 from ..peers import FAILURE, GOODBYE, LONG, Node, StagedDetector, teach
 from ..stage import PATIENCE, Stage
 from ..web import see_route
-from .invitations import free_address, home, invite, join_all, rights, with_address
+from .invitations import (
+    free_address,
+    home,
+    invite,
+    join_all,
+    rights,
+    users,
+    with_address,
+)
 from .of_detector import levels, token
 
 
@@ -53,6 +61,45 @@ def invitations(stage: Stage) -> None:
     until("the refusal of a revoked token", lambda: stage.attempt(join).returncode)
     stage.see_status("join with a revoked token", join)
     stage.see_status("join with a token that is cut off", f"join {tokens['node'][:-5]} --output damaged")
+    if stage.build.since("0.6.0"):
+        until("a user of an invitation", lambda: users(stage))
+        stage.see_command("invite --list", "--state state")
+        stage.see_status("backup --include-key", f"backup backup --include-key state/keys/detector.key {detector.asking}")
+        several_roles(stage, tokens)
+
+
+def several_roles(stage: Stage, tokens: dict[str, str]) -> None:
+    """A machine is a node and a subscriber, by two invitations or by one."""
+    ways = {"two": [tokens["node"], tokens["subscriber"]], "one": [invite(stage, "jobs --subscriber --name both")]}
+    for count, needed in ways.items():
+        for each in needed:
+            stage.run(f"join {each}", **home(stage, count))
+        stage.see_status(f"beat --once with roles from {count}", f"beat --once --group jobs --node {count}", **home(stage, count))
+        stage.see_status(f"explain with roles from {count}", f"explain web/one --timeout {PATIENCE}s", **home(stage, count))
+
+
+def access(stage: Stage) -> None:
+    """The incidents about keys, a request through a proxy, and the status of nodes that a problem does not affect."""
+    options = f"detect {levels(stage.build)} --hold off --state state"
+    detector = StagedDetector(stage, f"{options} --listen {free_address()}", serves=True)
+    see_route(detector, "/api/v1/status", variant="through a proxy", Via="1.1 proxy")
+    invitation = invite(stage, "web --expires 1d")
+    stage.run(f"join {invitation}", **home(stage, "node"))
+    for group in ("web", "db"):
+        stage.start(f"beat --group {group} --node one --every 200ms", **home(stage, "node"))
+    see_incident(detector, "access/expiring/web")
+    see_incident(detector, "access/refused/db")
+    teach(detector, 10, Node("lab/up", detector))
+    status = f"status --group lab {detector.asking}"
+    until("status 0 for another group", lambda: stage.see_status("status of a group that no problem affects", status) == 0)
+    detector.program.stop()
+    see_incident(StagedDetector(stage, options), "access/lockout")
+
+
+def see_incident(detector: StagedDetector, subject: str) -> None:
+    incidents = until(f"the incident {subject}", lambda: [
+        incident for incident in detector.ask("incidents")["open"] if incident["subject"] == subject])
+    detector.stage.facts["incidents", f"kind of {subject}"] = incidents[0]["kind"]
 
 
 def suggestions(stage: Stage) -> None:
@@ -80,6 +127,9 @@ def suggestions(stage: Stage) -> None:
     selection = {"group": "lab", "nodes": "lab/*", "labels": ["zone=a"]}
     stage.see("request suggest", detector.ask("suggest", **selection))
     stage.see_command("tune --suggest", detector.asking)
+    if stage.build.since("0.6.0"):
+        explanation = json.loads(stage.run(f"explain lab/stalling --json {detector.asking}"))
+        stage.see("phi explain with a suggestion --json", {key: explanation[key] for key in ("suggestions", "suggestion_notes")})
     for path in ("suggest", "suggest?group=lab&node=lab/*&label=zone"):
         see_route(detector, f"/api/v1/{path}")
     see_route(detector, "/api/v1/what-if", {"policy": "timeout=1h", **selection}, "of a selection", **header)

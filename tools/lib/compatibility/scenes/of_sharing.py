@@ -7,7 +7,7 @@ from ..peers import FAILURE, LONG, Node, StagedDetector, teach
 from ..receivers import Receivers
 from ..stage import Stage
 from ..web import ping, see_stream
-from .invitations import free_address, invite
+from .invitations import add_secrets, free_address, invite
 from .of_many import Etcd, member
 
 # The beginning of each kind of key, with a text that its value must have.
@@ -28,9 +28,9 @@ def alerting_member(stage: Stage, etcd: Etcd, receivers: Receivers) -> StagedDet
 
 
 def record(etcd: Etcd, start: str) -> str:
-    """Waits for one of the `RECORDS`."""
+    """Waits for a key with this beginning, and for the text that `RECORDS` expects in its value."""
     return until(f"the key {start}", lambda: next((
-        value for key, value in etcd.values().items() if key.startswith(f"/phi/shop/{start}") and RECORDS[start] in value), None))
+        value for key, value in etcd.values().items() if key.startswith(f"/phi/shop/{start}") and RECORDS.get(start, "") in value), None))
 
 
 def share(stage: Stage, etcd: Etcd, receivers: Receivers, pause_seconds: int) -> StagedDetector:
@@ -76,3 +76,10 @@ def sharing(stage: Stage) -> None:
         detector.see("members", "of a cluster", group="lab")
         members = stage.start(f"watch --members --json {detector.watching}")
         stage.see("phi watch --members --json", members.json_line(kind="joined"))
+        add_secrets(stage)
+        ping(detector, "/beat/jobs/nightly", "copied 14 files")
+        for start in ("runs/jobs/nightly/", "secrets/tokens/", "secrets/pings/", "reports/one"):
+            stage.see(f"etcd {start}", json.loads(record(etcd, start)))
+        etcd.program.kill()
+        stale = until("stale members", lambda: detector.ask("members").get("stale"))
+        stage.see("request members without etcd", {"stale": stale})
