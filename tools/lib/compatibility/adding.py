@@ -66,7 +66,7 @@ def write(build: Build, release: Release) -> list[str]:
         "configuration": configuration.observe(build, release.folder / "configuration"),
         "layouts": layouts.observe(build),
         "python": python_api.observe(str(build.source / python_api.FOLDER)) if build.since("0.3.0") else {},
-        "stored": {key: value for runs in opened for key, value in facts.common(runs).items()},
+        "stored": without_adaptive_times({key: value for runs in opened for key, value in facts.common(runs).items()}),
         "swift": release.without_exceptions(program),
         "words": {key: value for key, value in words.promised(build).items() if key[1] not in seen_words},
         **{f"scene-{scene.__name__}": shown[scene] for scene in scenes}}
@@ -78,6 +78,13 @@ def write(build: Build, release: Release) -> list[str]:
         facts.write(release.snapshot(name), snapshot)
     release.seal()
     return [*unseen(build, seen, snapshots["commands"]), *[f"{len(unused)} Swift declarations: {', '.join(unused[:20])}"] * bool(unused)]
+
+
+def without_adaptive_times(found: Facts) -> Facts:
+    """The digest of a replay's verdicts includes the time of each suspicion, so it would pin the deadlines of the adaptive model too."""
+    return {
+        (section, thing): value for (section, thing), value in stored.without_adaptive_deadlines(found).items()
+        if section != "recording" or not thing.startswith("verdicts")}
 
 
 def unseen(build: Build, seen: Facts, options: Facts) -> Iterator[str]:
