@@ -22,7 +22,13 @@ from .scenes import invitations
 from .scenes.of_many import Etcd, busy_cluster
 from .scenes.of_sharing import share
 from .stage import Process, Stage
-from .upgrades import stored_alerts, stored_jobs
+from .upgrades import (
+    stored_access,
+    stored_alerts,
+    stored_cluster,
+    stored_groups,
+    stored_jobs,
+)
 from .web import ping
 
 FIXTURES = ROOT / "Tests/Fixtures"
@@ -275,6 +281,32 @@ def jobs(stage: Stage, target: Path) -> None:
     pack(stage.folder / "state", target)
 
 
+def groups(stage: Stage, target: Path) -> None:
+    preset_scope(stage)
+    stored_groups.run_groups(stage)
+    for name in ("state", "recording"):
+        pack(stage.folder / name, target / name)
+
+
+def access(stage: Stage, target: Path) -> None:
+    """The backup of the same detector becomes the fixture `access-backup`."""
+    preset_scope(stage)
+    stored_access.admit_and_revoke(stage)
+    for name in ("state", "homes", "reader.token", "former-publishers"):
+        pack(stage.folder / name, target / name)
+    pack(stage.folder / "backup", target.with_name("access-backup"))
+
+
+def shared_pings(stage: Stage, target: Path) -> None:
+    """The detector's state folder becomes the fixture `waiting-pings`, and its backup becomes `cluster-backup`."""
+    preset_scope(stage)
+    stored_cluster.run_cluster(stage)
+    for name in ("values", "requests", "reader.token"):
+        pack(stage.folder / name, target / name)
+    pack(stage.folder / "state", target.with_name("waiting-pings"))
+    pack(stage.folder / "backup", target.with_name("cluster-backup"))
+
+
 def members(stage: Stage, target: Path) -> None:
     """The addresses that a gossip agent has saved of another one."""
     # A later run calls the saved address. No other test listens on that host.
@@ -317,6 +349,7 @@ MAKERS: dict[str, tuple[str, Callable[[Stage, Path], None]]] = {
     "golden": ("0.2.0", golden), "alerts": ("0.3.0", alerts), "watcher-alerts": ("0.3.0", alerts), "members": ("0.3.0", members),
     "backup": ("0.4.0", state), "alerts-backup": ("0.4.0", alerts), "jobs": ("0.4.0", jobs),
     "invitations": ("0.5.0", invited), "shared-records": ("0.5.0", shared_records),
+    "groups": ("0.6.0", groups), "access": ("0.6.0", access), "shared-pings": ("0.6.0", shared_pings),
 }
 
 

@@ -1,6 +1,7 @@
 """What a program finds in the files that a release stored. The release found the same."""
 import hashlib
 import json
+import shutil
 import time
 from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime
@@ -17,7 +18,13 @@ from .scenes import invitations
 from .scenes.of_many import Etcd, member
 from .scenes.of_sharing import alerting_member
 from .stage import Stage
-from .upgrades import stored_alerts, stored_jobs
+from .upgrades import (
+    stored_access,
+    stored_alerts,
+    stored_cluster,
+    stored_groups,
+    stored_jobs,
+)
 
 NODE_FIELDS = ("key", "labels", "incarnation", "sequence", "samples", "expected_seconds", "lost", "life", "restarts")
 EVENT_FIELDS = ("kind", "group", "node", "level", "from", "to", "at")
@@ -260,13 +267,9 @@ def cluster_member(stage: Stage, folder: Path) -> dict[str, object]:
 
 
 def invited(stage: Stage, folder: Path) -> dict[str, object]:
-    """The users who joined keep their rights. Their tokens get a new address, because the stored one may be in use."""
+    """The users who joined keep their rights."""
     unpack(folder, stage.folder)
-    address = invitations.free_address()
-    for file in stage.folder.glob("homes/*/phi/invitation"):
-        text = file.read_text()
-        token = text.split()[-1]
-        file.write_text(text.replace(token, invitations.with_address(token, address)))
+    address = invitations.move_homes(stage)
     detector = StagedDetector(stage, f"detect --state state --listen {address}")
     return invitations.rights(detector) | {"invitations": invitations.listed(stage)}
 
@@ -280,6 +283,45 @@ def alerts(stage: Stage, folder: Path) -> dict[str, object]:
 def jobs(stage: Stage, folder: Path) -> dict[str, object]:
     install(stage, folder)
     return stored_jobs.find_jobs(stage)
+
+
+def groups(stage: Stage, folder: Path) -> dict[str, object]:
+    install(stage, folder / "state")
+    unpack(folder / "recording", stage.folder / "recording")
+    return stored_groups.find_groups(stage)
+
+
+def access(stage: Stage, folder: Path) -> dict[str, object]:
+    unpack(folder, stage.folder)
+    (stage.folder / "state/origin").unlink()
+    return stored_access.find_access(stage)
+
+
+def access_backup(stage: Stage, file: Path) -> dict[str, object]:
+    """The backup alone moves the installation. Its users keep their files."""
+    unpack(file.with_name("access"), stage.folder)
+    shutil.rmtree(stage.folder / "state")
+    install(stage, file)
+    return stored_access.find_access(stage)
+
+
+def shared_pings(stage: Stage, folder: Path, last_output: str = stored_cluster.LAST_IN_ETCD) -> dict[str, object]:
+    """A new detector has only what is in etcd."""
+    unpack(folder, stage.folder)
+    return stored_cluster.find_cluster(stage, json.loads(unpacked(folder / "values")), last_output)
+
+
+def waiting_pings(stage: Stage, folder: Path) -> dict[str, object]:
+    """An upgraded detector also has pings that it could not write to etcd."""
+    install(stage, folder)
+    return shared_pings(stage, folder.with_name("shared-pings"), stored_cluster.WAITING)
+
+
+def cluster_backup(stage: Stage, file: Path) -> dict[str, object]:
+    """A restored detector finds an empty etcd."""
+    install(stage, file)
+    unpack(file.with_name("shared-pings"), stage.folder)
+    return stored_cluster.find_cluster(stage, {}, stored_cluster.LAST_IN_ETCD)
 
 
 def members(stage: Stage, folder: Path) -> dict[str, object]:
@@ -296,6 +338,8 @@ OPENERS: dict[str, Callable[[Stage, Path], dict[str, object]]] = {
     "cursor": cursor, "etcd": etcd, "alerts": alerts, "watcher-alerts": alerts, "members": members,
     "backup": state, "alerts-backup": alerts, "jobs": jobs,
     "invitations": invited, "shared-records": shared_records, "cluster-member": cluster_member,
+    "groups": groups, "access": access, "access-backup": access_backup,
+    "shared-pings": shared_pings, "waiting-pings": waiting_pings, "cluster-backup": cluster_backup,
 }
 
 
