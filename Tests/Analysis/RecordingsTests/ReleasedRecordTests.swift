@@ -5,7 +5,9 @@ import Testing
 @testable import Recordings
 
 @Suite struct `The golden records of releases` {
-    private static let releases: [(String, UInt32)] = [("0.2.0", 5), ("0.3.0", 7), ("0.4.0", 8), ("0.5.0", 10)]
+    private static let releases: [(String, UInt32)] = [
+        ("0.2.0", 5), ("0.3.0", 7), ("0.4.0", 8), ("0.5.0", 10), ("0.6.0", 12),
+    ]
 
     private func items(_ entries: [GoldenEntry]) throws -> [RecordingItem] {
         let scratch = Scratch()
@@ -26,7 +28,7 @@ import Testing
     @Test(arguments: releases) func `are read as the inputs that were written`(release: String, format: UInt32) throws {
         let entries = try GoldenEntry.all(in: "records.txt", of: release)
         var specimens = try DetectorInput.specimens().filter { if case .sharedJob = $0 { format >= 10 } else { true } }
-        specimens.removeAll { if case .absence = $0 { true } else { false } }
+        specimens.removeAll { if case .absence = $0 { format < 12 } else { false } }
         if format < 8 { specimens = try specimens.compactMap(format == 5 ? \.inFormat5 : \.inFormat7) }
         let inputs = specimens.map(RecordingItem.input)
         let (first, last): (RecordingItem, RecordingItem) = (

@@ -8,7 +8,8 @@ import Testing
 @testable import StateStore
 
 @Suite struct `The state schema of a release` {
-    private static let releases = ["0.2.0", "0.3.0", "0.4.0", "0.5.0"]
+    private static let releasesWithEventRows = ["0.2.0", "0.3.0", "0.4.0", "0.5.0"]
+    private static let releases = releasesWithEventRows + ["0.6.0"]
     private let events: [StoredEvent] = [
         .transition(1), .notice(2), .notice(3, of: "n1"), .transition(4, of: "ü", to: .left, at: "evict"),
     ]
@@ -28,7 +29,16 @@ import Testing
         return scratch
     }
 
-    @Test(arguments: releases) func `keeps its log, and the state from before the log`(release: String) throws {
+    @Test func `keeps its blocks of events`() throws {
+        let scratch = try database(of: "0.6.0")
+        let (store, found) = try scratch.open(at: 5000)
+        #expect(found.epoch == 1000 && found.warnings.isEmpty)
+        #expect(found.events == events && found.state == events)
+        #expect(try store.learnedNodes.count == 2 && found.tunings.count == 4 && found.pauses.count == 1)
+    }
+
+    @Test(arguments: releasesWithEventRows)
+    func `keeps its log, and the state from before the log`(release: String) throws {
         let scratch = try database(of: release)
         try scratch.execute("DELETE FROM events WHERE sequence = 1")
         let (store, found) = try scratch.open(at: 5000)

@@ -29,7 +29,7 @@ package enum StateLayout {
     package static let runs: UInt32 = 10
     /// Version 11: what a node has announced and delivered, its recent peaks of lateness, and the regularity of its habits.
     static let contract: UInt32 = 11
-    /// Version 12: the absence that a goodbye has announced, and permanent groups.
+    /// Version 12, of program version 0.6.0: the absence that a goodbye has announced, and permanent groups.
     static let absences: UInt32 = 12
     package static let current = absences
 
