@@ -1,5 +1,5 @@
 # From the top of the repository:
-#   docker build -f examples/containers/Dockerfile -t phi:0.6.0 .
+#   docker build -f examples/containers/Dockerfile -t phi:0.7.0 .
 FROM swift:6.3-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends dpkg-dev python3
 COPY . /phi

@@ -7,7 +7,7 @@
 # This file is checked against the schema of Compose, but has not run in a container engine.
 services:
   detector:
-    image: phi:0.6.0
+    image: phi:0.7.0
     build: {context: ../.., dockerfile: examples/containers/Dockerfile}
     environment:
       PHI_LISTEN: detector
@@ -16,7 +16,7 @@ services:
     restart: unless-stopped
 
   node:
-    image: phi:0.6.0
+    image: phi:0.7.0
     pull_policy: never
     command: [phi-beat, --group, web, --node, web-1]
     environment: {PHI_INVITATION: /run/secrets/invitation}

@@ -40,7 +40,7 @@ spec:
       securityContext: {runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: phi
-          image: phi:0.6.0
+          image: phi:0.7.0
           env: [{name: PHI_STATE, value: /var/lib/phi/state}]
           ports:
             - {name: heartbeats, containerPort: 7710}
@@ -83,7 +83,7 @@ spec:
           image: nginx:1.28
           readinessProbe: {httpGet: {path: /, port: 80}}
         - name: heartbeats
-          image: phi:0.6.0
+          image: phi:0.7.0
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: PHI_INVITATION, valueFrom: {secretKeyRef: {name: phi-invitation, key: token}}}
