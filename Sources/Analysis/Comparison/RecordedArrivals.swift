@@ -9,10 +9,10 @@ package struct RecordedArrivals: Sendable {
         /// Number of fresh heartbeats, without those that end no gap, such as the first one.
         package fileprivate(set) var arrivals = 0
         fileprivate var last: (sequence: Int64, arrival: Int64)?  // arrival in ns
-        fileprivate var time: Int128 = 0  // ns, sum of gaps
-        fileprivate var steps: Int128 = 0
-        /// Mean gap per sequence step, in nanoseconds.
-        package var interval: Double { steps == 0 ? 0 : Double(time) / Double(steps) }
+        fileprivate var usualInterval = UsualInterval()
+
+        /// The mean time per sequence number apart from outages, in nanoseconds; 0 without a gap.
+        package var interval: Double { usualInterval.nanoseconds }
     }
     package var name: String
     package private(set) var nodes: [Node]
@@ -60,8 +60,7 @@ package struct RecordedArrivals: Sendable {
         let next = Arrival(gap: arrival.subtractingSaturated(last.arrival), step: step)
         nodes[node].last = (sequence, arrival)
         nodes[node].arrivals += 1
-        nodes[node].time += Int128(next.gap)
-        nodes[node].steps += Int128(next.step)
+        nodes[node].usualInterval.add(next)
         append(RecordedHeartbeat(node: node, arrival: next), at: arrival)
     }
 
@@ -74,12 +73,12 @@ package struct RecordedArrivals: Sendable {
     /// - Parameter units: In nanoseconds, above 0.
     func scaled(from units: [Double]) -> RecordedArrivals {
         var scaled = self
-        for node in nodes.indices { scaled.nodes[node].time = 0 }
+        for node in nodes.indices { scaled.nodes[node].usualInterval = UsualInterval() }
         for (index, heartbeat) in heartbeats.enumerated() {
             guard let arrival = heartbeat.arrival else { continue }
             let gap = Int64(saturating: (Double(arrival.gap) * 1e9 / units[heartbeat.node]).rounded())
             scaled.heartbeats[index].arrival?.gap = gap
-            scaled.nodes[heartbeat.node].time += Int128(gap)
+            scaled.nodes[heartbeat.node].usualInterval.add(Arrival(gap: gap, step: arrival.step))
         }
         return scaled
     }

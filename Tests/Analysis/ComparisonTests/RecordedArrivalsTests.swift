@@ -46,3 +46,17 @@ extension RecordedArrivals {
         return recording
     }
 }
+
+@Suite struct `The interval of a recorded node` {
+    @Test(arguments: [1, 10, 50] as [Int64]) func `ignores an outage, but not the silences between batches`(
+        batch: Int64
+    ) {
+        var trace = RecordedArrivals(name: "sensor", nodes: ["a"])
+        for number in 0...2000 as ClosedRange<Int64> {
+            let outage: Int64 = number > 700 ? 8_000_000 : 0
+            let second = number / batch * batch + outage
+            trace.append(number, at: second * 1_000_000_000, node: 0)
+        }
+        #expect(trace.nodes[0].interval == 1e9)
+    }
+}

@@ -21,7 +21,8 @@ package struct GapSurvival: Sendable {
     init(of trace: RecordedArrivals) {
         var gaps: [Double] = []
         for (node, arrivals) in zip(trace.nodes, trace.arrivalsByNode) where node.interval > 0 {
-            gaps += arrivals.dropFirst(DetectorComparison.warmUp).map { Double($0.gap) / node.interval }
+            let interval = node.interval
+            gaps += arrivals.dropFirst(DetectorComparison.warmUp).map { Double($0.gap) / interval }
         }
         gaps.sort()
         guard let longest = gaps.last, longest > 0 else {
